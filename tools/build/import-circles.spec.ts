@@ -8,7 +8,7 @@ const names = Object.fromEntries(
 );
 
 /**
- * Returns the import circles among some files.
+ * Returns the import cycles among the given files.
  * @param files text of each file, by path
  */
 function circlesAmong(files: Readonly<Record<string, string>>): string[] {

@@ -30,7 +30,7 @@ export function importGraph(
   );
 }
 
-/** Returns some circles, such as `a.ts → b.ts → a.ts`. The result is empty only if the graph has no circle. */
+/** Returns import cycles, such as `a.ts → b.ts → a.ts`. May omit some, but finds at least one if the graph has any. */
 export function circlesOf(graph: ImportGraph): string[] {
   const circles: string[] = [];
   const finished = new Set<string>();

@@ -5,8 +5,8 @@ const { readFileSync } = require('node:fs');
 const { transformSync, version } = require('esbuild');
 
 /**
- * The transform copies these globals into constants in every file, because Jest makes globals slow. The list contains no clocks, timers or
- * `process`, because tests may replace them.
+ * Globals that the transform caches in file-level constants, because access to globals is slow under Jest. Clocks, timers and `process` are
+ * excluded, because tests may mock them.
  */
 const TAKEN_ONCE = [
   ...['Array', 'ArrayBuffer', 'BigInt', 'Boolean', 'Buffer', 'DataView', 'Error', 'Infinity', 'JSON', 'Map', 'Math'],

@@ -78,7 +78,7 @@ function writeTypes(folder) {
   }
 }
 
-/** Parses the protos. Field names are in camel case, as in the types. */
+/** Parses the .proto files. Field names are converted to camel case to match the TypeScript types. */
 function loadSchema() {
   const { Root } = require('protobufjs');
   require('@grpc/proto-loader'); // Importing proto-loader registers google/protobuf/*.proto with protobufjs.

@@ -56,7 +56,7 @@ function indexModule(packages) {
   ]);
 }
 
-/** Returns the lines of `MessageTypes` for a message type and its nested types. */
+/** Generates the `MessageTypes` entries for a protobuf message type and its nested types. */
 function messageEntries(type) {
   const fullName = type.fullName.slice(1);
   const packageName = packageOf(type);

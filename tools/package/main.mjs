@@ -32,7 +32,7 @@ const ENTRIES = {
   },
 };
 
-/** Commands of the package, and the apps that they run. `synod-consensus` takes the place of the program `etcd`. */
+/** Maps each executable in the package to the app that it runs. `synod-consensus` is the replacement for the `etcd` binary. */
 const COMMANDS = { synod: 'cli', 'synod-consensus': 'consensus' };
 
 rmSync(TARGET, { recursive: true, force: true });
@@ -60,7 +60,7 @@ async function addEntry(name, { file, source, names, types }) {
   for (const extension of ['d.cts', 'd.mts']) writeFileSync(path.join(TARGET, `${name}.${extension}`), text);
 }
 
-/** Copies the bundled programs of the command line and of all services. */
+/** Copies the bundles of the CLI and of all services. */
 function addPrograms() {
   const apps = path.join(WORKSPACE, 'dist/apps');
   const filter = (source) => !source.endsWith('.map');

@@ -4,14 +4,11 @@
 import { spawn } from 'node:child_process';
 import { checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs';
 
-/**
- * Number of seeds for the simulation of the whole cluster. The simulation of the consensus service gets the same number of seeds. With so
- * many seeds, every rare state must occur.
- */
+/** Number of seeds for each of the two simulations, `cluster` and `consensus`. A run of this size is expected to reach every rare state. */
 const SEEDS = 1_000;
 /** Number of times that all end-to-end tests run on a busy machine. */
 const RUNS_UNDER_LOAD = 5;
-/** Number of random conversations that our HTTP/2 layer and node:http2 must understand alike. */
+/** Number of random frame sequences that our HTTP/2 layer and node:http2 must interpret identically. */
 const HTTP2_RUNS = 500_000;
 /** Time limit for a stage. A stage that takes longer counts as hung. */
 const LIMIT = { minutesMax: 12 * 60 };

@@ -5,12 +5,10 @@ import path from 'node:path';
 import { WORKSPACE } from '../build/ensure.mjs';
 
 /**
- * Returns the changed files, except deleted files.
- *
- * - If the branch has commits that are not in `main`, the function returns all files that have changed since the last common commit with
- * `main`.
- * - Otherwise, the function returns the files with uncommitted changes. If there are no such files, the function returns the files that the
- * newest commit changed.
+ * Returns the changed files, excluding deleted ones. Uses the first case that applies:
+ * - The branch is ahead of `main`: files changed since the merge base.
+ * - There are uncommitted changes: the files with these changes.
+ * - Otherwise: files changed by the latest commit.
  */
 export function changedFiles() {
   const uncommitted = differingFrom('HEAD');
@@ -41,8 +39,8 @@ function git(...args) {
 }
 
 /**
- * Returns the unit tests for changed files. For a source file, these are the tests in the folder of the file. If this folder has no tests,
- * the function tries the parent folder, and so on up to the root folder of the project.
+ * Returns the unit tests to run for the changed files. For each source file, takes the tests in its folder, or else in the nearest parent
+ * folder of the project that has tests.
  */
 export function specsFor(files) {
   const sources = files.filter(

@@ -6,12 +6,15 @@ import { ensureBuilt, ensureGenerated } from '../build/ensure.mjs';
 import { changedFiles, specsFor } from './changes.mjs';
 import { bin, check, checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs';
 
-/** Names of the stages that need a build, each with the project that must be built. */
+/** Project to build before each test stage, by stage name. */
 const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e: 'apps' };
 
 /** Number of simulated seeds for each area. */
 const SEEDS = { cluster: 80, consensus: 120 };
-/** The stage `simulation` runs these seeds in both areas. So the stage `mutants` need not run them without a mutant. */
+/**
+ * Highest seed that the `simulation` stage runs in both simulations. Up to this seed, the `mutants` stage can skip its baseline runs on
+ * unmodified code.
+ */
 const SOUND_THROUGH = Math.min(...Object.values(SEEDS));
 
 const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEEDS[area])]);
@@ -19,8 +22,8 @@ const typecheck = () => check(process.execPath, ['node_modules/ts7/bin/tsc', '--
 const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
 
 /**
- * Two lists of test stages. Both lists run at the same time, because end-to-end tests mostly wait. In each list, the stages that fail most
- * often come first.
+ * Test stages, in two lanes that run concurrently. End-to-end tests are mostly idle, which leaves CPU time for the other lane. In each
+ * lane, the stages that fail most often come first.
  */
 const LANES = [
   {

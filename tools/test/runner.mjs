@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { WORKSPACE } from '../build/ensure.mjs';
 
-/** After the last test, the test processes must end within this time. */
+/** Time limit for the test processes to exit after the last test. */
 const REMAINS_SECONDS_MAX = 20;
 
-/** The end of the output quotes this much of each failure. */
+/** Maximum number of lines shown per failure in the final summary. */
 const FAILURE_LINES_MAX = 15;
 const FAILURE_COLUMNS_MAX = 300;
 
@@ -145,7 +145,7 @@ export async function simulator(args, options = {}) {
   return { passed: Number(counts[1]), failed: code === 0 ? failed : Math.max(1, failed), notRun: [], output };
 }
 
-/** Returns a stage that runs the given stages one after the other, and adds up their counts. */
+/** Combines test stages into one stage that runs them in sequence and adds up their results. */
 export function inSequence(...stages) {
   return async () => {
     const total = { passed: 0, failed: 0, notRun: [], failures: [], output: '' };

@@ -7,7 +7,7 @@ import { Place } from './test-cluster';
 
 const README = readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8');
 
-/** Returns the code blocks below a heading of the README that have the given language. */
+/** Returns the code blocks in the given language from one section of the README. */
 function blocks(heading: string, language = 'sh'): string[] {
   const [, section] = README.split(`\n### ${heading}\n`);
   if (section === undefined) throw new Error(`the README has no heading ${heading}`);
@@ -16,12 +16,15 @@ function blocks(heading: string, language = 'sh'): string[] {
 }
 
 let place: Place;
-/** Copy of the repository, in which a new user works. */
+/** Path of the repository copy in which the test acts as a new user. */
 let repository: string;
 let nx: ChildProcess;
 let printed = '';
 
-/** Runs commands of the README in the copy, with the ports of this test and its temporary folder. */
+/**
+ * Runs shell commands from the README in a copy of the repository. Rewrites their ports and `/tmp/` paths to the ones reserved for this
+ * test.
+ */
 async function run(commands: string): Promise<string> {
   const shift = place.portBase - DEFAULT_PORT_BASE;
   const here = commands

@@ -48,8 +48,8 @@ export interface UpOptions {
 const COLOUR_VARIABLES = ['FORCE_COLOR', 'NO_COLOR', 'NODE_DISABLE_COLORS', 'CI'];
 
 /**
- * Runs `synod` on a terminal, which the program `script` provides.
- * @returns the exit code, and the text on the terminal with `\n` at the end of each line
+ * Runs `synod` in a pseudo-terminal, using the Unix `script` command.
+ * @returns the exit code and the terminal output, with `\n` line endings
  */
 export async function onTerminal(
   args: readonly string[],

@@ -161,7 +161,7 @@ describe('synod up that cannot start', () => {
 
 whereInstalled('script', 'synod up on a terminal', () => {
   let own: Place;
-  /** Arguments of a cluster with one process. */
+  /** Command-line arguments for a cluster with one process. */
   let one: string[];
   beforeAll(async () => {
     own = await Place.find();

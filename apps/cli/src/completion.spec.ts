@@ -9,7 +9,7 @@ const PROGRAM = new Command('synod')
   )
   .addCommand(new Command('completion').addArgument(new Argument('<shell>').choices(['bash', 'zsh'])));
 
-/** Returns the words that bash offers for the last of `words`. */
+/** Returns the bash completions for the last element of `words`. */
 function offered(...words: readonly string[]): string[] {
   const line = `COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _synod; printf '%s\\n' "\${COMPREPLY[@]}"`;
   const { stdout, stderr } = spawnSync(

@@ -8,9 +8,9 @@ interface Word {
   readonly description: string;
 }
 
-/** Command with the words that may follow it. */
+/** Shell completions for one command. */
 interface Place {
-  /** Names from below `synod` to the command, each after a space, such as ` kv get`. */
+  /** Subcommand path after `synod`, with a leading space, such as ` kv get`. */
   readonly path: string;
   /** Subcommands, or the allowed values of an argument. */
   readonly names: readonly Word[];
@@ -18,8 +18,8 @@ interface Place {
 }
 
 /**
- * Returns a script that completes the commands and options of `program` in a shell. The script contains all words, because a call of Node for
- * each press of the tab key would be slow.
+ * Returns a shell completion script for the commands and options of `program`. The script embeds all completions, because starting Node on
+ * every Tab press would be slow.
  */
 export function completionScript(program: Command, shell: Shell): string {
   const places = placesBelow(program, '');
@@ -40,7 +40,7 @@ function placesBelow(command: Command, path: string): Place[] {
   ];
 }
 
-/** Returns shell patterns for all commands below `synod`, to find the command to which the cursor belongs. */
+/** Returns shell patterns that match the subcommands of `synod`. The completion script uses them to find the subcommand being typed. */
 function commandPatterns(places: readonly Place[], separator: string): string {
   return places
     .filter(({ path }) => path !== '')

@@ -15,7 +15,7 @@ export function serviceLock(service: Service): string {
   return `${service}.lock`;
 }
 
-/** Cluster that a command starts and stops: a process for each node, or one process for all. */
+/** Cluster that a command starts and stops. Its nodes run either in separate processes or in one shared process. */
 export type ForegroundCluster = Pick<Supervisor, 'start' | 'ready' | 'running' | 'stop'>;
 
 /** Starts processes, and stops them when `stop` resolves. Also stops them if they do not become ready in time. */
@@ -40,7 +40,10 @@ export async function runInForeground(
   }
 }
 
-/** The cluster keeps running if npm exits within this time after a SIGHUP. */
+/**
+ * Period after a SIGHUP during which npm may exit without stopping the cluster. Under `nohup`, closing the terminal kills npm, but the
+ * cluster must keep running.
+ */
 const HANGUP_MS = 2_000;
 
 /**

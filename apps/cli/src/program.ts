@@ -17,7 +17,7 @@ import { watchCommand } from './commands/watch';
 
 const HELP = 'Get help';
 
-/** Commands in the groups and the order of the help text. */
+/** Commands, grouped and ordered as in the help text. */
 const COMMANDS = {
   'Run a cluster': () => [upCommand(), serveCommand()],
   'Look at a cluster': () => [statusCommand(), ringCommand()],

@@ -7,10 +7,10 @@ import { SynodError } from '@synod/runtime';
 import { UsageError } from './failure';
 import { SYNOD } from './terminal';
 
-/** Consensus members of a cluster that runs on this machine with the default ports. */
+/** Addresses of the consensus members in a local cluster with the default ports. */
 export const DEFAULT_ENDPOINTS = addressesOf(planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)), 'consensus');
 
-/** Heading of the options below in help texts. */
+/** Heading for the connection options in the help text. */
 export const CONNECTION_OPTIONS = 'Connection:';
 
 /** Options that all client commands share: addresses, certificates and credentials for the cluster. */
@@ -66,7 +66,7 @@ export async function endpointsOf(options: EndpointOptions): Promise<string[]> {
   );
 }
 
-/** Returns the addresses, and the name of the setting from which they come. The default addresses come from no setting. */
+/** Returns the addresses and, unless they are the defaults, the name of the setting that supplied them. */
 function namedEndpoints({ endpoints }: EndpointOptions): { addresses: readonly string[]; source?: string } {
   const text = endpoints ?? process.env['SYNOD_ENDPOINTS'] ?? '';
   if (endpoints === undefined && text === '') return { addresses: DEFAULT_ENDPOINTS };

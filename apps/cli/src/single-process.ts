@@ -33,7 +33,7 @@ export interface SingleProcessOptions {
   readonly failed: (error: Error) => never;
 }
 
-/** Runs all services of a cluster in this process. Each service has the same settings, ports and files as in a process of its own. */
+/** Runs all services of a cluster in this process. Each service uses the same settings, ports and files as it would in a separate process. */
 export class SingleProcess implements ForegroundCluster {
   /** Started services, in the order of their start. */
   private readonly services: Running[] = [];
@@ -42,7 +42,7 @@ export class SingleProcess implements ForegroundCluster {
 
   constructor(private readonly options: SingleProcessOptions) {}
 
-  /** Begins to start the services. */
+  /** Starts the services without waiting for them to become ready. */
   async start(): Promise<void> {
     await mkdir(path.join(this.options.folder, 'logs'), { recursive: true });
     this.starting = this.startServices();
@@ -50,7 +50,7 @@ export class SingleProcess implements ForegroundCluster {
 
   /**
    * Waits until all services are ready.
-   * @throws {SynodError} `unavailable` if a service is not ready after `timeoutMs`, or if the cluster stops before
+   * @throws {SynodError} `unavailable` if a service is not ready after `timeoutMs`, or if the cluster stops during the wait
    */
   async ready(timeoutMs: number): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
@@ -75,8 +75,8 @@ export class SingleProcess implements ForegroundCluster {
   }
 
   /**
-   * Stops all services, `consensus` last, because the others remove their registrations from it. If this takes too long, exits the process:
-   * nothing acknowledged is lost.
+   * Stops all services. `consensus` stops last, because the others need it to deregister. If the shutdown takes too long, exits the
+   * process; acknowledged writes are already durable.
    */
   async stop(): Promise<void> {
     this.stopping = true;
@@ -87,7 +87,7 @@ export class SingleProcess implements ForegroundCluster {
     await consensus?.stop();
   }
 
-  /** Starts `consensus` first, because the other services need it, and then the others together. */
+  /** Starts `consensus` first, because the other services depend on it. Then starts the other services concurrently. */
   private async startServices(): Promise<void> {
     const { processes } = this.options.plan;
     const isFirst = ({ service }: ProcessPlan): boolean => service === 'consensus';

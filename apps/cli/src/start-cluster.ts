@@ -14,7 +14,7 @@ export interface TestCluster {
    * @throws {Error} if the cluster had already ended by itself; the message contains the reason
    */
   stop(): Promise<void>;
-  /** Calls `stop` at the end of a block with `await using cluster = await startCluster()`. */
+  /** Stops the cluster when its `await using` declaration goes out of scope. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -24,7 +24,7 @@ export interface TestClusterOptions {
   readonly program?: string;
 }
 
-/** Range for the first port of a cluster. All ports lie below those that the system assigns to outgoing connections. */
+/** Range from which a cluster's base port is chosen. All ports are below the operating system's ephemeral port range. */
 const PORT_BASES = { first: 10_000, end: 31_000 };
 /** Number of attempts to find free ports. Another program may take a port while the cluster starts. */
 const ATTEMPTS_MAX = 10;

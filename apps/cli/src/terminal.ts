@@ -8,10 +8,16 @@ export interface TextStream {
   hasColors?(): boolean;
 }
 
-/** Returns functions that colour text for a stream. The text stays plain unless the stream is a terminal with colours. `NO_COLOR` turns them off. */
+/**
+ * Returns functions that colour text for a stream. They leave the text plain if the stream is not a colour terminal or if `NO_COLOR` is
+ * set.
+ */
 export function colorsOf(stream: TextStream): Colors {
   return createColors(stream.isTTY === true && stream.hasColors?.() === true);
 }
 
-/** Command line that starts `synod` again. `npx` does not put `synod` on the path of the user's shell. */
+/**
+ * Command that the user must type to run this CLI. It is `npx synod` if npm started this process, because `synod` may then be missing from
+ * the user's PATH.
+ */
 export const SYNOD = process.env['npm_command'] === undefined ? 'synod' : 'npx synod';

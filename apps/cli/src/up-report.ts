@@ -14,18 +14,18 @@ export interface ReadyCluster {
   readonly processes: readonly RunningProcess[];
 }
 
-/** Tells a person that the cluster starts, because a start takes some seconds. Programs get no such line. */
+/** Prints a "Starting …" line, because startup takes several seconds. Prints nothing in JSON mode or if stdout is not a terminal. */
 export function announceStart({ processes }: ClusterPlan, json: boolean): void {
   if (process.stdout.isTTY && !json) process.stdout.write(`Starting ${processes.length} processes …\n`);
 }
 
-/** Prints the ready cluster: a summary on a terminal, one line of JSON otherwise. */
+/** Announces that the cluster is ready. Prints a summary on a terminal, and one line of JSON otherwise. */
 export function announceReady(cluster: ReadyCluster, folder: string, json: boolean): void {
   const summary = process.stdout.isTTY && !json;
   process.stdout.write(summary ? summaryOf(cluster, folder, process.stdout) : `${JSON.stringify(cluster)}\n`);
 }
 
-/** Returns a summary for a person: the addresses of each service, the data folder, and commands to try. */
+/** Returns a human-readable summary: the addresses of each service, the data folder, and commands to try. */
 export function summaryOf(cluster: ReadyCluster, folder: string, stream: TextStream): string {
   const { bold, cyan, green } = colorsOf(stream);
   const services = [

@@ -19,7 +19,7 @@ const HEALTH = serviceDefinition('grpc.health.v1.Health');
 const channels = new GrpcChannels();
 /** Cluster of three members, shared by most tests. */
 let cluster: TestCluster;
-/** Clusters that belong to single tests. They are removed after the last test. */
+/** Clusters created by individual tests. They are removed after the last test. */
 const others: TestCluster[] = [];
 
 beforeAll(async () => {

@@ -107,7 +107,7 @@ describe('a member with a corrupt disk', () => {
   let cluster: TestCluster;
   /** Number of acknowledged writes. A background loop makes these writes. */
   let written = 0;
-  /** Pause between two writes of the background load. It leaves processor time for the members. */
+  /** Pause between background writes, so that the writer does not starve the members of CPU time. */
   const PAUSE_MS = 5;
   let writing = true;
   let writer: Promise<void>;

@@ -22,8 +22,8 @@ class Server {
   constructor(readonly address: string) {}
 
   /**
-   * Makes a call.
-   * @returns the response without header and key revisions; for an error, the status and the text
+   * Sends a request.
+   * @returns the response with its header and key revisions removed, or the error's status and text
    */
   async answer(call: AuthCall): Promise<unknown> {
     try {

@@ -323,7 +323,7 @@ function comparable(line: string): unknown {
   });
 }
 
-/** Metrics that etcd does not have: those of Node.js processes, and those of other members, because this etcd has none. */
+/** Metrics that only Synod exports in this test: Node.js process metrics, and peer traffic metrics, which a single-member etcd lacks. */
 const OURS = new Set([
   'process_cpu_user_seconds_total',
   'process_cpu_system_seconds_total',
@@ -332,7 +332,7 @@ const OURS = new Set([
   'etcd_network_peer_received_bytes_total',
 ]);
 
-/** Metrics that the usual dashboards and alerts for etcd use, as far as Synod has them. */
+/** Metrics that common etcd dashboards and alerts use and that Synod also exports. */
 const USED = [
   'etcd_cluster_version',
   'etcd_debugging_mvcc_db_total_size_in_bytes',
@@ -359,7 +359,7 @@ const USED = [
 
 const NO_SHAPES: ReadonlyMap<string, string> = new Map();
 
-/** Returns the type, the names of the labels and the buckets of each metric in a text for Prometheus. */
+/** Parses Prometheus text output, and returns the type, label names and buckets of each metric. */
 function shapesOf(text: string): Map<string, string> {
   const shapes = new Map<string, string>();
   for (const [, name = '', type = ''] of text.matchAll(/^# TYPE (\S+) (\S+)$/gm)) {

@@ -16,7 +16,7 @@ const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
 const channels = new GrpcChannels();
 const COMPACTED = 'etcdserver: mvcc: required revision has been compacted';
-/** Python program that prints the datagrams on a local socket. Node.js has no such sockets. */
+/** Python program that prints the messages it receives on a Unix datagram socket. Node.js does not support such sockets. */
 const RECEIVE_DATAGRAMS = `
 import socket, sys
 server = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

@@ -21,10 +21,10 @@ const SEED = 20_261_221;
 const WRITES = 150;
 /** Sizes of values. One page of the database has 4 KiB. */
 const VALUE_SIZES = [0, 1, 50, 3_950, 4_050, 70_000, 1 << 20];
-/** Number of revisions between two states that are compared. */
+/** Distance between the revisions at which the test compares states. */
 const STEP = 7n;
 
-/** Range of the random keys. `Keeper.contents` does not return them, because they are large. */
+/** Key range that holds the random test data. `Keeper.contents` skips this range because of its size. */
 const RANDOM = { key: Buffer.from('~'), rangeEnd: Buffer.from('\x7f') };
 const write = fc.record({
   // 1,536 bytes is the longest key that Synod stores.

@@ -28,8 +28,8 @@ afterAll(async () => {
 });
 
 /**
- * Makes a call.
- * @returns the response without the ids of members, or the error's status and text
+ * Sends a request to the server at `address`.
+ * @returns the response with member ids removed, or the error's status and text
  */
 function answer(address: string, call: Call, revision: number): Promise<unknown> {
   return answered(ask(address, call, revision));
@@ -91,7 +91,7 @@ async function revisionOf(address: string): Promise<number> {
   return Number(header?.revision);
 }
 
-/** Returns the revision of two servers. Both are the same, because both started empty and got the same calls. */
+/** Checks that two servers are at the same revision, and returns that revision. */
 async function commonRevision(a: string, b: string): Promise<number> {
   const revision = await revisionOf(a);
   expect(await revisionOf(b)).toBe(revision);

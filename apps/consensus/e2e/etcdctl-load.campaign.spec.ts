@@ -4,9 +4,9 @@ import { leaderChanged } from './etcdctl-groups';
 import { TestCluster } from './test-cluster';
 import { TlsCluster } from './testing/tls-cluster';
 
-/** Time limit of one check. It makes 10,000 puts, which takes long on a busy machine. */
+/** Time limit for one run of `etcdctl check datascale`. Its 10,000 puts are slow on a busy machine. */
 const CHECK_MS_MAX = 300_000;
-/** Maximum number of checks. A check ends early if the leader changes, with etcd too. */
+/** Maximum number of attempts to run `etcdctl check datascale`. A leader change aborts the command, even against a real etcd cluster. */
 const RUNS_MAX = 3;
 const KEYS = '/etcdctl-check-datascale/';
 

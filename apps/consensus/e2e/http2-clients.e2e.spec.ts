@@ -9,10 +9,13 @@ import { TestCluster } from './test-cluster';
 
 const { Put, Range } = serviceDefinition('etcdserverpb.KV');
 const REQUESTS = 200;
-/** Value that needs many frames and several credits in both directions. */
+/** Value large enough to need many HTTP/2 frames and several flow-control window updates in each direction. */
 const LARGE = Buffer.alloc(1_000_000, 'x');
 
-/** Puts and reads a value with grpcio, and opens a watch. Arguments: address, file of the authority or nothing. */
+/**
+ * Python script that uses grpcio to put and read a value and to open a watch. Its arguments are the server address and the CA file (empty
+ * for plaintext).
+ */
 const PYTHON_CLIENT = `
 import grpc, sys
 address, ca = sys.argv[1:]
@@ -59,7 +62,10 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-/** Returns the client address for a scheme. TLS uses the port that the test cluster plans for HTTP. */
+/**
+ * Returns the member's client address for `http` or `https`. The TLS listener borrows the port that the test cluster reserves as
+ * `ports.http`.
+ */
 function address(scheme: string, host = '127.0.0.1'): string {
   const ports = cluster.members[0]?.ports;
   return `${host}:${scheme === 'http' ? ports?.client : ports?.http}`;

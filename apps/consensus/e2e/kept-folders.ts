@@ -149,7 +149,7 @@ export class Keeper {
   }
 }
 
-/** Returns a value as short text. Replaces all dots at the end with a plus sign and the number of dots. For example, `7....` becomes `7+4`. */
+/** Abbreviates a value by replacing its trailing dots with their count: `7....` becomes `7+4`. */
 function folded(value: Buffer): string {
   return value.toString().replace(/\.+$/, (dots) => `+${dots.length}`);
 }

@@ -1,7 +1,7 @@
 import type { etcdserverpb } from '@synod/messages';
 import fc from 'fast-check';
 
-/** Random call to the etcd API. `back` is the distance from the latest revision to the revision in the call. */
+/** Random call to the etcd API. The call refers to the latest revision minus `back`. */
 export type Call =
   | { readonly kind: 'range'; readonly request: etcdserverpb.RangeRequest; readonly back: number | undefined }
   | { readonly kind: 'put'; readonly request: etcdserverpb.PutRequest }
@@ -32,7 +32,7 @@ const flag = fc.constantFrom(false, false, true);
 const small = fc.constantFrom(0, 0, 1, 2, 3, -1);
 
 const plainRange = ranged(fc.record({ key, keysOnly: flag, countOnly: flag, limit: small }));
-/** Random request that reads a key. The revision in the request is already compacted, or does not exist yet. */
+/** Generator of read requests for a compacted or future revision. */
 const strangeRange = fc.record({ key: someKey, revision: fc.constantFrom('1', '999999') });
 /** Random read that sorts by key. Keys are unique, so only one order is correct. */
 const sortedRange = ranged(
@@ -93,7 +93,7 @@ const { txn } = fc.letrec<{ txn: etcdserverpb.TxnRequest; operation: etcdserverp
 }));
 const leaseId = fc.constantFrom('71', '72', '79');
 
-/** Random calls. They use few keys and few leases, so that the calls affect each other. */
+/** Random calls that share a small set of keys and leases, so that they often interact. */
 export const calls: fc.Arbitrary<Call> = fc.oneof(
   {
     weight: 6,

@@ -18,9 +18,12 @@ const MB = 1_000_000;
 const MISSED_BYTES = 170 * MB;
 /** Number of bytes written while a member receives a snapshot. The member keeps them in memory until it has installed the snapshot. */
 const MEANWHILE_BYTES = 20 * MB;
-/** Time limit for a member to receive everything that it missed. It only ends a test that hangs. */
+/** Time limit for a member to catch up. It only guards against a hanging test. */
 const CATCH_UP_MS_MAX = 400_000;
-/** Permitted memory growth of a member, in kB. A leader needs 84,000 kB for log entries and for unsent messages to a suspended member. */
+/**
+ * Maximum growth of a member's memory use, in kB. A leader normally needs 84,000 kB for log entries and for messages queued for a suspended
+ * member.
+ */
 const GROWTH_MAX_KB = 130_000;
 
 const channels = new GrpcChannels();

@@ -82,8 +82,8 @@ export class TestMember {
   }
 
   /**
-   * Ends the process with a signal.
-   * @returns the exit code; null if the signal ended the process
+   * Sends a signal to the process and waits for it to exit.
+   * @returns the exit code; null if the signal killed the process
    */
   async kill(signal: 'SIGTERM' | 'SIGKILL'): Promise<number | null> {
     return this.process?.end(signal) ?? 0;

@@ -259,7 +259,7 @@ function serialNumber({ ports }: TestMember): Promise<string> {
   });
 }
 
-/** Reads a page over HTTPS. */
+/** Fetches a URL over HTTPS. */
 async function page(url: string, options: RequestOptions): Promise<string> {
   const [response] = (await once(get(url, options), 'response')) as [IncomingMessage];
   return text(response);

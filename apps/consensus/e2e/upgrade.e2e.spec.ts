@@ -71,7 +71,7 @@ class Writer {
   }
 }
 
-/** Restarts members with another program, one after the other. */
+/** Performs a rolling restart of members with a different executable. */
 async function roll(writer: Writer, program: string, members = cluster.members): Promise<void> {
   for (const member of members) {
     await member.kill('SIGTERM');
@@ -83,7 +83,7 @@ async function roll(writer: Writer, program: string, members = cluster.members):
   }
 }
 
-/** Checks that every member has all acknowledged writes and the contents of the saved data folders. */
+/** Checks that every member has all acknowledged writes, and all data from before the upgrade. */
 async function expectAll(kept: KeptFolders, written: number): Promise<void> {
   for (const member of cluster.members) {
     const range = { key: bytes('written/'), rangeEnd: bytes('written0') };
@@ -97,7 +97,7 @@ async function expectAll(kept: KeptFolders, written: number): Promise<void> {
   }
 }
 
-/** Returns the number of keys that a client finds before all keys of the tests. The cluster's own keys are there until the upgrade is complete. */
+/** Counts the client-visible keys that sort before the test keys. Synod's internal keys appear in this range until the upgrade is complete. */
 async function foreignKeys({ address }: TestMember): Promise<number> {
   const range = { key: bytes('\0'), rangeEnd: bytes('a'), countOnly: true };
   return Number((await channels.callUnary(address, KV.Range, range, { deadlineMs: 20_000 })).count);

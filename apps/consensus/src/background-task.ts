@@ -13,7 +13,7 @@ export interface BackgroundTask {
   lead?(): void;
   /** Ends the part of the task that runs only on the leader. Has no effect if this member does not lead. */
   resign?(): void;
-  /** Ends the task for good. `resign` is always called first. */
+  /** Stops the task permanently. `resign` is always called first. */
   stop?(): void;
 }
 
@@ -22,7 +22,7 @@ export class BackgroundTasks implements Required<BackgroundTask> {
   private readonly tasks: BackgroundTask[] = [];
   private isLeading = false;
 
-  /** Whether this member is the leader. If so, the leader's part of each task is running. */
+  /** Whether this member is the leader, and therefore runs the leader-only background work. */
   get leads(): boolean {
     return this.isLeading;
   }

@@ -202,7 +202,7 @@ export class CoordinationHost {
 
   /**
    * Reads a range of keys.
-   * @param serializable true to read this member's state at once. The result may be outdated, but the read needs no leader.
+   * @param serializable true to read this member's local state without contacting the leader; the result may be stale
    */
   async range(request: RangeRequest, serializable = false, caller: Caller = 'client'): Promise<RangeResult> {
     checkOperation(request, 'client', this.limits);
@@ -262,7 +262,10 @@ export class CoordinationHost {
     return read(this.machine.authSpace, this.options.store);
   }
 
-  /** Sends a change of the cluster's members to the leader. @returns the configuration after the change */
+  /**
+   * Sends a membership change to the leader.
+   * @returns the configuration after the change
+   */
   async changeMembers(operation: MemberOperation): Promise<GroupConfiguration> {
     const { refusal, configuration } = await this.access.ask({ kind: 'change-members', operation });
     if (refusal !== undefined) throw new EtcdError(refusal);

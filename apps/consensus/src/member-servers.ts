@@ -11,7 +11,7 @@ import { addJsonRoutes } from './services/json-routes';
 
 /** Maximum time that the service waits for unfinished calls before it stops. */
 const DRAIN_MS = 1_000;
-/** Maximum number of unsent bytes on a stream of a client. It is small, because there may be thousands of watches. */
+/** Maximum number of unsent bytes per client stream. The limit is low to bound memory use with thousands of watch streams. */
 const CLIENT_QUEUE_BYTES_MAX = 256 * 1024;
 
 interface ServerPorts {
@@ -71,7 +71,7 @@ export class MemberServers {
     };
   }
 
-  /** Starts the servers for monitoring and for the other members. */
+  /** Starts the monitoring server and the peer server. */
   async listen(): Promise<void> {
     const { http, peers } = this.config;
     for (const { address, tls } of http) await this.status.listen(address, tls ? this.clientTls : undefined);

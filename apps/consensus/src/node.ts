@@ -28,7 +28,7 @@ export class ConsensusNode {
   readonly tasks = new BackgroundTasks();
   readonly membership: Membership;
   readonly host: CoordinationHost;
-  /** Coordination client for code in this process. It can write the cluster's own keys. */
+  /** In-process coordination client. It may write Synod's internal keys. */
   readonly coordination: Coordination;
   readonly timestamps: TimestampService;
   private readonly links: LeaderLinks;

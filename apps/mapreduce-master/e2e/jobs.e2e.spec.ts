@@ -42,7 +42,7 @@ async function startWorker(name: string): Promise<void> {
   await worker.logged('a session with a master began');
 }
 
-/** Writes some hundred documents of pseudo-random words. The documents are the same in every run, and a few have unusual names or contents. */
+/** Writes a few hundred documents of pseudo-random words. The documents are the same in every run, and some have unusual names or contents. */
 function writeInput(): void {
   let state = 42;
   const below = (bound: number): number => (state = (Math.imul(state, 1_103_515_245) + 12_345) >>> 0) % bound;

@@ -59,7 +59,7 @@ export function bundleService(node: MasterNode): Pick<ServiceHandlers<'synod.map
   };
 }
 
-/** Rejects calls from other machines, because clients do not log in. */
+/** Rejects calls from other machines. The master does not authenticate clients, so it trusts only local ones. */
 function refuseRemote({ peer }: CallContext): void {
   if (isLoopbackPeer(peer)) return;
   throw new SynodError(

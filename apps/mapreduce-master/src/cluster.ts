@@ -46,7 +46,7 @@ export class ClusterMembership {
   }
 }
 
-/** Store of a master without a cluster. Every read fails. */
+/** Placeholder store for a master that runs without a cluster. Every read fails. */
 export const noStore: SnapshotStore = {
   openSnapshot: () => Promise.reject(standalone()),
   rows: () => {

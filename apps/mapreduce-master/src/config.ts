@@ -29,7 +29,7 @@ const SETTINGS = {
   }),
 };
 
-/** Difference between the default HTTP port and the client port. */
+/** Offset added to the client port to get the default HTTP port. */
 const HTTP_PORT_OFFSET = 1_000;
 
 export type Config = ReturnType<typeof readConfig>;

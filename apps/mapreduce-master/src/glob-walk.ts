@@ -17,7 +17,7 @@ export interface InputFiles {
 }
 
 const FILES_MAX = 1_000_000;
-/** Maximum number of concurrent system calls for file sizes. */
+/** Maximum number of concurrent `stat` calls. */
 const STATS_AT_ONCE = 32;
 
 /**
@@ -90,7 +90,7 @@ function kindOf(entry: { isFile(): boolean; isDirectory(): boolean }): 'file' | 
   return entry.isFile() ? 'file' : entry.isDirectory() ? 'folder' : 'other';
 }
 
-/** Returns the kind of file to which a link leads. If the target does not exist, returns `other`. */
+/** Returns the file type of a symbolic link's target, or `other` if the target does not exist. */
 async function targetKind(path: Buffer): Promise<'file' | 'folder' | 'other'> {
   try {
     return kindOf(await stat(path));

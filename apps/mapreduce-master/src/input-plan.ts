@@ -17,7 +17,7 @@ export type InputSplit =
       readonly readTs: bigint;
       readonly start: Buffer;
       readonly end: Buffer;
-      /** Keys of the split. If there are more than `KEYS_MAX`, the list is empty, and the worker scans the range. */
+      /** Keys in this input split. Empty if the split has more than `KEYS_MAX` keys; the worker then scans the key range instead. */
       readonly keys: readonly Buffer[];
     };
 
@@ -42,7 +42,7 @@ export interface SnapshotStore {
 /** Input size for which one reducer is enough. */
 const BYTES_PER_PARTITION = 16 * 1024 * 1024;
 const PARTITIONS_MAX = 256;
-/** Maximum number of keys that the master lists for a split. For a larger split, the worker scans the key range. */
+/** Maximum number of keys that the master lists explicitly in an input split. For a larger split, the worker scans the key range. */
 const KEYS_MAX = 64;
 
 /**

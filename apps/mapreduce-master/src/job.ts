@@ -4,9 +4,9 @@ import type { InputPlan, InputSplit } from './input-plan';
 import type { JobSpec } from './job-spec';
 import type { OutputFolder } from './output-folder';
 
-/** The whole job fails if one task fails this many times. */
+/** Number of failures of a single task after which the whole job fails. */
 const ATTEMPTS_MAX = 4;
-/** A job can fail if one map output is lost more than this number of times. */
+/** Number of times that the same map output may be lost before the job is allowed to fail. */
 const OUTPUTS_LOST_MAX = 5;
 
 type Stage =

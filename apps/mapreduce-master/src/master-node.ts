@@ -32,7 +32,7 @@ export interface MasterParts {
   readonly random: Random;
   readonly log: Log;
   readonly store: SnapshotStore;
-  /** Folder with a list of temporary folders. The master removes these after a crash. */
+  /** Folder in which the master records the paths of temporary job output, so that it can clean up after a crash. */
   readonly notes: string;
   readonly times: MasterTimes;
   /** Called after an unexpected error. Must end the process. */
@@ -41,7 +41,10 @@ export interface MasterParts {
 
 /** Interval at which the master checks for silent workers. */
 const WATCH_US = 500_000;
-/** The master skips a check for silent workers if the check is late by more than this time. */
+/**
+ * Timer delay above which the master assumes that its own process was paused. It then skips one check for worker timeouts, because messages
+ * from workers may still be unread.
+ */
 const STALL_US = 1_000_000;
 /** Maximum number of running jobs. Further jobs are rejected. */
 const RUNNING_MAX = 64;

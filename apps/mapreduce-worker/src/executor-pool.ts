@@ -87,7 +87,10 @@ export class ExecutorPool {
     for (const { process } of this.slots) process.kill();
   }
 
-  /** Starts another executor if attempts wait that the starting executors will not take. An idle worker therefore has no executors. */
+  /**
+   * Starts another executor if the pool has room and more attempts are queued than executors are starting up. Executors are started only on
+   * demand.
+   */
   private grow(): void {
     const starting = this.slots.filter(({ ready }) => !ready).length;
     if (this.queue.length > starting && this.slots.length < this.options.slots) this.slots.push(this.newSlot());

@@ -6,7 +6,7 @@ export interface ExecutorOptions {
   readonly entry: string;
   /** Addresses of the consensus members, for attempts that read the store. */
   readonly consensus: readonly string[];
-  /** File with user and password for the store. Required if the cluster checks users. */
+  /** File with the user name and password for the store. Required if the cluster has authentication enabled. */
   readonly credentialsFile?: string | undefined;
   readonly heapMb: number;
 }
@@ -26,8 +26,8 @@ export class ExecutorProcess {
   bundle: string | undefined;
 
   /**
-   * @param report function that is called for every report of the executor
-   * @param exited function that is called once, after the process has ended or could not start. The function receives the reason as text
+   * @param report called for every report from the executor
+   * @param exited called once, with the reason as text, when the process exits or fails to start
    */
   constructor(options: ExecutorOptions, report: (report: ExecutorReport) => void, exited: (how: string) => void) {
     this.child = fork(

@@ -37,7 +37,7 @@ export interface WorkerIdentity {
   readonly slots: number;
 }
 
-/** Shortest time before the worker connects to a master again. */
+/** Minimum delay before the worker reconnects to a master. */
 const RECONNECT_MIN_US = 50_000;
 const RECONNECT_MAX_US = 250_000;
 /** Interval of heartbeats until the master specifies another interval. */

@@ -26,7 +26,7 @@ const SERVICE = 'mapreduce-worker';
 const FORMAT = 1;
 /** Maximum size of the send queue for one reducer. */
 const SHUFFLE_QUEUE_BYTES = 4 * 1024 * 1024;
-/** Number of attempts after which an executor is replaced by a new one. */
+/** Number of task attempts that an executor runs before it is replaced. */
 const ATTEMPTS_PER_EXECUTOR = 1_000;
 
 /** Starts a MapReduce worker, which runs tasks in child processes and sends map outputs to reducers. */

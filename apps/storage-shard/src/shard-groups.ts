@@ -3,7 +3,7 @@ import type { GroupBootstrap, GroupId } from '@synod/groups';
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 
-/** First byte of all keys of shards in the node's store. 0x00 and 0x01 are used for other data. */
+/** Prefix byte of all shard keys in the node's store. 0x00 and 0x01 are used for other data. */
 const SHARD_ROWS = 0x02;
 
 /** Returns the id of a shard's Paxos group. */

@@ -48,7 +48,10 @@ export class CommitDriver {
   private cancels: Cancel[] = [];
   private abandoned = false;
 
-  /** @param finished called when this commit needs no further work */
+  /**
+   * Creates the driver that commits one transaction attempt.
+   * @param finished called when this commit needs no further work
+   */
   constructor(
     private readonly ports: DriverPorts,
     private readonly attempt: TxnAttempt,

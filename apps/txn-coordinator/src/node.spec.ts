@@ -20,7 +20,7 @@ const SHARDS = 8;
 const keyAt = (shard: number): string => {
   for (let index = 0; ; index++) if (shardOf(Buffer.from(`k${index}`), SHARDS) === shard) return `k${index}`;
 };
-/** Two shards, and one key of each. `firstKey` is smaller than `secondKey`. */
+/** Two shards, and one key in each. `firstKey` sorts before `secondKey`. */
 const [[first, firstKey], [second, secondKey]] = [0, 1]
   .map((shard) => [shard, keyAt(shard)] as const)
   .sort(([, a], [, b]) => (a < b ? -1 : 1)) as unknown as [[number, string], [number, string]];

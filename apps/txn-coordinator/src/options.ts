@@ -14,9 +14,9 @@ export interface CoordinatorOptions {
   readonly tickUs: number;
   /** Maximum number of times that a decision is sent again. */
   readonly retriesMax: number;
-  /** Maximum number of open transactions of simple clients such as grpcurl. Further transactions fail with `overloaded`. */
+  /** Maximum number of open server-side transaction sessions, which clients such as grpcurl use. Further sessions fail with `overloaded`. */
   readonly sessionsMax: number;
-  /** Maximum time between two calls in a transaction of a simple client. After a longer pause, the coordinator drops the transaction. */
+  /** Idle timeout of a transaction session. The coordinator drops the transaction if the client makes no call for this long. */
   readonly sessionIdleUs: number;
 }
 

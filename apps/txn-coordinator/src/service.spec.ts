@@ -8,7 +8,10 @@ const NAME = 'txn-coordinator-1/'.padEnd(50, 'a');
 const { Begin, Get, Put, Commit, Outcome } = serviceDefinition('synod.txn.v1.TransactionCoordinator');
 const options = { deadlineMs: 10_000 };
 
-/** Starts a real gRPC server on a free port. The functions in `thin` provide the answers. */
+/**
+ * Starts a real gRPC server for the coordinator service on a free port.
+ * @param thin stubs that answer the calls
+ */
 async function served(thin: Partial<ThinTransactions>) {
   const server = new GrpcServer({ log: silentLog, fault: () => undefined });
   server.addService('synod.txn.v1.TransactionCoordinator', coordinatorService(thin as ThinTransactions));

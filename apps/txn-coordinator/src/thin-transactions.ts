@@ -13,7 +13,7 @@ import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
 import type { Commits } from './commits';
 import type { CoordinatorOptions } from './options';
 
-/** Result of a committed transaction of a simple client. */
+/** Result of a commit for a thin client such as grpcurl. */
 export interface ThinCommit {
   /** Timestamp at which the transaction took effect. */
   readonly commitTs: Timestamp;
@@ -33,7 +33,7 @@ interface Session {
 
 const READ_TIMEOUT_US = 10_000_000;
 
-/** Open transactions of simple clients such as grpcurl. The coordinator keeps the writes of these transactions in memory until the commit. */
+/** Server-side transaction sessions, for clients such as grpcurl. The coordinator buffers each session's writes in memory until the commit. */
 export class ThinTransactions {
   private readonly sessions = new Map<string, Session>();
   private cancelSweep: Cancel | undefined;

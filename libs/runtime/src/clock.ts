@@ -7,8 +7,8 @@ export type Cancel = () => void;
  */
 export interface Clock {
   /**
-   * Returns the microseconds since a fixed moment. Never decreases. The clock may run slightly too fast or too slow. Leases tolerate this
-   * up to a configured limit.
+   * Returns monotonic time in microseconds, from an arbitrary origin. The clock may drift slightly; leases tolerate drift up to a
+   * configured limit.
    */
   monotonicUs(): number;
   /** Returns the milliseconds since 1970-01-01 UTC. The value may jump forwards or backwards when the system clock is set. */

@@ -28,8 +28,8 @@ export interface Disk {
   /** Renames a file atomically. An existing file with the new name is replaced. Rejects with `ENOENT` if the file `from` is missing. */
   rename(from: string, to: string): Promise<void>;
   /**
-   * Syncs the names of all files and folders directly inside `folder`. Until this call succeeds, a power failure can undo the creation,
-   * removal or renaming of these files and folders.
+   * Makes the directory entries of `folder` durable. Until this call succeeds, a power failure can undo the creation, removal or renaming
+   * of an entry.
    */
   syncDirectory(folder: string): Promise<void>;
 }

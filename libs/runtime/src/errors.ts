@@ -34,7 +34,7 @@ export class SynodError extends Error {
   constructor(
     readonly kind: ErrorKind,
     message: string,
-    /** Further data of the error. `hint` is the address or node to try instead, for `not-leader` and `wrong-shard`. */
+    /** Details of the error. For `not-leader` and `wrong-shard`, `hint` is the address or node to try instead. */
     readonly details: { readonly hint?: string; readonly cause?: unknown } = {},
   ) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -42,9 +42,9 @@ export class SynodError extends Error {
   }
 }
 
-/** Error that ends a node because its cluster has removed it. This is no failure: the node did what the operator wanted. */
+/** Error that stops a node after its removal from the cluster. Counts as a normal exit, because the operator asked for the removal. */
 export class NodeRemoved extends SynodError {
-  /** @param where group or cluster that removed the node */
+  /** @param where name of the group or cluster from which the node was removed */
   constructor(nodeId: string, where: string) {
     super(
       'failed-precondition',

@@ -12,7 +12,7 @@ const SCRATCH_BYTES = 4_096;
 /** Maximum size of a buffer that is kept for the next record, in bytes. */
 const SCRATCH_BYTES_MAX = 1 << 20;
 
-/** Buffer of the last finished record. The next record uses the same buffer, because thousands of records are built each second. */
+/** Buffer left over from the last finished record. The next record reuses it to avoid an allocation. */
 let spare: Scratch | undefined;
 
 /** Builds a record from its fields, one after the other. Integers are big-endian. A varint stores seven bits in each byte. */
@@ -88,8 +88,8 @@ export class ByteWriter {
   }
 
   /**
-   * Returns the record without copying it. The next `ByteWriter` overwrites these bytes, so the caller must copy them at once, for example
-   * by writing them to a store. The writer cannot be used afterwards.
+   * Returns the record as a view of a shared buffer. The next `ByteWriter` reuses that buffer, so the caller must copy the bytes
+   * immediately, for example by writing them to a store. This writer cannot be used afterwards.
    */
   lend(): Buffer {
     const { bytes, lent } = this.scratch;
@@ -172,7 +172,7 @@ export class ByteReader {
     return this.bytes.subarray(start, start + length);
   }
 
-  /** True if all bytes were read. A record from an older release may lack the last fields. */
+  /** Whether all bytes have been read. Decoders use this to detect a record from an older release, which may lack the last fields. */
   get isAtEnd(): boolean {
     return this.offset === this.bytes.length;
   }

@@ -50,13 +50,13 @@ const BACKOFF_MIN_US = 50_000;
 /** Maximum pause before reconnecting, in microseconds. A longer pause would turn a short network failure into an outage. */
 const BACKOFF_MAX_US = 250_000;
 
-/** Interval at which a server sends a sign of life on a connection, while it handles a request of this connection. */
+/** Interval at which a server sends keep-alive messages on a connection that has a request in progress. */
 const SIGN_US = 200_000;
 /** Interval at which a client checks whether it has heard from the server since the last check. */
 const CHECK_US = 250_000;
-/** Number of consecutive checks without a message after which the client gives up the connection. */
+/** Number of consecutive liveness checks without a message from the server, after which the client closes the connection. */
 const SILENT_CHECKS_MAX = 4;
-/** Id of a response that answers no request. The server sends such a response as a sign of life. */
+/** Request id that marks a response as a heartbeat from the server, rather than the answer to a request. */
 const NO_REQUEST = 0;
 
 /** Maximum number of requests that wait for a response. Further requests fail with `overloaded`. */
@@ -71,12 +71,11 @@ interface Waiting<Res> {
 /**
  * Client that sends requests to one node. All requests share one connection, which the first request opens.
  *
- * A suspended process neither answers nor closes its connections. Invariant `silence-ends-a-request`: a server that handles a request sends a
- * sign of life every `SIGN_US`. If a client waits for a response and hears nothing for about 1 s, the client closes the connection. A
- * request can take much longer, as long as the server is alive.
+ * Invariant `silence-ends-a-request`: the server sends a heartbeat every `SIGN_US` while it handles a request. A waiting client closes the
+ * connection after about 1 s of silence. This detects a suspended server, whose connections stay open, and still allows long requests.
  *
- * If the connection breaks, all requests that wait for a response fail with `outcome-unknown`. New requests fail with `unavailable` for 50
- * to 250 ms. After this pause, the next request opens a new connection.
+ * If the connection breaks, all pending requests fail with `outcome-unknown`. New requests fail with `unavailable` for 50 to 250 ms. After
+ * this pause, the next request opens a new connection.
  */
 export class RequestStream<Req, Res extends { readonly kind: string }> {
   private connection: Connection<Numbered<Req>> | undefined;
@@ -101,8 +100,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     private readonly protocol: RequestProtocol<Req, Res>,
     readonly address: string,
     /**
-     * Whether a silent server ends its requests. Use false if the caller notices in another way that the server is gone, because a server
-     * that is only busy can be silent, too.
+     * Whether pending requests fail when the server stops responding. This can mistake a busy server for a dead one, so use false if the
+     * caller has its own failure detector.
      */
     private readonly endsAtSilence = true,
   ) {}
@@ -158,7 +157,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     return this.connection;
   }
 
-  /** Checks regularly that the server is alive, as long as it owes an answer. */
+  /** Periodically checks that the server is alive while a request is unanswered. */
   private checkLater(): Cancel {
     this.silentChecks = 0;
     const check = (): void => {
@@ -205,8 +204,7 @@ const SIGN_OF_LIFE = { kind: 'error', error: { kind: 'unavailable', message: '' 
 
 /**
  * Accepts connections for a request protocol. Calls `handle` for each request, and sends back the returned response or the thrown error.
- * @param options.inflightMax maximum number of requests that are handled at once, over all connections; further requests fail with
- * `overloaded`
+ * @param options.inflightMax maximum number of concurrent requests across all connections; further requests fail with `overloaded`
  * @param options.failed called with every thrown error that is not a `SynodError`
  */
 export function serveRequests<Req, Res extends { readonly kind: string }>(

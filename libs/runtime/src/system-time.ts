@@ -10,7 +10,10 @@ export const systemClock: Clock = {
 /** Maximum delay that `setTimeout` accepts, in milliseconds; about 24 days. A longer delay needs several timeouts. */
 const LEG_MS_MAX = 2 ** 31 - 1;
 
-/** Timers of Node's event loop. A delay of 0 uses `setImmediate`. Other delays use `setTimeout`, several times if needed. */
+/**
+ * Timers backed by Node's event loop. A delay of 0 uses `setImmediate`. Other delays use `setTimeout`, which is re-armed until the full
+ * delay has passed.
+ */
 export const systemTimers: Timers = {
   after(delayUs: number, run: () => void): Cancel {
     if (delayUs <= 0) {

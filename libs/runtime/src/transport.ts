@@ -54,8 +54,8 @@ export interface ConnectionHandler<In> {
 /** Interface to the network. A transport never reconnects by itself; the owner of the connection decides whether to connect again. */
 export interface Transport {
   /**
-   * Connects to the node at `address` (`host:port`), and returns at once. Messages wait in a bounded queue until the connection is open. If
-   * the node cannot be reached, the transport calls `closed`.
+   * Starts connecting to the node at `address` (`host:port`), and returns immediately. Messages wait in a bounded queue until the
+   * connection is open. If the node cannot be reached, the transport calls `closed`.
    */
   connect<Up, Down>(protocol: Protocol<Up, Down>, address: string, handler: ConnectionHandler<Down>): Connection<Up>;
   /**

@@ -21,7 +21,8 @@ export interface Figures {
 }
 
 /**
- * Measures several systems in rounds, so that other work on the machine affects all of them. The first round is a warm-up.
+ * Benchmarks several systems in alternating rounds, so that background load on the machine affects them evenly. The first round is a
+ * warm-up.
  * @param say prints a line of progress
  */
 export async function inTurns(
@@ -45,7 +46,7 @@ export async function inTurns(
   }));
 }
 
-/** Formats the results of a benchmark as a table. The first result has the ratio 1. */
+/** Formats benchmark results as a table. The `ratio` column shows throughput relative to the first result. */
 export function ratioTable(figures: readonly Figures[]): string {
   const [first] = figures;
   const rows = figures.map(({ name, perSecond, p50Ms, p99Ms }) => [
@@ -70,7 +71,10 @@ export function table(rows: readonly (readonly string[])[]): string {
     .join('\n');
 }
 
-/** Keeps `inflight` operations going for `seconds`. Fails on the first failed operation, because a measurement with errors is worthless. */
+/**
+ * Runs `operation` in `inflight` concurrent loops for the given number of seconds. Rejects on the first failure, because errors would
+ * invalidate the measurement.
+ */
 export async function closedLoop(inflight: number, seconds: number, operation: () => Promise<void>): Promise<Sample> {
   const latenciesMs: number[] = [];
   const startedAt = performance.now();

@@ -7,7 +7,7 @@ const DEADLINE_MS = 5_000;
 const PUTS = 200;
 const PUTS_AT_ONCE = 16;
 
-/** Shows the API of etcd: put, get, watch, lease, lock. */
+/** Demonstrates the etcd API: put, get, watch, lease and lock. */
 export async function showCoordination(
   report: Report,
   endpoints: readonly string[],

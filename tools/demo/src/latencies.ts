@@ -1,6 +1,6 @@
 interface Operation {
   readonly startedAt: number;
-  /** `Infinity` while the operation runs. */
+  /** End time of the operation; `Infinity` while it is still running. */
   endedAt: number;
 }
 
@@ -19,7 +19,7 @@ export class Latencies {
     return result;
   }
 
-  /** Returns the figures of the operations that ended after the time `since`. */
+  /** Returns the count, throughput and latency percentiles of the operations that ended after `since`. */
   figures(since: number): Figures {
     const now = performance.now();
     const sorted = this.operations
@@ -36,7 +36,7 @@ export class Latencies {
     };
   }
 
-  /** Returns the longest latency, in whole milliseconds, of the operations that ended after the time `since` or still run. */
+  /** Returns the longest latency in whole milliseconds. Considers operations that are still running or that ended after the time `since`. */
   longest(since: number): number {
     const now = performance.now();
     const recent = this.operations.filter(({ endedAt }) => endedAt > since);
@@ -44,7 +44,7 @@ export class Latencies {
   }
 }
 
-/** Returns the rate and the median latency in words. */
+/** Formats the throughput and median latency as text. */
 export function speed({ operationsPerSecond, p50Ms }: Figures): string {
   return `${operationsPerSecond} per second, half of them within ${Math.round(p50Ms)} ms`;
 }

@@ -77,7 +77,7 @@ async function run(report: Report, cluster: DemoCluster, input: string | undefin
   }
 }
 
-/** Removes the cluster's processes and files whenever the demo ends. */
+/** Installs handlers that stop the cluster's processes and delete its files, no matter how the demo ends. */
 function removeOnEnd(cluster: DemoCluster, screen: Screen): { remove(): Promise<void>; stopping: boolean } {
   let removing: Promise<void> | undefined;
   const state = {

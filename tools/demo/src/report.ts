@@ -2,35 +2,35 @@ import { rounded } from './latencies';
 import type { Progress, Screen } from './screen';
 import { type Chapter, NEXT, NEXT_COMMAND } from './story';
 
-/** One check, with the observed value. */
+/** Result of one of the demo's checks, including the observed value. */
 export interface Check {
   readonly name: string;
   readonly ok: boolean;
   readonly detail: string;
 }
 
-/** One part of the demo, with its figures. */
+/** Name, duration and measurements of one phase of the demo. */
 export interface Phase {
   readonly name: string;
   readonly seconds: number;
   readonly [figure: string]: number | string;
 }
 
-/** Collects the checks and figures of the demo, and tells them as a story. */
+/** Collects the demo's check results and measurements, and prints its progress. */
 export class Report {
   readonly checks: Check[] = [];
   readonly phases: Phase[] = [];
-  /** For each killed process: the consequences. */
+  /** Observed effects of killing each process, by process id. */
   private readonly kills = new Map<string, string[]>();
 
   constructor(private readonly screen: Screen) {}
 
-  /** Prints what has happened. */
+  /** Prints an indented progress message. */
   say(text: string): void {
     this.screen.print(`  ${text}`);
   }
 
-  /** Shows a live line until `work` ends. */
+  /** Shows a live progress line until `work` settles. */
   during<T>(work: Promise<T>, progress: () => Progress): Promise<T> {
     return this.screen.during(work, progress);
   }
@@ -41,7 +41,7 @@ export class Report {
     this.say(`${this.screen.colors.yellow(`Killed ${id}`)} ${when}`);
   }
 
-  /** Prints a consequence of the kill of process `id`, now and again in the summary. */
+  /** Prints an effect of killing the process `id`, and saves it for the final summary. */
   consequence(id: string, text: string): void {
     this.kills.get(id)?.push(text);
     this.say(`→ ${text}`);
@@ -56,8 +56,8 @@ export class Report {
   }
 
   /**
-   * Runs a phase and measures its time.
-   * @param run returns the figures of the phase
+   * Runs one phase of the demo and measures its duration.
+   * @param run performs the phase and returns its statistics
    */
   async phase({ name, introduction }: Chapter, run: () => Promise<Record<string, number | string>>): Promise<void> {
     this.screen.print(`\n${this.screen.colors.bold(`${this.phases.length + 1}. ${name}`)}`);
@@ -72,7 +72,7 @@ export class Report {
     return this.checks.length > 0 && this.checks.every((check) => check.ok);
   }
 
-  /** Prints whether all checks hold, the consequences of each kill, and the next command to try. */
+  /** Prints the demo's summary: the check results, the effects of each process kill, and a command to try next. */
   summary(): void {
     const { bold, cyan, green, red } = this.screen.colors;
     const failed = this.checks.filter(({ ok }) => !ok);

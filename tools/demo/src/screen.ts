@@ -4,14 +4,14 @@ import { createColors } from 'picocolors';
 
 const BAR_WIDTH = 20;
 
-/** State of a long operation, for the live line. */
+/** Progress of a long operation, as shown in the progress bar. */
 export interface Progress {
   readonly done: number;
   readonly total: number;
   readonly text: string;
 }
 
-/** Prints lines of text. On a terminal, the text has colours, and a live line below it shows progress. `NO_COLOR` turns the colours off. */
+/** Prints lines of text. On a terminal, uses colours and shows a progress bar below the text. `NO_COLOR` turns the colours off. */
 export class Screen {
   readonly colors: ReturnType<typeof createColors>;
   private live: SingleBar | undefined;
@@ -29,7 +29,7 @@ export class Screen {
     this.live?.start(1, 0);
   }
 
-  /** Shows a live line until `work` ends. Calls `progress` ten times a second. */
+  /** Shows a progress bar until `work` settles. Polls `progress` ten times a second. */
   async during<T>(work: Promise<T>, progress: () => Progress): Promise<T> {
     if (this.closed) return work;
     const format = (): string => {
@@ -47,7 +47,7 @@ export class Screen {
     }
   }
 
-  /** Removes the live line, and ignores all later text. */
+  /** Removes the progress line from the terminal and suppresses all further output. */
   close(): void {
     this.live?.stop();
     this.live = undefined;

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 
 /** Expected results of word count and inverted index, computed without any code of Synod. */
 export interface Reference {
-  /** Number of occurrences of each word, in decimal. */
+  /** Number of occurrences of each word, as a decimal string. */
   readonly wordCount: ReadonlyMap<string, string>;
   /** For each word: sorted names of the documents that contain it, separated by commas. */
   readonly index: ReadonlyMap<string, string>;

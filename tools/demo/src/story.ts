@@ -1,4 +1,4 @@
-/** One part of the story: its title, and what is about to happen. */
+/** Chapter of the demo, with a title and an introduction. */
 export interface Chapter {
   readonly name: string;
   readonly introduction: string;

@@ -82,7 +82,10 @@ export async function showTransfers(report: Report, cluster: DemoCluster): Promi
   };
 }
 
-/** Returns the rate and latency of the last second, and the processes that are dead now. */
+/**
+ * Returns the progress of the bank transfers, including throughput and latency over the last second and the processes that are currently
+ * down.
+ */
 function progressOf(cluster: DemoCluster, { acknowledged }: Ledger, latencies: Latencies): Progress {
   const { operationsPerSecond, p50Ms } = latencies.figures(performance.now() - 1000);
   const latency = operationsPerSecond === 0 ? 'no answer' : `latency ${Math.round(p50Ms)} ms`;
@@ -144,7 +147,10 @@ async function work(
   }
 }
 
-/** @returns whether the transfer took effect */
+/**
+ * Transfers money between two accounts in one transaction.
+ * @returns whether the transfer took effect
+ */
 async function transfer(
   client: SynodClient,
   from: string,
@@ -191,7 +197,7 @@ interface Verdict {
   readonly detail: string;
 }
 
-/** Kills the consensus leader during the transfers, and restarts the killed process later. Then does the same with a storage node. */
+/** Kills the consensus leader while the bank transfers run, and restarts it later. Then does the same with a storage node. */
 async function trouble(
   report: Report,
   cluster: DemoCluster,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { finished, freePorts, LoggedProcess, type RunOptions, WORKSPACE } from '@synod/harness';
 
-/** Maximum size of the installed package with everything that it needs, in MB. */
+/** Maximum size of the installed package including its dependencies, in MB. */
 const SIZE_MAX_MB = 80;
 const NPM_INSTALL = ['install', '--no-audit', '--no-fund', '--loglevel=error'];
 
@@ -19,7 +19,7 @@ async function run(command: string, args: readonly string[], options: RunOptions
 
 const read = (file: string): string => readFileSync(path.join(folder, file), 'utf8');
 
-/** Returns the code blocks of a text that are marked as TypeScript, without the stars of a comment. */
+/** Extracts the TypeScript code blocks from a text. Strips the leading asterisks from blocks inside doc comments. */
 function codeIn(text: string): string[] {
   return [...text.matchAll(/^( *\* )?```ts\n([\s\S]*?)^(?: *\* )?```$/gm)].map(([, , code = '']) =>
     code.replaceAll(/^ *\* ?/gm, ''),
@@ -32,14 +32,14 @@ function program(name: string, source: string): string {
   return name;
 }
 
-/** Compiles programs as a strict project does, including the declarations of the package. */
+/** Type-checks the given files and the package's declaration files in strict mode. */
 function typeCheck(...files: readonly string[]): Promise<string> {
   const flags = ['--strict', '--skipLibCheck', 'false', '--noEmit', '--module', 'nodenext', '--target', 'es2022'];
   const types = ['--typeRoots', path.join(WORKSPACE, 'node_modules/@types'), '--types', 'node'];
   return run(process.execPath, [path.join(WORKSPACE, 'node_modules/ts7/bin/tsc'), ...flags, ...types, ...files]);
 }
 
-/** Bundles a program with the esbuild that the package has brought along. */
+/** Compiles a TypeScript file with the copy of esbuild that was installed with the package. */
 async function compiled(file: string): Promise<string> {
   const target = file.replace(/\.ts$/, '.mjs');
   const flags = ['--format=esm', '--platform=node', '--target=node20', `--outfile=${target}`, '--log-level=error'];

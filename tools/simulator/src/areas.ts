@@ -10,9 +10,12 @@ export type AreaName = 'cluster' | 'consensus';
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
   readonly runSeed: (options: SeedOptions) => Promise<SeedResult>;
-  /** States that a campaign must reach, each in at least one run. */
+  /** Coverage goals: rare states that must each occur in at least one run of a simulation campaign. */
   readonly rareStates: readonly string[];
-  /** A campaign checks `rareStates` only if the campaign has at least this number of runs. A smaller campaign may miss a rare state by chance. */
+  /**
+   * Minimum number of runs that a campaign needs before it is required to reach all `rareStates`. A smaller campaign may miss a rare state
+   * by chance.
+   */
   readonly rareStatesFromSeeds: number;
 }
 

@@ -23,7 +23,7 @@ const HEAL_US = 30 * SECOND_US;
 const ACKNOWLEDGED_MIN = 300;
 /** Maximum pause between two operations of a client. */
 const THINK_US_MAX = 700_000;
-/** Protocols that must survive loss, duplication and reordering of single messages. */
+/** Protocols that must tolerate lost, duplicated and reordered messages. */
 export const DATAGRAM_PROTOCOLS = ['/synod.peer.v1.Peer/Exchange'];
 
 /**
@@ -111,7 +111,7 @@ class ClusterArea {
     });
   }
 
-  /** Simulates a MapReduce job with the same seed, separately from the cluster. */
+  /** Runs a separate MapReduce simulation, using the seed of the cluster simulation. */
   private runJob(): void {
     for (const [state, count] of simulateJob(this.options.seed).reached) this.jobStates.set(state, count);
   }

@@ -146,7 +146,7 @@ function positive(text: string): number {
   return whole(text);
 }
 
-/** Exits cleanly when the reader of the output, such as `head`, closes it. */
+/** Exits cleanly when the output pipe is closed by its reader, such as `head`. */
 function endOfOutput(error: NodeJS.ErrnoException): never {
   if (error.code === 'EPIPE') process.exit(0);
   throw error;

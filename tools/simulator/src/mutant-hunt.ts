@@ -19,7 +19,7 @@ export interface Verdict {
 export interface HuntOptions {
   /** Whether to try only the seed recorded for the mutant. */
   readonly recordedOnly: boolean;
-  /** Seeds up to this one are known to pass without the bug, so `hunt` does not check them. */
+  /** Highest seed up to which all runs are known to pass without the planted bug. `hunt` skips the control run for these seeds. */
   readonly soundThrough: number;
   readonly builder: MutantBuilder;
 }

@@ -11,7 +11,7 @@ export interface Mutant {
   /** Source text to replace. It must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
-  /** Invariants and checkers that may catch the mutant. Other failures do not count. */
+  /** Invariants and checkers that are expected to catch the mutant. Any other failure does not count as catching it. */
   readonly killedBy: readonly string[];
   /** Seed that is known to catch the mutant. */
   readonly seed: number;

@@ -1,6 +1,6 @@
 import { RARE_STATES as PAXOS_STATES } from '@synod/paxos';
 
-/** Rare states that runs of the whole cluster must reach. */
+/** Rare states that the whole-cluster simulation must reach at least once. */
 export const CLUSTER_STATES: readonly string[] = [
   'paxos.vote-carried',
   'paxos.leader-behind-its-quorum',
@@ -28,7 +28,7 @@ export const CLUSTER_STATES: readonly string[] = [
   'zombie',
 ];
 
-/** Rare states that runs of the consensus area must reach. */
+/** Rare states that the simulations of the consensus service must reach. */
 export const CONSENSUS_STATES: readonly string[] = [
   // Excluded: promises of more than one page, and votes that do not fit into a message. They need values so large that
   // every run would be slow. The simulation in libs/algorithms/paxos covers them.

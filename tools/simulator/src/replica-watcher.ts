@@ -64,7 +64,7 @@ export class ReplicaWatcher implements ReplicationObserver {
     } else invariant(known === digest, 'one-command-per-instance', () => `${place} differs on ${by.nodeId}`);
   }
 
-  /** Checks the ballot of a value when the first replica applies the value. */
+  /** Checks that a value from a deposed leader executes no commands. Called when the first replica applies the value. */
   private appliedFirst(group: string, { instance, value, commands }: Delivery): void {
     const stamp = fencingBallotOf(value);
     if (stamp === undefined) return;

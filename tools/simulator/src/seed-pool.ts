@@ -2,10 +2,10 @@ import { fork, type ChildProcess } from 'node:child_process';
 import type { AreaName } from './areas';
 import type { SeedResult } from './seed-result';
 
-/** Time limit for a run, in real time. Ten times what any run needs. */
+/** Wall-clock time limit for a run: ten times the longest expected duration. */
 const SEED_TIMEOUT_MS = 120_000;
 
-/** Limits garbage collection to one thread, because each CPU core already runs a process. */
+/** Limits garbage collection to one thread. There is already one process per CPU core, so more threads would only compete for the cores. */
 const ONE_COLLECTOR = '--single-threaded-gc';
 
 export interface PoolOptions {

@@ -24,7 +24,7 @@ export interface SeedResult {
   readonly leaderChanges: number;
   /** Number of faults of each kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** Number of hits of each rare state. */
+  /** Number of times that each rare state was reached. */
   readonly states: Readonly<Record<string, number>>;
   readonly fault: SeedFault | undefined;
   /** Last lines of the trace if the run failed, else empty. */

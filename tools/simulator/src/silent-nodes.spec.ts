@@ -22,7 +22,7 @@ const OPERATIONS: Readonly<Record<string, (host: ClientHost, round: number) => P
     coordination.transaction({ compare: [], success: [{ kind: 'put', key: KEY, value: KEY }], failure: [] }),
 };
 
-/** Repeats each operation on each client, and records the longest time between two successes of one loop. */
+/** Measures availability gaps. Each client runs each operation in a loop; a gap is the time between two successes in the same loop. */
 class Gaps {
   longestUs = new Map<string, number>();
   private readonly lastUs = new Map<string, number>();
@@ -37,13 +37,13 @@ class Gaps {
     }
   }
 
-  /** Forgets the recorded times. The next gap of each loop begins now. */
+  /** Discards the recorded availability gaps, and starts measuring again from now. */
   begin(): void {
     this.longestUs = new Map();
     for (const loop of this.lastUs.keys()) this.lastUs.set(loop, this.world.now);
   }
 
-  /** Returns the longest gap of each loop, including the gap that is still open. */
+  /** Returns the longest time that each client loop went without a successful operation, including the time since its last success. */
   end(): Record<string, number> {
     for (const loop of this.lastUs.keys()) this.note(loop);
     return Object.fromEntries(this.longestUs);

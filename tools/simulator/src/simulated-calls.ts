@@ -18,7 +18,7 @@ type AnyMethod = MethodDefinition<MessageShape, MessageShape>;
 /** Handler of any type. The types were checked where the handler was registered. */
 type AnyHandler = (...args: unknown[]) => unknown;
 
-/** Time that the server waits when the queue to a client is full. */
+/** Time for which the server pauses when a client's send queue is full. */
 const QUEUE_FULL_US = 10_000;
 
 /**
@@ -76,7 +76,7 @@ export function simulatedChannels({ transport, timers }: Ports): Channels {
   return channels;
 }
 
-/** Returns a server for production gRPC handlers on the simulated network. Methods with one request and a stream of responses are skipped. */
+/** Returns a server that runs the production gRPC handlers on the simulated network. Server-streaming methods are not served. */
 export function simulatedServer({ transport, timers }: Ports): Pick<GrpcServer, 'addService'> {
   return {
     addService: (name, handlers) => {

@@ -31,7 +31,7 @@ function prefixOfGroup(group: string): Buffer {
   return shard === undefined ? Buffer.of(1) : prefixOf(shard);
 }
 
-/** Port of every service. A simulated machine has only one. */
+/** Port on which every simulated service listens. Each simulated machine has a single port. */
 const PORT = 1;
 /** Time between two state digests of a member. */
 const AUDIT_PERIOD_US = 2_000_000;
@@ -183,7 +183,7 @@ export class SimulatedCluster {
     return { client, coordination, timestamps: client.timestamps, random: ports.random, timers: ports.timers };
   }
 
-  /** Returns a coordination client, which is the same as in production. */
+  /** Creates the production coordination client on top of the simulated network. */
   private coordination(ports: NodePorts, identity: EtcdOptions['identity']): EtcdCoordination {
     return new EtcdCoordination(
       { ...ports, channels: simulatedChannels(ports) },

@@ -5,7 +5,7 @@ import { SynodError } from '@synod/runtime';
 import { connect, type Lock } from '@synod/sdk';
 import { credentialsOf, endpointsOf, tlsOf, withEndpoints, type EndpointOptions } from '../session';
 
-/** Time in the queue after which a person is told about the wait. */
+/** Time to wait for the lock before printing a notice to the user. */
 const PATIENCE_MS = 1_000;
 
 /** Returns the `lock` command, which holds a lock while another command runs. */
@@ -71,7 +71,7 @@ function run([program = '', ...args]: readonly string[], { fencingToken, signal:
   });
 }
 
-/** Returns the user and the certificates from the options. */
+/** Converts command-line options to the credentials and TLS settings for `connect`. */
 function identityOf(options: EndpointOptions): Pick<Parameters<typeof connect>[0] & object, 'credentials' | 'tls'> {
   const credentials = credentialsOf(options);
   const tls = tlsOf(options);

@@ -98,7 +98,7 @@ async function cancel(jobId: string, options: EndpointOptions): Promise<void> {
   }
 }
 
-/** Runs `work` with a client for the MapReduce masters of the cluster, and with their addresses. */
+/** Calls `work` with a MapReduce client and the addresses of the cluster's masters. */
 async function withMasters<T>(
   options: EndpointOptions,
   work: (client: MapReduceClient, masters: readonly string[]) => Promise<T>,

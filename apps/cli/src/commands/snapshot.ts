@@ -203,7 +203,7 @@ function membersOf({ members, consensus }: RestoreOptions): string[] {
   return names;
 }
 
-/** Runs the snapshot program of the consensus service, because only this service knows the snapshot format. */
+/** Runs the consensus service's snapshot tool. Only that service knows the snapshot format. */
 async function runTool(job: Readonly<Record<string, unknown>>): Promise<Record<string, unknown>> {
   const program = path.join(PROGRAMS, 'consensus', 'snapshot-main.js');
   const child = spawn(process.execPath, [program, JSON.stringify(job)], { stdio: ['ignore', 'pipe', 'pipe'] });

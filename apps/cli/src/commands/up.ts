@@ -97,7 +97,10 @@ function isSingle(plan: ClusterPlan): boolean {
   return SERVICES.every((service) => countOf(plan, service) === SINGLE_SHAPE[service]);
 }
 
-/** @throws {SynodError} `failed-precondition` if the cluster has more nodes than one process can run */
+/**
+ * Checks that the cluster can run in a single process (`--single`).
+ * @throws {SynodError} `failed-precondition` if it has too many nodes
+ */
 function checkSingle(folder: string, plan: ClusterPlan): void {
   if (isSingle(plan)) return;
   const { length } = plan.processes;
@@ -137,7 +140,7 @@ async function lockCluster(folder: string): Promise<FolderLock[]> {
   }
 }
 
-/** Warns about flags that cannot change an existing cluster, such as `--workers`. */
+/** Warns about flags that have no effect on an existing cluster, such as `--workers`. */
 function warnOfIgnoredFlags(folder: string, plan: ClusterPlan, asked: ClusterPlan, command: Command): void {
   const flags: readonly (readonly [option: string, flag: string, service: Service])[] = [
     ['consensus', '--consensus', 'consensus'],

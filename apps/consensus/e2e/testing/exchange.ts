@@ -122,8 +122,8 @@ async function session(program: string, { scheme, security, etcdctl: flags }: Va
 }
 
 /**
- * Removes ids, terms, durations and the log of etcdctl, which are different in each run. Sorts the lines, because etcd orders members by their random
- * ids.
+ * Normalizes etcdctl output for comparison. Removes ids, terms, durations and log lines, which differ between runs. Sorts the lines,
+ * because etcd orders members by their random ids.
  */
 function comparable(output: string): string {
   const lines = output

@@ -1,12 +1,12 @@
 import type { Identity } from '../state/request-check';
 
-/** Sender of a request to a member: a part of the member itself, or a remote caller. */
+/** Origin of a request: either an internal component of this member or a remote caller. */
 export type Caller =
-  /** Part of the member itself. It may run every request. */
+  /** Internal caller within the member's own process. May run any request. */
   | 'service'
   /** Anonymous client: it sends no token and has no certificate. */
   | 'client'
-  /** Remote caller of a gRPC method, with the data that identifies it. */
+  /** Identifying data of the client that made a gRPC call. */
   | {
       /** Kind of caller: a Synod service or another client. This value comes from the call's metadata. */
       readonly identity: Identity;

@@ -73,7 +73,7 @@ export class Gatekeeper implements BackgroundTask {
     return accessCheck(this.authorities, this.store, authority);
   }
 
-  /** Returns the caller with the current auth revision. Permission checks reject an old revision. */
+  /** Returns the caller's identity, updated to the current auth revision. Permission checks reject an identity with a stale revision. */
   renewed(authority: Authority): Authority {
     return authority.kind === 'user' ? { ...authority, revision: this.meta.revision } : authority;
   }

@@ -2,19 +2,22 @@ import { scrypt, timingSafeEqual } from 'node:crypto';
 import bcrypt from 'bcrypt';
 import { EtcdError } from '../state/errors';
 
-/** Maximum number of password hashes computed at the same time. More would delay writes to the log. */
+/**
+ * Maximum number of password hashes computed concurrently. Hashing shares Node's thread pool with disk I/O, so a higher limit would delay
+ * log writes.
+ */
 const HASHING_MAX = 2;
 /** Maximum number of requests that wait for a password hash. Further requests fail. */
 const WAITING_MAX = 64;
 
 /**
- * Hashes passwords, and checks passwords against their hashes. The hashes are those of etcd, so that snapshots keep the passwords.
- * Source: Provos and Mazières, "A Future-Adaptable Password Scheme", USENIX 1999.
+ * Hashes and verifies passwords with bcrypt. etcd uses the same hash format, so passwords stay valid when a snapshot moves between etcd and
+ * Synod. Source: Provos and Mazières, "A Future-Adaptable Password Scheme", USENIX 1999.
  */
 export class Passwords {
   private hashing = 0;
   private readonly waiting: (() => void)[] = [];
-  /** Hash that is checked for users without a password, so that the check takes equally long. */
+  /** Dummy hash for users without a password. Checking against it takes as long as a real password check, which prevents a timing leak. */
   private readonly noPassword: string;
 
   /** @param costLog2 base-2 logarithm of the number of rounds, from 4 to 31. With 10, one hash takes about 50 ms. */

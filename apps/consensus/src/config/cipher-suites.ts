@@ -1,11 +1,11 @@
 import { getCiphers } from 'node:tls';
 
 /**
- * Converts names of cipher suites from Go's notation, which etcd uses, to that of OpenSSL: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` becomes
+ * Converts cipher suite names from Go notation (used by etcd) to OpenSSL notation: `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` becomes
  * `ECDHE-RSA-AES128-GCM-SHA256`.
- * @param names names in Go's notation, separated by commas
- * @returns names in OpenSSL's notation, separated by colons
- * @throws {RangeError} if Node.js does not support a cipher suite, or if TLS 1.2 does not have it
+ * @param names comma-separated Go names
+ * @returns colon-separated OpenSSL names
+ * @throws {RangeError} if a name is not a TLS 1.2 cipher suite that Node.js supports
  */
 export function opensslCiphers(names: string): string {
   const supported = new Set(getCiphers());

@@ -97,7 +97,7 @@ export function readConfig(given: ConfigSources) {
       ...(values.cors === undefined ? {} : { origins: values.cors }),
     },
     simpleTokenTtlUs: values.authTokenTtl * 1_000_000,
-    /** Base-2 logarithm of bcrypt's number of rounds for new passwords. */
+    /** Cost factor of bcrypt for new passwords: the base-2 logarithm of the number of rounds. */
     passwordCostLog2: values.bcryptCost,
     /** Maximum number of open streams on one connection of a client. */
     clientStreamsMax: values.maxConcurrentStreams || Infinity,
@@ -116,7 +116,10 @@ function dataDirOf({ values }: Read): string {
   return values.dataDir ?? `${values.nodeId}.etcd`;
 }
 
-/** Returns the sources of the settings. A configuration file of etcd replaces all flags and variables, as in etcd. */
+/**
+ * Returns the sources to read settings from. If an etcd configuration file is given, flags and environment variables are ignored, as in
+ * etcd.
+ */
 function sourcesOf(given: ConfigSources): { readonly sources: ConfigSources; readonly unknownKeys: readonly string[] } {
   const file = givenText(SETTINGS, 'configFile', given);
   if (file === undefined) return { sources: given, unknownKeys: [] };

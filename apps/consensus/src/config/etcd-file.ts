@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { UsageError } from '@synod/service-kit';
 import { parse } from 'yaml';
 
-/** Sections of etcd's configuration file, and the prefix of the flags that have the same settings. */
+/** Maps each section of etcd's configuration file to the prefix of the equivalent command-line flags. */
 const SECTIONS: Readonly<Record<string, string>> = {
   'client-transport-security': '',
   'peer-transport-security': 'peer-',

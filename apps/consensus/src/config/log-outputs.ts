@@ -3,8 +3,8 @@ import { Writable } from 'node:stream';
 import { UsageError } from '@synod/service-kit';
 
 /**
- * Opens the targets of etcd's flag `--log-outputs`: `default`, `stderr`, `stdout`, or files that grow at their end. systemd writes the output
- * of a service to its journal, so `systemd/journal` means the default.
+ * Opens the log destinations listed in etcd's `--log-outputs` flag: `default`, `stderr`, `stdout`, or files to append to. `systemd/journal`
+ * is treated as `default`, because systemd already sends a service's output to the journal.
  * @param standard stream for `default`
  * @throws {UsageError} if a file cannot be opened
  */
@@ -17,7 +17,7 @@ export function openLogOutputs(targets: readonly string[], standard: NodeJS.Writ
   return [...new Set(streams)];
 }
 
-/** Returns a stream that writes at once, so that the last lines before the end of the process are not lost. */
+/** Returns a stream that writes synchronously, so that no lines are lost when the process exits. */
 function fileStream(path: string): Writable {
   let file: number;
   try {

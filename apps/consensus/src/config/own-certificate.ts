@@ -5,13 +5,13 @@ import path from 'node:path';
 import { parseAddress } from '@synod/rpc';
 import type { Served } from './config';
 
-/** Algorithm and lifetime of the certificates that etcd creates. */
+/** Algorithm of auto-generated certificates; the same as in etcd. */
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-521', hash: 'SHA-512' };
 const LIFETIME_MS = 365 * 24 * 3_600_000;
 
 /**
- * Creates the certificate of a port with automatic TLS (etcd's flags `--auto-tls` and `--peer-auto-tls`), unless there is one that has not
- * expired. The certificate is signed with its own key, and is valid for the addresses of the port.
+ * Creates a self-signed certificate for a port's addresses if automatic TLS is on (etcd's `--auto-tls` and `--peer-auto-tls`). Keeps an
+ * existing certificate that is still valid.
  */
 export async function createCertificate({ tls, createsCertificate, listeners, advertised }: Served): Promise<void> {
   const identity = tls?.identity;

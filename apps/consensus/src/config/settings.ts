@@ -85,7 +85,7 @@ const logLevel = z
   .default('info')
   .describe('lowest level to log');
 
-/** Targets of the log, separated by commas. */
+/** Comma-separated list of log destinations. */
 const logOutputs = z
   .string({ error: 'default, stderr, stdout or files are wanted' })
   .min(1, 'default, stderr, stdout or files are wanted')
@@ -93,7 +93,10 @@ const logOutputs = z
   .transform((text) => text.split(','))
   .describe('where to log: default, stderr, stdout or files, with commas');
 
-/** Duration in Go's notation, in microseconds. Configuration files of etcd contain nanoseconds. */
+/**
+ * Returns a setting that parses a Go duration, such as `5m`, into microseconds. A number without a unit means nanoseconds, as in etcd's
+ * configuration files.
+ */
 const duration = (description: string) =>
   z
     .string({ error: 'a duration such as 5m is wanted' })
@@ -132,8 +135,8 @@ const loopback = (port: number): Endpoint => ({ scheme: undefined, address: `127
 const NO_DISCOVERY = 'there is no discovery of members: list them in --initial-cluster';
 
 /**
- * Settings of etcd that mean nothing here. They are accepted with a warning, so that start scripts for etcd work. None of them restricts access
- * or protects data.
+ * etcd settings that Synod ignores. They are accepted with a warning, so that existing etcd start scripts work. None of them affects access
+ * control or data safety.
  */
 export const WITHOUT_EFFECT = [
   'initialElectionTickAdvance',

@@ -3,7 +3,7 @@ import type { NamedFile, TlsFiles } from '@synod/rpc';
 import { FIXTURES, type ReadSettings, UsageError } from '@synod/service-kit';
 import type { SETTINGS } from './settings';
 
-/** Names of the settings for the certificates of one port. */
+/** Names of the TLS settings for the client port. */
 const CLIENT_PORT = {
   cert: 'certFile',
   key: 'keyFile',
@@ -27,8 +27,8 @@ const PEER_PORT = {
 const PORTS = { client: CLIENT_PORT, peer: PEER_PORT };
 
 /**
- * Returns the TLS files for the port of clients or members, or undefined if the port has no certificate. With etcd's flags for automatic TLS,
- * the certificate is in the data folder, where `createCertificate` puts it.
+ * Returns the TLS files for the client port or the peer port, or undefined if the port has no certificate. With etcd's auto-TLS flags,
+ * returns the files that `createCertificate` writes to the data folder.
  * @throws {UsageError} if files are missing, or if a setting would have no effect
  */
 export function tlsFilesOf(

@@ -10,7 +10,7 @@ const NAMES = ['n1', 'n2', 'n3'];
 const FOUNDERS = NAMES.map((nodeId) => ({ nodeId, address: `${nodeId}:2380` }));
 const SECOND_US = 1_000_000;
 
-/** Simulated machine with a consensus node. This class stores the contents of the data folder's VERSION file. */
+/** Simulated machine that runs a consensus node. Its fields stand in for the VERSION file in the data folder. */
 class Member {
   clusterId: string | undefined;
   returnsTo: string | undefined;

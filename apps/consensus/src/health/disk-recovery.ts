@@ -19,7 +19,7 @@ export interface FolderContents {
 export interface CorruptFolder {
   /** Id of the cluster that the folder's node belongs to; undefined if the node never joined a cluster. */
   readonly clusterId: string | undefined;
-  /** Throws a `SynodError` if `quarantine` is not allowed, for example because the disk is too full. */
+  /** Throws a `SynodError` if the folder has already reached its maximum number of quarantines. */
   checkQuarantineRoom(): Promise<void>;
   /** Returns the id that the folder will have after `quarantine`. A restart does not change this id. */
   reserveIncarnation(): Promise<string>;
@@ -127,7 +127,10 @@ function rejectRecovery(corruption: SynodError, reason: unknown): never {
   });
 }
 
-/** Logs the corruption now, and again at intervals. @returns a function that stops the repetition */
+/**
+ * Logs the corruption immediately and then periodically.
+ * @returns a function that stops the logging
+ */
 function remind(
   corruption: SynodError,
   cluster: string,

@@ -9,7 +9,7 @@ import { ETCD_API_VERSION } from '../services/api-version';
 import { codeName } from '../services/member';
 import type { LeaderChanges } from './leader-changes';
 
-/** Services of etcd's API. Calls of other services do not count as calls of etcd. */
+/** gRPC services of etcd's API. Only calls to these services are counted in the etcd-compatible metrics. */
 const SERVICES = [
   'etcdserverpb.KV',
   'etcdserverpb.Watch',
@@ -28,8 +28,9 @@ const DISK_BUCKETS = Array.from({ length: 14 }, (_, power) => 0.001 * 2 ** power
 type Figure = readonly [name: string, help: string, read: () => number];
 
 /**
- * Adds metrics with the names, labels and units of etcd, for its dashboards and alerts. Prometheus causes the work, except for the disk
- * latencies.
+ * Registers metrics with etcd's names, labels and units, so that etcd's dashboards and alerts work with Synod. All values except the disk
+ * latencies are computed at scrape time.
+ *
  * Source: etcd, contrib/mixin.
  */
 export function exposeAsEtcd(
@@ -80,7 +81,7 @@ export function exposeAsEtcd(
   exposeCalls(metrics);
 }
 
-/** Adds the traffic with each of the other members. */
+/** Registers metrics for the bytes sent to and received from each peer. */
 function exposePeers({ unlabelled }: Metrics, node: ConsensusNode): void {
   const others = (): { id: string; traffic: Traffic }[] =>
     node.members.flatMap(({ nodeId, replicaId }) => {
@@ -108,7 +109,7 @@ export function diskLatencies({ unlabelled }: Metrics): Record<'log' | 'store', 
   };
 }
 
-/** Adds the numbers of gRPC calls. Source: github.com/grpc-ecosystem/go-grpc-prometheus. */
+/** Registers the metrics that count gRPC calls. Source: github.com/grpc-ecosystem/go-grpc-prometheus. */
 function exposeCalls(metrics: Metrics): void {
   const methods = new Map(SERVICES.flatMap((service) => methodsOf(service)));
   const labelNames = ['grpc_type', 'grpc_service', 'grpc_method'] as const;

@@ -1,7 +1,7 @@
 import type { Cancel, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 
-/** Interval between two checks. A leader stays in office longer than this, because an election takes at least one election timeout. */
+/** Polling interval for detecting leader changes. It is shorter than the election timeout, so that even short-lived leaders are noticed. */
 const CHECK_US = 100_000;
 
 /** Counts how often this member has learned of a new leader. */

@@ -11,7 +11,7 @@ afterEach(() => rmSync(base, { recursive: true }));
 
 const at = (...parts: string[]): string => path.join(base, ...parts);
 
-/** Starts a node far enough to claim its log. Then the node joins a cluster and writes to the log, and stops. */
+/** Simulates a short run of a node: claims the log folder, writes a log file, joins a cluster, and releases the data folder. */
 async function start(nodeId: string, walDir?: string): Promise<void> {
   const data = await DataFolder.open({ folder: at(nodeId), nodeId, ...DATA_FOLDER });
   try {

@@ -4,7 +4,7 @@ import { SynodError } from '@synod/runtime';
 import { createFolder, type DataFolder } from '@synod/service-kit';
 import { WAL_FOLDER } from '../data-format';
 
-/** File in the folder of the log, with the incarnation of the data folder that the log belongs to. */
+/** File in the log folder that identifies the matching data folder by its incarnation id. */
 const OWNER = 'OWNER';
 
 /**
@@ -41,7 +41,7 @@ export async function claimLogFolder(data: DataFolder, walDir: string | undefine
   await writeFile(path.join(inside, OWNER), `${incarnation}\n`, { flag: 'wx', flush: true });
 }
 
-/** Makes `inside` a link to another folder. Does not touch an existing log. */
+/** Makes the path `inside` a symbolic link to the folder `target`. Fails if `inside` is a folder that already contains log files. */
 async function link(inside: string, target: string): Promise<void> {
   await createFolder(target);
   const former = await linkTarget(inside);

@@ -30,7 +30,10 @@ export class NodeStorage {
     return { incarnation, joined: clusterId !== undefined, ...(returnsTo === undefined ? {} : { returnsTo }) };
   }
 
-  /** @param written called after each durable write to the store, with the duration of the write in seconds */
+  /**
+   * Opens the node's LMDB store.
+   * @param written called after each durable write, with its duration in seconds
+   */
   openStore(written: (seconds: number) => void): Promise<LmdbStore> {
     return openStore({ folder: this.storeFolder, written });
   }
@@ -41,7 +44,7 @@ export class NodeStorage {
     return new SynodError('corrupt', `store: ${this.storeFolder} ${text}`);
   }
 
-  /** Returns the number of free bytes on the file system of the data folder, or on that of the log if it has fewer. Excludes the space that is reserved for root. */
+  /** Returns the free bytes on the data folder's file system or the log's file system, whichever is lower. Excludes space reserved for root. */
   async freeBytes(): Promise<number> {
     const folders = [this.data.folder, path.join(this.data.folder, WAL_FOLDER)];
     const found = await Promise.all(folders.map((folder) => statfs(folder)));

@@ -2,13 +2,10 @@ import type { Cancel, Clock, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 
 const CHECK_US = 1_000_000;
-/** A member without a quorum stays ready for at least this number of election timeouts. */
+/** Minimum time for which a member still reports ready after losing its quorum, as a multiple of the election timeout. */
 const TIMEOUT_ELECTIONS = 4;
 
-/**
- * Finds out whether this member can serve linearizable requests, by waiting for a read barrier at intervals. The health service reports the
- * result.
- */
+/** Periodically runs a read barrier to check whether this member can serve linearizable requests. The health service reports the result. */
 export class QuorumProbe implements BackgroundTask {
   private passedAtUs: number | undefined;
   private asking = false;
@@ -52,7 +49,7 @@ export class QuorumProbe implements BackgroundTask {
     this.set(true);
   }
 
-  /** Time without a quorum after which this member is not ready. */
+  /** Time without a quorum after which this member reports that it is not ready. */
   private get timeoutUs(): number {
     return Math.max(2 * CHECK_US, TIMEOUT_ELECTIONS * this.electionTimeoutUs);
   }

@@ -22,7 +22,7 @@ export interface QuotaLimits {
 const MEASURE_US = 500_000;
 /** Estimated space that a request takes in the log and in the store, in addition to its own size. */
 const OVERHEAD_BYTES = 512;
-/** A NOSPACE alarm ends only if less than this part of the quota is in use. With a higher value, the alarm could soon return. */
+/** Fraction of the quota below which usage must fall before a NOSPACE alarm is cleared. The margin keeps the alarm from flapping. */
 const RESUME_QUOTA_PART = 0.9;
 const RESUME_RESERVE_PART = 0.25;
 const RESUME_RESERVE_BYTES_MAX = 64 * 2 ** 20;
@@ -40,7 +40,7 @@ const FULL_QUOTA_PART = 0.95;
 export class Quota implements BackgroundTask {
   private usage: { readonly fileBytes: number; readonly inUseBytes: number };
   private freeBytes = Infinity;
-  /** Total size of the requests that were admitted since the last measurement of the store. */
+  /** Total bytes of the requests admitted since the store's size was last measured. */
   private admittedBytes = 0;
   private changing = false;
   private cancelMeasure: Cancel | undefined;
@@ -67,7 +67,10 @@ export class Quota implements BackgroundTask {
     return this.limits.quotaBytes;
   }
 
-  /** Admits a request that adds data. @throws {EtcdError} `no-space` if there is no space for the request */
+  /**
+   * Checks a write request against the quota and the free disk space, and reserves space for it.
+   * @throws {EtcdError} `no-space` if the request does not fit
+   */
   admit(requestBytes: number): void {
     const bytes = requestBytes + OVERHEAD_BYTES;
     const fits =

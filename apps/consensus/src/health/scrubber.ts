@@ -1,7 +1,7 @@
 import { type Cancel, type Log, SynodError, type Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 
-/** Pause between two steps of a pass over the store. The pause keeps the processor load below 1 %. */
+/** Pause between two scrub steps. It keeps the scrubber's CPU usage below 1%. */
 const STEP_PAUSE_US = 250_000;
 const FIRST_PASS_US = 10_000_000;
 
@@ -15,7 +15,7 @@ export interface ScrubberOptions {
   readonly ports: { readonly timers: Timers; readonly log: Log };
 }
 
-/** Checks all pages of the store for corruption, again and again. */
+/** Continuously scrubs the store: checks all its pages for corruption. */
 export class Scrubber implements BackgroundTask {
   private cancel: Cancel = () => undefined;
 

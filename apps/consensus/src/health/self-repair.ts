@@ -3,11 +3,11 @@ import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { Membership } from '../membership/membership';
 
-/** Time between two checks. Each check finds out whether the other members can continue without this one. */
+/** Interval between checks of whether the cluster can continue without this member. */
 const CHECK_US = 1_000_000;
-/** Minimum number of checks in a row that must allow the restart of a member. */
+/** Number of consecutive checks that must confirm that the cluster can run without this member, before the member restarts for repair. */
 const SPARED_CHECKS = 5;
-/** Number of checks between two log messages about corrupt data. */
+/** Interval at which the log message about corrupt data is repeated, as a multiple of `CHECK_US`. */
 const REMINDER_CHECKS = 30;
 
 export interface SelfRepairOptions {
@@ -24,9 +24,8 @@ export interface SelfRepairOptions {
 }
 
 /**
- * Repairs corrupt data by a restart of the member. The member restarts only when the other members can form a majority without it.
- *
- * Invariant `withdraws-when-spared`: the repair of one disk never costs the cluster its quorum.
+ * Restarts a member to repair its corrupt data, but only once the other members can form a majority without it. Invariant
+ * `withdraws-when-spared`: repairing one disk never makes the cluster lose its quorum.
  */
 export class SelfRepair implements BackgroundTask {
   /** List of the cluster's members; undefined until this node takes part in the cluster. */

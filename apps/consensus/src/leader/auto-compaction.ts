@@ -5,7 +5,7 @@ import type { Retention } from './retention';
 
 const REVISION_CHECK_US = 300_000_000;
 const PERIODIC_CHECK_US_MAX = 3_600_000_000;
-/** Number of times to record the revision between two compactions. */
+/** Number of times that the current revision is sampled between two compactions. */
 const SAMPLES_PER_CHECK = 10;
 
 interface Sample {

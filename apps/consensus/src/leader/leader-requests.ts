@@ -19,7 +19,7 @@ export type LeaderRequest =
   | { readonly kind: 'keep-alive'; readonly lease: LeaseId }
   | { readonly kind: 'time-to-live'; readonly lease: LeaseId }
   | { readonly kind: 'change-members'; readonly operation: MemberOperation }
-  /** Sends the leader the hash of a part of a member's state. */
+  /** Reports a member's hash of one part of its state to the leader. */
   | { readonly kind: 'report-state'; readonly report: StateReport };
 
 export type LeaderResponse =

@@ -9,7 +9,7 @@ class Bench extends StateBench {
   stalledUs = 0;
   readonly expired: bigint[] = [];
   readonly checkpoints: (readonly LeaseRemaining[])[] = [];
-  /** Whether commands that the lessor proposes are chosen. If false, they are lost. */
+  /** Whether the lessor's proposals succeed. If false, they are dropped. */
   chosen = true;
   readonly lessor = new Lessor(
     { clock: { monotonicUs: () => this.time.monotonicUs() + this.stalledUs, wallMs: () => 0 }, timers: this.time },

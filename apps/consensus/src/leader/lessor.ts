@@ -30,11 +30,11 @@ interface Held {
   expiresAtUs: number;
   checkpointAtUs: number;
   /**
-   * Whether the next renewal of the lease must be written to the log. Without this log entry, a new leader could let the lease expire too
-   * early. Invariant `renewal-outlives-its-leader`.
+   * Whether the log may hold a checkpoint of the lease's remaining TTL. If so, the next renewal must be logged too, or a new leader would
+   * use the stale checkpoint and expire the lease early. Invariant `renewal-outlives-its-leader`.
    */
   checkpointed: boolean;
-  /** Number of renewals that are being written to the log. Meanwhile, the lease must not expire. */
+  /** Number of renewals that are being written to the log. The lease must not expire while any are pending. */
   renewals: number;
   /** Whether the leader has proposed to revoke the lease. If so, the lease can no longer be renewed. */
   revoking: boolean;

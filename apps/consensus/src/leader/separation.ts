@@ -4,17 +4,17 @@ import type { Membership } from '../membership/membership';
 import type { MemberCommands } from '../requests/member-commands';
 import type { KeySpaces } from '../state/key-spaces';
 
-/** First version of the peer protocol whose members know the command `separate`. */
+/** First peer protocol version that supports the `separate` command. */
 const PEER_VERSION = 2;
 const CHECK_US = 1_000_000;
 
 /**
- * Gives the cluster's own keys a key space of their own; see `KeySpaces`. The leader does this once: in a new cluster at once, and after an
- * upgrade as soon as every member runs a release that knows the command.
+ * Moves Synod's internal keys to a separate key space; see `KeySpaces`. The leader does this once. In a new cluster, it does so
+ * immediately. After an upgrade, it waits until every member supports the move.
  */
 export class Separation implements BackgroundTask {
   private leads = false;
-  /** Whether the store may still be empty. Once false, it stays false. */
+  /** False once the store is known to contain data. Never becomes true again. */
   private maybeNew = true;
   private proposing = false;
   private cancelNext: Cancel = () => undefined;
@@ -38,8 +38,8 @@ export class Separation implements BackgroundTask {
   }
 
   /**
-   * Whether the leader must not propose requests yet, because `separate` is the first command of a new cluster. Without this rule, a request
-   * that a candidate accepts, or that survives its leader, could come before the command.
+   * Whether the leader must hold back requests so that `separate` becomes the first command in a new cluster's log. Otherwise, a request
+   * accepted during the election, or left over from an earlier leader, could precede it.
    */
   get comesFirst(): boolean {
     return this.isNew && this.members.allSpeak(PEER_VERSION, true);

@@ -13,7 +13,7 @@ const STEP_PAUSE_US = 100_000;
 const FIRST_PASS_US = 10_000_000;
 /** Maximum number of unfinished state checks on the leader. */
 const OPEN_MAX = 64;
-/** Default pause between two passes over the whole state. */
+/** Default pause between two corruption checks of the entire replicated state. */
 export const DIGEST_PERIOD_US = 600_000_000;
 
 /** Hash of a part of a member's state. `position` is the log position of this state. */

@@ -3,10 +3,10 @@ import type { BackgroundTask } from '../background-task';
 import type { Applied, StateCheck } from '../state/state-machine';
 import type { StateReport } from './state-digests';
 
-/** Maximum number of reports that wait for the leader's answer at the same time. */
+/** Maximum number of state-hash reports in flight to the leader. */
 const REPORTS_INFLIGHT_MAX = 16;
 
-/** Sends the hash of each state check to the leader, which compares the members' states. */
+/** Sends this member's state hashes to the leader, which compares them across members to detect corruption. */
 export class StateReporter implements BackgroundTask {
   private inflight = 0;
 
@@ -19,7 +19,7 @@ export class StateReporter implements BackgroundTask {
     for (const check of checks) void this.send(check);
   }
 
-  /** Sends the hash of a state check to the leader, without retries. */
+  /** Sends this member's state hash to the leader for the corruption check. Does not retry. */
   private async send({ position, hash }: StateCheck): Promise<void> {
     // A member that replays its log applies many old checks at once. The leader no longer waits for their hashes, so drop the reports above
     // the limit.

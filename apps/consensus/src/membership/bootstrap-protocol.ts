@@ -18,7 +18,7 @@ export interface BootstrapReport {
   readonly refusal?: string;
 }
 
-/** Report of a node that wants to join a running cluster. */
+/** Bootstrap message from a node that wants to join a running cluster. */
 export type JoiningReport = BootstrapReport & { readonly joinsAt: string };
 
 /** Name of the Paxos group that replicates the coordination store. */

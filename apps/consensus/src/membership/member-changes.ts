@@ -26,7 +26,7 @@ export interface MemberView {
 
 /** Maximum number of learners in the cluster, as in etcd. The leader sends a copy of all its traffic to each learner. */
 const LEARNERS_MAX = 1;
-/** A member is considered up to date if it lacks at most this number of log entries. */
+/** Maximum number of log entries by which a member may lag and still count as up to date. */
 const LAG_MAX = 256;
 
 /**
@@ -85,7 +85,7 @@ function add(view: MemberView, address: string, learner: boolean): GroupConfigur
   return { ...added, highestId: replicaId };
 }
 
-/** Rejects a new voter if too few of the present voters have started. */
+/** Rejects adding a voter if the voters that have started would be too few for a quorum of the enlarged cluster. */
 function rejectTooFewStarted(configuration: GroupConfiguration): void {
   const started = startedVoters(configuration).length;
   const count = voters(configuration).length;

@@ -5,7 +5,7 @@ import type { InitialMember } from './bootstrap';
 import { nextConfiguration, type MemberOperation } from './member-changes';
 import { memberNumber } from './member-ids';
 
-/** Maximum number of attempts to change the members. An attempt fails if another change is faster. */
+/** Maximum number of attempts at a membership change. An attempt fails if it loses a race with a concurrent change. */
 const CONFLICTS_MAX = 5;
 
 export interface MembershipOptions {
@@ -64,8 +64,8 @@ export class Membership {
   }
 
   /**
-   * Reports whether every member, with or without a vote, speaks a version of the peer protocol.
-   * @param ifUnknown answer for members that are not connected to this one
+   * Reports whether all members, including learners, support at least the given version of the peer protocol.
+   * @param ifUnknown result to assume for members that are not connected
    */
   allSpeak(version: number, ifUnknown: boolean): boolean {
     const { nodeId: self, replicas } = this.options;

@@ -2,7 +2,7 @@ import type { GroupMember } from '@synod/groups';
 import type { Cancel, Log, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 
-/** Time between two requests to become a voter again. A rejected request costs only one message. */
+/** Interval at which a rejoined member asks to be promoted to voter. Retries are cheap: a rejected request costs only one message. */
 const PERIOD_US = 1_000_000;
 
 /** Asks the leader to make this member a voter again after a disk loss. Repeats the request until it succeeds. */

@@ -15,8 +15,8 @@ export function requestTimeoutUs(electionTimeoutUs: number): number {
 const RETRY_MIN_US = 10_000;
 const RETRY_SPREAD_US = 20_000;
 /**
- * Interval at which a waiting request checks whether the leader has changed. After a planned transfer, the old leader still answers its last
- * requests within this time.
+ * Interval at which a waiting request checks for a leader change. Long enough for the old leader to answer its remaining requests after a
+ * leadership transfer.
  */
 const LOOK_US = 200_000;
 
@@ -46,7 +46,7 @@ interface Gathered {
  * harmless to execute twice.
  */
 export class LeaderAccess {
-  /** Commands without a result yet, and commands that have failed since the start. */
+  /** Number of pending commands, and number of commands that have failed since startup. */
   readonly counts = { pending: 0, failed: 0 };
   private gathered: Gathered[] = [];
 
@@ -156,8 +156,8 @@ export class LeaderAccess {
   }
 
   /**
-   * Returns the answer of another member. Fails with `outcome-unknown` if yet another member leads before the answer arrives. While no member
-   * leads, the request waits, because the same member often leads again.
+   * Waits for the answer to a request that was forwarded to `leader`. Fails with `outcome-unknown` if a different member becomes leader
+   * first. Keeps waiting while there is no leader, because `leader` is often re-elected.
    */
   private whileLeading<T>(leader: NodeId, answer: Promise<T>): Promise<T> {
     const { timers } = this.ports;

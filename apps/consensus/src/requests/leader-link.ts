@@ -45,10 +45,10 @@ interface LinkPorts {
 /** Time limit for a test request. This member sends a test request on each new connection. */
 const PROOF_TIMEOUT_US = 1_000_000;
 
-/** Connection to one member, and the test of this connection. */
+/** Connection to one member, with the state of its connectivity probe. */
 interface Link {
   readonly stream: RequestStream<LeaderRequest, LeaderResponse>;
-  /** Test of the current connection: resolves when the member has answered once. Undefined if the connection is not tested yet, or is broken. */
+  /** Connectivity probe that resolves on the member's first reply. Undefined if the connection has not been probed yet, or is broken. */
   probed: Promise<void> | undefined;
 }
 

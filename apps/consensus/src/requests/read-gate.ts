@@ -2,17 +2,15 @@ import { invariant } from '@synod/invariant';
 import type { Timers } from '@synod/runtime';
 
 interface Waiter {
-  /** Number of round trips to the leader before this read. */
+  /** Number of round trips to the leader that had started when this read arrived. */
   readonly after: number;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
 
 /**
- * Groups linearizable reads. Each group needs only one round trip to the leader.
- *
- * Invariant `read-after-its-round-began`: the round trip begins after all read requests of the group have arrived. The member reads its
- * state only after the round trip.
+ * Batches linearizable reads, so that each batch needs only one round trip to the leader. Invariant `read-after-its-round-began`: the round
+ * trip begins after all reads in the batch have arrived. The member reads its state only after the round trip.
  */
 export class ReadGate {
   private waiting: Waiter[] = [];

@@ -6,7 +6,7 @@ import { asStatus } from './member';
 
 /** Permission that a caller needs for a method while authentication is enabled. */
 export type AccessRule =
-  /** Everybody may call the method. It reveals no keys and changes nothing. */
+  /** Anyone may call the method, because it exposes no keys and changes nothing. */
   | 'open'
   /** Every user with a valid token may call the method. */
   | 'user'
@@ -107,8 +107,8 @@ export const ACCESS_RULES = {
 type AnyHandler = (...args: [...unknown[], CallContext]) => unknown;
 
 /**
- * Adds the check of the access rule to each handler of a service.
- * @returns the handlers with their checks
+ * Wraps each handler of a service in an access check.
+ * @returns the wrapped handlers
  */
 export function guarded<Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
   name: Name,

@@ -107,10 +107,7 @@ function selfOrAdministrator(user: string): AccessCheck {
     authority.kind === 'user' && authority.name === user ? undefined : ADMINISTRATOR(authorities, store, authority);
 }
 
-/**
- * Returns an access check for requests that read a role. The check permits administrators. The check also permits users who have this role.
- * If authentication is enabled, the check refuses all other clients.
- */
+/** Returns the access check for reading a role. With authentication enabled, only administrators and users who have that role pass. */
 function ownRoleOrAdministrator(role: string): AccessCheck {
   return (authorities, store, authority) =>
     authorities.holds(store, authority, role) ? undefined : ADMINISTRATOR(authorities, store, authority);

@@ -86,7 +86,7 @@ export function decodeTxn(request: etcdserverpb.TxnRequest__Output): TxnRequest 
   };
 }
 
-/** Reports whether a transaction contains only reads that accept old data. */
+/** Reports whether a transaction contains only serializable reads, which in etcd may return stale data. */
 export function isSerializable(request: etcdserverpb.TxnRequest__Output): boolean {
   const operations = [...request.success, ...request.failure];
   return (
@@ -147,8 +147,8 @@ function operandOf(message: etcdserverpb.Compare__Output, target: CompareTarget)
 }
 
 /**
- * Converts a request of a watch stream.
- * @returns undefined for an unknown kind of request, which the member ignores, as etcd does
+ * Converts a request received on a watch stream.
+ * @returns undefined for an unknown request type; like etcd, the member ignores such requests
  */
 export function decodeWatch(message: etcdserverpb.WatchRequest__Output): WatchStreamRequest | undefined {
   switch (message.requestUnion) {

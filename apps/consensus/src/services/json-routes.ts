@@ -1,7 +1,7 @@
 import type { ServiceName } from '@synod/messages';
 import type { GrpcServer } from '@synod/rpc';
 
-/** Prefixes of all URLs. etcd 3.3 has only the second one. */
+/** URL path prefixes of the JSON API. etcd 3.3 uses `/v3beta/` instead of `/v3/`. */
 const PREFIXES = ['/v3/', '/v3beta/'];
 
 /**

@@ -1,6 +1,6 @@
 import type { consensusV1, etcdserverpb, mvccpb } from '@synod/messages';
 
-/** Largest number of bytes that an encoded entry or response needs besides its keys and values: tags, lengths, revisions and the header. */
+/** Maximum encoding overhead of an entry or response, in bytes: tags, lengths, revisions and the header. */
 const ENVELOPE_BYTES = 64;
 
 type Entries = readonly mvccpb.KeyValue[] | null | undefined;

@@ -15,7 +15,7 @@ const put = (id: number, key: string, value = 'v'): consensusV1.KvRequest => ({
   put: { key: bytes(key), value: bytes(value) },
 });
 
-/** Client of a stream in memory. Messages are serialized and parsed, as on a network. */
+/** In-memory test client for the key-value stream. Messages are still serialized and parsed, as they would be on a network. */
 class StreamBench {
   readonly messages: consensusV1.KvStreamExchangeResponse__Output[] = [];
   readonly metadata = new Map<string, string>();

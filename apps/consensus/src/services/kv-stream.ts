@@ -146,8 +146,8 @@ class KvExchange {
   }
 
   /**
-   * Returns the answers that the next message to the client will contain. Removes these answers from the queue. The total size of the
-   * answers is at most `MESSAGE_BYTES_MAX`. If the first answer alone is larger, the method returns only this answer.
+   * Dequeues the responses for the next message to the client, up to a total size of `MESSAGE_BYTES_MAX`. A response that exceeds this
+   * limit is returned alone.
    */
   private nextBatch(): Response[] {
     const { answered } = this;

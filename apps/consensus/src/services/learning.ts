@@ -8,8 +8,8 @@ import { asStatus, type ServedMember } from './member';
 type AnyHandler = (...args: [...unknown[], CallContext]) => unknown;
 
 /**
- * Calls that a learner answers: its status, reads of its own state, and snapshots. A learner rejects all other calls of clients. Source:
- * etcd, v3rpc/interceptor.go.
+ * Client calls that a learner serves: status requests, local reads and snapshots. A learner rejects all other client calls. Source: etcd,
+ * v3rpc/interceptor.go.
  */
 const ANSWERED: Readonly<Record<string, (request: unknown) => boolean>> = {
   '/etcdserverpb.KV/Range': (request) => (request as etcdserverpb.RangeRequest__Output).serializable,
@@ -18,8 +18,8 @@ const ANSWERED: Readonly<Record<string, (request: unknown) => boolean>> = {
 };
 
 /**
- * Adds a check to each handler of a service, so that a learner rejects most calls of clients. A learner's state may be out of date, so
- * clients should call a voter. Calls from Synod's own services are not rejected.
+ * Wraps the handlers of a service so that they reject most client calls while this member is a learner, whose state may be stale. Calls
+ * from Synod's own services are still accepted.
  */
 export function withLearnerCheck<Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
   name: Name,

@@ -30,7 +30,7 @@ function countReads({ host }: ClusterBench): () => number {
   return () => reads;
 }
 
-/** Compacts all revisions before the present one. */
+/** Compacts all revisions before the current one. */
 async function compact(bench: ClusterBench): Promise<void> {
   await bench.time.until(bench.host.put(put('later', '1'), 'client'));
   const { revision } = await bench.time.until(bench.host.put(put('later', '2'), 'client'));

@@ -149,7 +149,7 @@ export class LockQueue {
   }
 
   /**
-   * Waits for a change of the key at revision `fromRevision` or later. Ends at once if this revision is already compacted.
+   * Waits for a change to the key at revision `fromRevision` or later. Returns immediately if that revision is already compacted.
    * @param counts returns true for a change that ends the wait
    */
   private changed(

@@ -108,7 +108,7 @@ function encode({ member, type }: Alarm): etcdserverpb.AlarmMember {
   return { memberID: member.toString(), alarm: ALARM_NAMES[type] };
 }
 
-/** Formats an alarm as text, as in the answer of etcd's `Status`. Leaves out fields that are zero. */
+/** Formats an alarm the way etcd does in a `Status` response. Omits fields that are zero. */
 function describe({ member, type }: Alarm): string {
   return `${member === 0n ? '' : `memberID:${member} `}${type === 'none' ? '' : `alarm:${ALARM_NAMES[type]} `}`;
 }

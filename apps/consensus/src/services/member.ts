@@ -50,8 +50,8 @@ export class ServedMember {
     this.headersOfThisTurn()(revision);
 
   /**
-   * Returns a function that creates headers with the present election term. The term may change later, so use the function only in this
-   * event-loop turn.
+   * Returns a function that creates response headers with the current election term. The term may change later, so use the function only in
+   * this event-loop turn.
    */
   headersOfThisTurn(): MakeHeader {
     const { clusterId, memberId } = this.signature;

@@ -1,8 +1,8 @@
 import { status, StatusError, type Undecodable } from '@synod/rpc';
 
 /**
- * Creates etcd's error for a message that cannot be decoded: status INTERNAL, with the text of grpc-go. The text for a stream differs from
- * the text for a single call.
+ * Creates the error that etcd returns for an undecodable message: status INTERNAL with grpc-go's error text, which differs between
+ * streaming and unary calls.
  */
 export const undecodable: Undecodable = (cause, { stream }) => {
   const what = stream ? 'failed to unmarshal the received message' : 'error unmarshalling request:';

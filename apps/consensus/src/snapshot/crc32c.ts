@@ -7,7 +7,7 @@ const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   return sum;
 });
 
-/** Continues a CRC-32C over more bytes. The sum of no bytes is 0. */
+/** Updates a running CRC-32C with more bytes. The initial checksum is 0. */
 export function crc32c(bytes: Uint8Array, before = 0): number {
   let sum = ~before;
   for (let index = 0; index < bytes.length; index++) sum = TABLE[(sum ^ bytes[index]!) & 0xff]! ^ (sum >>> 8);

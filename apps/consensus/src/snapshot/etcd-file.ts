@@ -9,15 +9,15 @@ import { BUCKETS, decodePlace } from './etcd-records';
 import { DIGEST_BYTES } from './snapshot-file';
 import type { RestoreStep, SnapshotSource, SnapshotStatus } from './snapshot-source';
 
-/** The size of a database is a multiple of this number. So the size of a file shows whether a digest follows the database. */
+/** Number of bytes to which a database's size is aligned. An unaligned snapshot file size indicates a trailing checksum. */
 const ALIGNMENT = 512;
 const READ_BYTES = 1 << 20;
 
 /**
- * Check of the SHA-256 digest at the end of the file. A copy of etcd's database has no digest.
- * - `required`: reject a file without digest
- * - `if-present`: accept a file without digest
- * - `skipped`: accept any digest
+ * Policy for verifying the SHA-256 digest at the end of a snapshot file. A database file copied directly from etcd has no digest.
+ * - `required`: reject a file without a digest
+ * - `if-present`: verify the digest if there is one
+ * - `skipped`: do not verify the digest
  */
 export type DigestCheck = 'required' | 'if-present' | 'skipped';
 
@@ -30,7 +30,10 @@ export class EtcdFile implements SnapshotSource {
     private readonly database: DatabaseReader,
   ) {}
 
-  /** @throws {SynodError} `corrupt` */
+  /**
+   * Opens an etcd snapshot file, and verifies its digest according to `check`.
+   * @throws {SynodError} `corrupt` if the file is invalid or lacks a required digest
+   */
   static async open(path: string, file: FileHandle, check: DigestCheck): Promise<EtcdFile> {
     const { size } = await file.stat();
     const hasDigest = size % ALIGNMENT === DIGEST_BYTES;
@@ -50,7 +53,7 @@ export class EtcdFile implements SnapshotSource {
     return new EtcdFile(path, file, size, database);
   }
 
-  /** Counts the records. The hash is that of `etcdctl snapshot status`. */
+  /** Returns the snapshot's status, including its record count and the same hash that `etcdctl snapshot status` prints. */
   status(): SnapshotStatus {
     const counts = new Map<string, number>();
     let hash = 0;

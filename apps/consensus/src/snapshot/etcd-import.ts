@@ -18,7 +18,7 @@ import {
 } from './etcd-records';
 import type { RestoreStep } from './snapshot-source';
 
-/** Size of the records in one transaction. More would need more memory. */
+/** Number of bytes to import per store transaction. Limits memory use. */
 const STEP_BYTES = 1 << 20;
 
 /** Writes the content of etcd's database to an empty store, in Synod's layout. */
@@ -29,7 +29,7 @@ export class EtcdImport {
 
   constructor(private readonly database: DatabaseReader) {}
 
-  /** Yields the steps of the import. Each runs in one transaction. */
+  /** Yields the steps of the import. Each step runs in its own transaction. */
   *steps(): Generator<RestoreStep> {
     const { keySpace, authSpace } = this;
     yield (transaction) => this.addAuthState(transaction);
@@ -111,7 +111,7 @@ export class EtcdImport {
   }
 }
 
-/** Returns the revisions of the last compaction, and of the last finished one; −1 if there was none. */
+/** Returns the revisions of the last started compaction and the last finished compaction. Each is −1 if there was none. */
 export function compactionOf(database: DatabaseReader): { readonly started: Revision; readonly finished: Revision } {
   const values = valuesOf(database, BUCKETS.meta);
   const revisionOf = (name: string): Revision => {

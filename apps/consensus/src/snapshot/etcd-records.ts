@@ -21,7 +21,7 @@ export const BUCKETS = {
   meta: 'meta',
 } as const;
 
-/** Keys of the single values in the buckets `meta` and `auth`. */
+/** Names of the fixed keys in etcd's `meta` and `auth` buckets. */
 export const NAMES = {
   compactionStarted: 'scheduledCompactRev',
   compactionFinished: 'finishedCompactRev',
@@ -55,7 +55,10 @@ export function decodePlace(key: Buffer): VersionPlace {
   return { revision: key.readBigInt64BE(0), sub: Number(key.readBigInt64BE(9)) };
 }
 
-/** Encodes a version of a key. A snapshot contains millions of them, so this function does not use the slower codec of the message. */
+/**
+ * Encodes one version of a key as an etcd record. Writes the protobuf fields by hand for speed, because a snapshot can contain millions of
+ * versions.
+ */
 export function encodeVersion({ place, key, value, createRevision, version, lease }: StoredVersion): Entry {
   const fields = new ByteWriter();
   bytesField(fields, 1, key);
@@ -86,8 +89,8 @@ export function decodeVersion({ key: place, value: message }: Entry): StoredVers
 }
 
 /**
- * Returns a record that raises the revision of the store. etcd has no counter: its revision is that of the last record. The record deletes
- * the empty key, which never exists.
+ * Returns a dummy record that advances etcd's revision to `revision`. etcd derives its current revision from its last record. The dummy is
+ * a deletion of the empty key, which never exists, so no data changes.
  */
 export function revisionMark(revision: Revision): Entry {
   return encodeVersion({
@@ -160,7 +163,7 @@ function bytesField(fields: ByteWriter, number: number, value: Buffer): void {
   if (value.length > 0) fields.byte((number << 3) | 2).blob(value);
 }
 
-/** Appends a field of type int64 to a protobuf message. As usual, a zero is left out. */
+/** Appends an int64 field to a protobuf message. Omits the field if its value is 0, the protobuf default. */
 function numberField(fields: ByteWriter, number: number, value: bigint): void {
   if (value === 0n) return;
   fields.byte(number << 3);

@@ -63,7 +63,10 @@ export class FirstFormatFile implements SnapshotSource {
     readonly size: number,
   ) {}
 
-  /** @throws {SynodError} `invalid-argument` if this release cannot read the format */
+  /**
+   * Opens a snapshot file and checks its format version.
+   * @throws {SynodError} `invalid-argument` if this release cannot read the format
+   */
   static async open(path: string, file: FileHandle): Promise<FirstFormatFile> {
     const opened = new FirstFormatFile(path, file, (await file.stat()).size);
     const format = (await opened.take(FIRST_FORMAT_MAGIC.length + 4)).readUInt32BE(FIRST_FORMAT_MAGIC.length);
@@ -194,7 +197,7 @@ function checksumOf(kind: number, payload: Buffer): number {
   return crc32(payload, crc32(head));
 }
 
-/** Reports whether a record belongs to a key of the cluster itself. */
+/** Reports whether a record belongs to one of Synod's internal keys. */
 function isReserved(record: Entry): boolean {
   const key = keyOfRecord(record);
   return key !== undefined && spanIncludes(RESERVED, key);

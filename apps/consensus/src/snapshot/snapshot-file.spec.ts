@@ -15,7 +15,7 @@ async function joined(pieces: AsyncIterable<Buffer>): Promise<Buffer> {
   return Buffer.concat(all);
 }
 
-/** Saves a snapshot, and returns its database. */
+/** Creates a snapshot file and returns its bytes without the trailing digest. */
 async function saved({ machine, store }: StateBench): Promise<Buffer> {
   const pause = (): Promise<void> => Promise.resolve();
   const snapshot = new StateSnapshot(machine.keySpace.copy(), machine.authSpace.copy(), store.snapshot(), pause);
@@ -49,7 +49,7 @@ function contents(bench: StateBench): unknown {
   return { revision, compacted, states, leases, auth };
 }
 
-/** Returns the stored versions. Their links to earlier versions differ, because a snapshot does not contain them. */
+/** Returns the stored versions without their `previous` links, which a snapshot does not preserve. */
 function versionsOf({ machine, store }: StateBench): unknown[] {
   const versions = [...machine.keySpace.versionsFrom(store, { revision: 0n, sub: 0 })];
   return versions.map((version) => ({ ...version, previous: undefined }));

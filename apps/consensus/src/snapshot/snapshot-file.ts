@@ -27,11 +27,11 @@ export interface SnapshotFile {
 }
 
 /**
- * Makes a snapshot file from the state of a member. The file has the format of etcd: a bbolt database, followed by its SHA-256 digest. It
- * contains the data of clients, but not the cluster's own keys, because these describe the nodes of this cluster.
+ * Creates a snapshot file from a member's state, in etcd's format: a bbolt database followed by its SHA-256 digest. The file contains only
+ * client data. Synod's internal keys are omitted, because they describe the nodes of this particular cluster.
  *
- * The database begins with the number of its pages. So this function reads the whole state once, and `pieces` reads it a second time. No
- * disk space is needed, and only a few pages are in memory.
+ * The database header contains the page count, so the state is read twice: this function counts the pages, and `pieces` produces them. No
+ * disk space is needed, and only a few pages are in memory at a time.
  */
 export async function snapshotFile(snapshot: StateSnapshot, signal?: AbortSignal): Promise<SnapshotFile> {
   const buckets = bucketsOf(snapshot);
@@ -54,7 +54,10 @@ async function* withDigest(start: Buffer, body: AsyncIterable<Buffer>): AsyncGen
   yield digest.digest();
 }
 
-/** Returns the buckets of etcd's database. etcd fills `members` and `cluster` itself. Alarms belong to members of this cluster. */
+/**
+ * Returns the bbolt buckets of an etcd-format snapshot. `members` and `cluster` are empty, because etcd fills them during a restore.
+ * `alarm` is empty, because alarms apply only to the original cluster.
+ */
 function bucketsOf(snapshot: StateSnapshot): Bucket[] {
   const { authSpace, reader } = snapshot;
   const bucket = (name: string, records: () => Entry[] = () => []): Bucket => ({
@@ -103,7 +106,7 @@ function authRecords({ authSpace, reader }: StateSnapshot): Entry[] {
   ];
 }
 
-/** If a compaction is not finished, etcd continues it at its start, as Synod does. */
+/** Returns the records that describe compaction progress in an etcd snapshot. At startup, etcd uses them to resume an unfinished compaction. */
 function compactionRecords({ meta: { compacted, removedBefore } }: StateSnapshot): Entry[] {
   if (compacted < 0n) return [];
   return [

@@ -16,8 +16,8 @@ export interface FolderSnapshotOptions {
   /** Data folder of a stopped member. */
   readonly folder: string;
   /**
-   * Path of the snapshot file to write. The caller has already created an empty file there. During the run, a temporary copy of the store
-   * lies in the same folder.
+   * Path of the snapshot file to write. The caller must first create it as an empty file. Its folder also holds a temporary copy of the
+   * store while the snapshot is written.
    */
   readonly file: string;
   /** Whether to leave out log entries that are not in the store yet. */
@@ -34,9 +34,9 @@ export interface FolderSnapshot {
    * higher `instance`.
    */
   readonly round: number;
-  /** Number of log entries in the snapshot but not in the store. */
+  /** Number of log entries that were replayed on top of the store to build the snapshot. */
   readonly fromLog: number;
-  /** Number of log entries in the snapshot that were perhaps not chosen. */
+  /** Number of log entries in the snapshot that are not known to be chosen. */
   readonly unconfirmed: number;
   /** Whether the cluster had removed this member before the member stopped. */
   readonly removed: boolean;

@@ -23,8 +23,8 @@ export interface RestoreOptions {
   /** Number added to the snapshot's revision. The sum should be higher than every revision that clients of the old cluster have seen. */
   readonly bumpRevision: bigint;
   /**
-   * Whether to mark all revisions of the old cluster as compacted. If a client then continues a watch from the old cluster, the client gets
-   * an error. If the revisions are not marked, such a watch may miss changes, and the client gets no error.
+   * Whether to mark all revisions of the old cluster as compacted. A client that resumes a watch from the old cluster then gets an error,
+   * instead of silently missing changes.
    */
   readonly markCompacted: boolean;
   /** Whether to accept a file without its SHA-256 digest, or with a wrong one. A copy of etcd's database has no digest. */
@@ -39,7 +39,7 @@ export interface Restored {
 }
 
 const STORE_FILE = 'data.mdb';
-/** Last log instance that a restored state contains. Must not be 0, because 0 means an empty state. */
+/** Applied log index that a restored store starts with. Must not be 0, because 0 marks an empty store. */
 const RESTORED_THROUGH = 1;
 
 /**

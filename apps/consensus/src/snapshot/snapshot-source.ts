@@ -13,7 +13,7 @@ export interface SnapshotStatus {
   readonly sizeBytes: number;
 }
 
-/** Part of a restore. It runs in one transaction, and returns the number of restored records. */
+/** One step of a snapshot restore. Runs in one transaction, and returns the number of restored records. */
 export type RestoreStep = (transaction: StoreTransaction) => number;
 
 /** Snapshot file that is open for reading. */
@@ -24,8 +24,8 @@ export interface SnapshotSource {
    */
   status(): SnapshotStatus | Promise<SnapshotStatus>;
   /**
-   * Yields steps that write the content of the file to an empty store, below `STORE_PREFIX`. The result must not be used before the last
-   * step, because damage can appear late.
+   * Yields the steps that restore the snapshot into an empty store, under `STORE_PREFIX`. Do not use the store until all steps have run,
+   * because corruption may be detected only at the end of the file.
    * @throws {SynodError} `corrupt`; `invalid-argument` if Synod cannot store a record
    */
   restore(): Iterable<RestoreStep> | AsyncIterable<RestoreStep>;

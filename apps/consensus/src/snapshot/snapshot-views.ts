@@ -7,7 +7,7 @@ import { StateSnapshot } from './state-snapshot';
 /** Largest number of snapshots that are open at the same time. While a snapshot is open, the store cannot reuse old pages and its file grows. */
 const VIEWS_MAX = 4;
 
-/** Opens snapshots of this member's state. A snapshot does not change while it is read, even over many turns of the event loop. */
+/** Opens snapshots of this member's state. A snapshot stays consistent even if reading it takes many event-loop turns. */
 export class SnapshotViews {
   private open_ = 0;
 

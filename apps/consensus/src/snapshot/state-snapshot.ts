@@ -6,7 +6,7 @@ import type { KeySpace, Lease, Meta, Version } from '../state/key-space';
 const PAGE_ENTRIES = 500;
 const PAGE_BYTES = 256 * 1024;
 
-/** State of a member at one moment. Callers read it in pages, so that the event loop can do other work between two pages. */
+/** Point-in-time view of a member's state. Callers read it page by page to avoid blocking the event loop. */
 export class StateSnapshot {
   readonly meta: Meta;
 

@@ -29,11 +29,11 @@ export function changeAlarm(keySpace: KeySpace, transaction: StoreTransaction, c
 }
 
 /**
- * Returns an error if a raised alarm forbids the command.
- * - `no-space` forbids puts, except puts of the cluster's own keys.
- * - `corrupt` forbids all changes of keys and leases.
+ * Returns an error if an active alarm forbids the command.
+ * - `no-space` forbids puts, except to Synod's internal keys.
+ * - `corrupt` forbids all changes to keys and leases.
  *
- * Invariant `alarms-refuse-by-the-log`: alarms are raised and cleared only by log entries. All members therefore refuse the same commands.
+ * Invariant `alarms-refuse-by-the-log`: alarms are raised and cleared only by log entries, so all members reject the same commands.
  */
 export function refuseAlarmed(alarms: readonly Alarm[], command: Command): EtcdErrorName | undefined {
   if (alarms.length === 0) return undefined;
@@ -56,7 +56,7 @@ export function isRaised(alarms: readonly Alarm[], type: Alarm['type']): boolean
   return alarms.some((alarm) => alarm.type === type);
 }
 
-/** Reports whether an operation contains a put outside the cluster's own keys. */
+/** Reports whether an operation contains a put. Puts to Synod's internal keys do not count. */
 export function addsData(operation: OperationRequest): boolean {
   switch (operation.kind) {
     case 'put':

@@ -43,9 +43,9 @@ const KIND = {
   ...AUTH_KIND,
 } as const satisfies Record<Command['kind'] | OperationRequest['kind'], number>;
 
-/** Byte for the command `lease-grant` if the lease is for the cluster's own keys. */
+/** Type byte of a `lease-grant` command whose lease is for Synod's internal keys. */
 const CLUSTER_LEASE_GRANT = 44;
-/** First byte of a log entry that contains the identity of the command's caller. */
+/** Marker byte at the start of a log entry, which indicates that the entry includes the caller's identity. */
 const AUTHORIZED = 64;
 
 // Values of the following fields. The position in each list is the number in the log.

@@ -17,7 +17,7 @@ export type Command =
   | TxnRequest
   /** Starts a compaction: makes all states before `revision` unreadable. `compact-step` commands remove the records later. */
   | { readonly kind: 'compact'; readonly revision: Revision }
-  /** Continues a compaction: removes some old versions of keys. Checks at most `events` changes. */
+  /** Runs one step of a compaction: examines at most `events` changes in the history and removes obsolete key versions. */
   | { readonly kind: 'compact-step'; readonly events: number }
   | LeaseGrant
   | { readonly kind: 'lease-revoke'; readonly id: LeaseId }
@@ -29,6 +29,6 @@ export type Command =
    * hashes must be equal.
    */
   | { readonly kind: 'check-state'; readonly start: Buffer; readonly entries: number }
-  /** Moves the cluster's own keys to a key space of their own. Every member must know this command before the leader proposes it. */
+  /** Moves Synod's internal keys to a separate key space. The leader may propose this command only when all members support it. */
   | { readonly kind: 'separate' }
   | AuthCommand;

@@ -3,9 +3,9 @@ import type { KeySpace, Version } from './key-space';
 import type { Revision } from './requests';
 import type { ApplyResult, VersionPlace } from './results';
 
-/** Number of revisions that the history of the cluster's own keys covers. */
+/** Number of past revisions to keep for Synod's internal keys. */
 const CLUSTER_REVISIONS_KEPT = 1_000n;
-/** Maximum number of old changes to remove after each change of the cluster's own keys. */
+/** Maximum number of history entries to compact after each write to Synod's internal keys. */
 const TRIMMED_MAX = 100;
 
 /** Starts a compaction: makes all states before `revision` unreadable. `compactStep` removes the records later. */
@@ -43,7 +43,7 @@ export function compactStep(keySpace: KeySpace, transaction: StoreTransaction, l
   return { kind: 'compact-step', revision: meta.revision, finished: next === undefined };
 }
 
-/** Removes old history of the cluster's own keys. Called after each of their changes, so that clients never have to compact this history. */
+/** Compacts the history of Synod's internal keys. Called after every change to these keys, so that clients never have to compact them. */
 export function trimHistory(keySpace: KeySpace, transaction: StoreTransaction): void {
   compact(keySpace, transaction, keySpace.meta(transaction).revision - CLUSTER_REVISIONS_KEPT);
   compactStep(keySpace, transaction, TRIMMED_MAX);

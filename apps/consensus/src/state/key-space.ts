@@ -49,7 +49,7 @@ export interface Meta {
   readonly removedBefore: VersionPlace;
   /** Raised alarms, oldest first. For each member, the list contains each alarm type at most once. */
   readonly alarms: readonly Alarm[];
-  /** Whether the cluster's own keys are in a key space of their own; see `KeySpaces`. */
+  /** Whether Synod's internal keys are stored separately from client keys; see `KeySpaces`. */
   readonly separated: boolean;
 }
 
@@ -62,8 +62,9 @@ const NEW_STORE: Meta = {
 };
 const NO_ALARMS: readonly Alarm[] = [];
 /**
- * Number in place of the number of alarms, if `separated` is true. `SEPARATED_ALARM` follows it. A release that does not know this mark
- * reads it as an alarm of an unknown type, and stops with the advice to start the release that wrote it.
+ * Sentinel in the `Meta` record, which marks that Synod's internal keys have their own key space. It is written where older releases expect
+ * the alarm count, followed by `SEPARATED_ALARM`. An older release therefore sees an unknown alarm type, stops, and tells the operator to
+ * run the newer release.
  */
 const SEPARATED = 1_000;
 const SEPARATED_ALARM = Buffer.alloc(9, 0xff);
@@ -72,7 +73,7 @@ const LATEST = Buffer.from('k');
 const VERSION = Buffer.from('v');
 const LEASE = Buffer.from('l');
 const ATTACHED = Buffer.from('a');
-/** First byte of the records that belong to the key space of the cluster; see `KeySpaces`. */
+/** Prefix byte of the records in Synod's internal key space; see `KeySpaces`. */
 export const CLUSTER = Buffer.from('c');
 
 /**
@@ -94,7 +95,7 @@ export class KeySpace {
   private metaKey!: Buffer;
   private latestPrefix!: Buffer;
   private versionPrefix!: Buffer;
-  /** Cached counters. Valid only for the same `reader`. */
+  /** Cached `Meta` record. Valid only for the store reader that loaded it. */
   private known: { readonly reader: StoreReader; readonly meta: Meta } | undefined;
   /**
    * Whether counters such as the revision are newer in memory than in the store. Invariant `counters-are-written`: a transaction stores its
@@ -106,7 +107,7 @@ export class KeySpace {
     this.moveTo(prefix);
   }
 
-  /** Returns a copy with the present key prefix. */
+  /** Returns a copy of this key space that keeps the current key prefix. */
   copy(): KeySpace {
     return new KeySpace(this.prefix);
   }
@@ -267,7 +268,7 @@ function joined(prefix: Buffer, rest: Buffer): Buffer {
   return bytes;
 }
 
-/** Moves a lease to another key space. If the lease has keys in its present key space, both key spaces keep it. */
+/** Copies a lease to another key space. Also removes it from the source, unless keys there are still attached to it. */
 export function moveLease(from: KeySpace, to: KeySpace, transaction: StoreTransaction, id: LeaseId): void {
   const lease = from.lease(transaction, id);
   if (lease === undefined) return;
@@ -290,7 +291,7 @@ export function keyOfRecord({ key, value }: Entry): Buffer | undefined {
 }
 
 export interface RecordCounts {
-  /** Number of keys that exist in the present state. */
+  /** Number of keys at the latest revision. */
   readonly keys: number;
   /** Number of stored versions of all keys, including replaced versions and deletions. */
   readonly versions: number;
@@ -316,7 +317,7 @@ export function countRecords(records: readonly Entry[], before: RecordCounts): R
 export const KEY_BYTES_MAX = 1536;
 
 const NOTHING = Buffer.alloc(0);
-/** Upper end for ranges without an end. It is above every key that the store can contain. */
+/** Sentinel end key for unbounded ranges. Sorts after every key that the store can contain. */
 const ALL_KEYS_END = Buffer.alloc(STORE_KEY_BYTES_MAX + 1, 0xff);
 
 /** Converts a stored version to the entry that a client receives. */
@@ -324,7 +325,10 @@ export function entryOf(version: Version): KeyValue {
   return entryWith(version.key, version.value, version);
 }
 
-/** Returns the entry that a client receives. Names every field, because `{ ...latest, key }` takes Node a microsecond for each new field. */
+/**
+ * Builds the key-value entry that a client receives. Lists the fields explicitly for speed: with object spread, each added field costs
+ * about a microsecond in Node.
+ */
 export function entryWith(key: Buffer, value: Buffer, latest: Latest): KeyValue {
   return {
     key,
@@ -355,7 +359,10 @@ function readPlace(fields: ByteReader): VersionPlace {
   return { revision: fields.int64(), sub: fields.varint() };
 }
 
-/** Encodes the newest version of a key. The result is overwritten by the next encoding, so the caller must copy it at once; see `ByteWriter.lend`. */
+/**
+ * Encodes the newest version of a key. The result points into a reused buffer, so the caller must copy it immediately; see
+ * `ByteWriter.lend`.
+ */
 function encodeLatest(latest: Latest): Buffer {
   const fields = writePlace(new ByteWriter(), latest.place);
   return fields.int64(latest.createRevision).int64(latest.version).int64(latest.lease).lend();
@@ -382,7 +389,10 @@ function decodeLatest(bytes: Buffer): Latest {
   return { place, createRevision: fields.int64(), version: fields.int64(), lease: fields.int64() };
 }
 
-/** Encodes a version of a key. The result is overwritten by the next encoding, so the caller must copy it at once; see `ByteWriter.lend`. */
+/**
+ * Encodes a version of a key. The next encoding overwrites the returned bytes, so the caller must copy them immediately; see
+ * `ByteWriter.lend`.
+ */
 function encodeVersion(version: Version): Buffer {
   const fields = writePlace(new ByteWriter(), version.previous ?? { revision: 0n, sub: 0 });
   fields.int64(version.createRevision).int64(version.version).int64(version.lease);

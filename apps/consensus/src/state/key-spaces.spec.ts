@@ -5,7 +5,7 @@ import type { RangeResult } from './results';
 const ORACLE = '\0synod/oracle';
 const NODE = '\0synod/nodes/consensus/n1';
 
-/** Returns a state machine with separate key spaces, as every new cluster has them. */
+/** Returns a state machine that stores internal keys separately from client keys, as every new cluster does. */
 function separated(): StateBench {
   const bench = new StateBench();
   expect(bench.apply({ kind: 'separate' })).toEqual({ kind: 'separated', revision: 1n });

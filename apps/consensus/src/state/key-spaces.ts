@@ -5,13 +5,12 @@ import { isReserved, usesReservedOnly } from './reserved';
 import type { Span } from './span';
 
 /**
- * The two key spaces of the coordination store. One belongs to the clients. The other contains the keys of the cluster itself, which have a
- * reserved prefix. Each has its own revisions, history and leases, so the writes of services are invisible to clients.
+ * The two key spaces of the coordination store: one for client keys, and one for Synod's internal keys, which have a reserved prefix. Each
+ * key space has its own revisions, history and leases, so internal writes are invisible to clients.
  *
- * The keys of a request decide which of the two it uses. Invariant `metadata-stays-apart`: only requests that name nothing but reserved keys
- * use the key space of the cluster.
+ * Invariant `metadata-stays-apart`: a request uses the internal key space only if all its keys have the reserved prefix.
  *
- * A cluster that an older release created has only one key space, until the command `separate` is applied.
+ * A cluster created by an older release has a single key space until the `separate` command is applied.
  */
 export class KeySpaces {
   readonly clients: KeySpace;
@@ -28,7 +27,7 @@ export class KeySpaces {
     this.cluster.moveTo(Buffer.concat([groupPrefix, CLUSTER]));
   }
 
-  /** Reports whether the cluster's own keys have a key space of their own. */
+  /** Reports whether Synod's internal keys are stored in a separate key space. */
   areSeparate(reader: StoreReader): boolean {
     return this.clients.meta(reader).separated;
   }
@@ -43,7 +42,7 @@ export class KeySpaces {
     return isReserved(span) && this.areSeparate(reader) ? this.cluster : this.clients;
   }
 
-  /** Returns the key spaces that have a lease. A lease is in both of them if keys of both are attached to it. */
+  /** Returns the key spaces (client, internal, or both) that contain the given lease. A lease is in both if it has attached keys in both. */
   withLease(reader: StoreReader, id: LeaseId): KeySpace[] {
     return [this.clients, this.cluster].filter((each) => each.lease(reader, id) !== undefined);
   }

@@ -14,10 +14,10 @@ export interface RequestLimits {
 
 export const DEFAULT_REQUEST_LIMITS: RequestLimits = { requestBytesMax: 1536 * 1024, txnOperationsMax: 128 };
 
-/** Largest number of operations in a transaction of one of Synod's services. */
+/** Maximum number of operations in a transaction sent by a Synod service. */
 const SERVICE_TXN_OPERATIONS_MAX = 4_096;
 
-/** Kind of caller. Only services can write the cluster's own keys. */
+/** Kind of caller. Only Synod's services may write its internal keys. */
 export type Identity = 'service' | 'client';
 
 /**

@@ -45,7 +45,7 @@ export interface PutRequest {
   readonly value: Buffer;
   readonly lease: LeaseId;
   readonly previous: boolean;
-  /** Whether to keep the key's present value. If true, the key must exist. */
+  /** Whether to keep the key's current value. If true, the key must exist. */
   readonly ignoreValue: boolean;
   readonly ignoreLease: boolean;
 }
@@ -56,8 +56,8 @@ export interface DeleteRangeRequest {
   readonly rangeEnd: Buffer;
   readonly previous: boolean;
   /**
-   * Whether to skip the cluster's own keys. Only commands in the log have this field. It matters while these keys and the clients' keys
-   * share one key space.
+   * Whether the deletion skips Synod's internal keys. Set only on commands in the log. Relevant only while internal keys and client keys
+   * share a key space.
    */
   readonly spareReserved?: boolean;
 }
@@ -91,7 +91,7 @@ export interface LeaseGrant {
   readonly kind: 'lease-grant';
   readonly id: LeaseId;
   readonly ttlSeconds: bigint;
-  /** Whether the lease is for the cluster's own keys. Only services grant such leases. */
+  /** Whether the lease is for Synod's internal keys. Only Synod's own services create such leases. */
   readonly forCluster?: true;
 }
 
@@ -102,7 +102,7 @@ export interface LeaseRemaining {
 
 /** Warning about a problem of one member. */
 export interface Alarm {
-  /** Number of the member that has the problem; 0 if unknown. */
+  /** Numeric id of the affected member; 0 if unknown. */
   readonly member: bigint;
   readonly type: 'none' | 'no-space' | 'corrupt';
   /** Whether a member raised the alarm automatically. False if an operator raised it. */
@@ -115,7 +115,7 @@ export interface AlarmChange extends Alarm {
 }
 
 /**
- * Creates a request that reads a range of the present state.
+ * Creates a request that reads a key range at the latest revision.
  * @param options fields that replace the defaults
  */
 export function rangeRequest(key: Buffer, rangeEnd: Buffer, options: Partial<RangeRequest> = {}): RangeRequest {

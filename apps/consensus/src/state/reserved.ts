@@ -2,16 +2,16 @@ import { RESERVED_PREFIX } from '@synod/metadata';
 import type { CompareRequest, OperationRequest } from './requests';
 import { prefixRangeEnd, spanIncludes, spanOf, type Span } from './span';
 
-/** Range of the cluster's own keys. Clients can read these keys but not write them. */
+/** Range of Synod's internal keys. Clients can read these keys but not write them. */
 export const RESERVED = spanOf(RESERVED_PREFIX, prefixRangeEnd(RESERVED_PREFIX));
 
-/** Reports whether a range contains only keys of the cluster. */
+/** Reports whether a range contains only Synod's internal keys. */
 export function isReserved({ start, end }: Span): boolean {
   if (!spanIncludes(RESERVED, start) || end === undefined || RESERVED.end === undefined) return false;
   return Buffer.compare(start, end) < 0 && Buffer.compare(end, RESERVED.end) <= 0;
 }
 
-/** Reports whether a request names only keys of the cluster, and at least one. */
+/** Reports whether a request accesses only Synod's internal keys. Returns false for an empty transaction. */
 export function usesReservedOnly(request: OperationRequest): boolean {
   if (request.kind === 'put') return spanIncludes(RESERVED, request.key);
   if (request.kind !== 'txn') return isReservedRange(request);

@@ -3,7 +3,7 @@ import type { Alarm, KeyValue, LeaseId, Revision } from './requests';
 
 export interface RangeResult {
   readonly kind: 'range';
-  /** Present revision of the store. Not the revision that the request asked for. */
+  /** Current revision of the store, regardless of the revision that the request asked for. */
   readonly revision: Revision;
   readonly entries: readonly KeyValue[];
   /** Whether the range contains more matching keys than the request's `limit`. */
@@ -57,7 +57,7 @@ export type ApplyResult =
   | { readonly kind: 'alarms'; readonly revision: Revision; readonly alarms: readonly Alarm[] }
   /** The command `check-state` has hashed a part of the state. `next` is the first key after this part. */
   | { readonly kind: 'state-checked'; readonly revision: Revision; readonly next: Buffer | undefined }
-  /** The cluster's own keys have a key space of their own. */
+  /** Result of the `separate` command: Synod's internal keys now have their own key space. */
   | { readonly kind: 'separated'; readonly revision: Revision }
   /** The command has changed users or roles. */
   | { readonly kind: 'auth-changed'; readonly revision: Revision }

@@ -19,7 +19,10 @@ export class RevisionWriter {
   constructor(
     readonly keySpace: KeySpace,
     readonly transaction: StoreTransaction,
-    /** The other one of the two `KeySpaces`. If a request attaches a key to a lease that is there, the lease moves. */
+    /**
+     * Key space that this writer does not write keys to; see `KeySpaces`. A lease stored there moves to the writer's key space when a
+     * request attaches a key to it.
+     */
     private readonly other: KeySpace,
   ) {
     this.before = keySpace.meta(transaction);

@@ -8,11 +8,11 @@ import { RESERVED } from './reserved';
 import type { RevisionWriter } from './revision-writer';
 
 /**
- * Applies the command `separate`: moves the cluster's own keys, with their leases, to the key space of the cluster. For the clients, this
- * deletes the keys.
+ * Applies the `separate` command: moves Synod's internal keys and their leases from the client key space to the internal one. Clients see
+ * the keys as deleted.
  *
- * The keys keep their revisions, and the new key space continues to count from the present revision. So services can go on comparing
- * revisions. The history stays behind: a watch that misses a part of it is told that this part is compacted, and reads the keys again.
+ * The keys keep their revisions, and the internal key space continues from the current revision, so old and new revisions stay comparable.
+ * The history is not moved: a watch that needs older events gets a compaction error and must read the keys again.
  */
 export function separate({ clients, cluster }: KeySpaces, writer: RevisionWriter): void {
   const { transaction, revision: present } = writer;
@@ -29,7 +29,7 @@ export function separate({ clients, cluster }: KeySpaces, writer: RevisionWriter
   if (present > 1n) startHistory(cluster, transaction, present + 1n);
 }
 
-/** Lets the history of a key space begin at a revision. All earlier revisions count as compacted. */
+/** Initializes a key space so that its history starts at `revision`. All earlier revisions count as compacted. */
 export function startHistory(keySpace: KeySpace, transaction: StoreTransaction, revision: Revision): void {
   const removedBefore = { revision, sub: 0 };
   keySpace.setMeta(transaction, { revision, compacted: revision, removedBefore, alarms: [], separated: false });

@@ -7,7 +7,7 @@ const STEP_BYTES_MAX = 128 * 1024;
 
 export interface CheckedStretch {
   readonly hash: bigint;
-  /** Key at which the next step starts, or undefined at the end of the state. */
+  /** Key at which the state check resumes; undefined if all keys have been checked. */
   readonly next: Buffer | undefined;
 }
 

@@ -21,7 +21,7 @@ export class SetHash {
     return (BigInt(this.high) << 32n) | BigInt(this.low);
   }
 
-  /** Hash reduced to 32 bits, as etcd's messages need it. */
+  /** Hash reduced to 32 bits to fit etcd's message format. */
   get value32(): number {
     return (this.high ^ this.low) >>> 0;
   }

@@ -23,9 +23,9 @@ import { choosePath, refusePath, runPath } from './txn';
 export interface Applied {
   /** Changes of clients' keys, grouped by revision. The revisions are consecutive. */
   readonly changes: readonly Change[];
-  /** Changes of the cluster's own keys, if these have a key space of their own. */
+  /** Changes to Synod's internal keys, if those keys are stored in a separate key space. */
   readonly clusterChanges: readonly Change[];
-  /** Whether the command `separate` has moved the cluster's own keys to their own key space. */
+  /** Whether the `separate` command has moved Synod's internal keys out of the client key space. */
   readonly separated: boolean;
   /** Leases that were granted or revoked, in log order. */
   readonly leases: readonly LeaseChange[];
@@ -78,7 +78,7 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
     this.authorities = new Authorities(this.authSpace, this.keySpaces);
   }
 
-  /** Key space of the clients. */
+  /** Key space for client data, as opposed to Synod's internal keys. */
   get keySpace(): KeySpace {
     return this.keySpaces.clients;
   }
@@ -112,7 +112,7 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
     this.applied({ changes, clusterChanges, separated, leases, checks, tokens, authChanged }, store);
   }
 
-  /** Returns an error if the command is forbidden by the alarms or by the caller's permissions at this log position. */
+  /** Returns an error if an active alarm blocks the command, or if the caller lacks permission for it at this log position. */
   private refuse(transaction: StoreTransaction, authority: Authority, command: Command): ApplyResult | undefined {
     const { alarms, revision } = this.keySpace.meta(transaction);
     const error = refuseAlarmed(alarms, command) ?? this.authorities.refuseCommand(transaction, authority, command);

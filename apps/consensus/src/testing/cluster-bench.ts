@@ -17,7 +17,7 @@ class SharedLog {
   leader: NodeId | undefined;
 }
 
-/** Simulated member's view of the shared log. The member applies new entries at once, or later if it is `paused`. */
+/** Simulated member's view of the shared log. The member applies new entries immediately unless it is `paused`. */
 class MemberGroup implements Group<ApplyResult> {
   readonly bootstrap = { group: 'consensus', members: [] };
   paused = false;
@@ -121,7 +121,7 @@ export class ClusterBench {
   /** Whether to drop the answer to the next request that a member forwards to the leader. The leader still executes the request. */
   loseNextForwardedAnswer = false;
   readonly leaderships: string[] = [];
-  /** Whether a member runs a release that does not know the command `separate`. */
+  /** Whether to simulate a member on an older release, which does not support the `separate` command. */
   hasOlderMember = false;
   private readonly log = new SharedLog();
   private seed = 0;
@@ -165,7 +165,7 @@ export class ClusterBench {
     await this.time.settle();
   }
 
-  /** Number of log entries, without the command `separate` at the beginning of every new log. */
+  /** Number of log entries, not counting the `separate` command that starts every new log. */
   get logLength(): number {
     return this.log.commands.filter((bytes) => decodeCommand(bytes).command.kind !== 'separate').length;
   }

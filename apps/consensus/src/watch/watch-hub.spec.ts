@@ -17,7 +17,7 @@ function lineOf(revision: bigint, events: readonly Pick<WatchedEvent, 'type' | '
 class Client {
   readonly lines: string[] = [];
   readonly events: WatchedEvent[] = [];
-  /** Number of events in each delivery. */
+  /** Number of events in each batch that the client received. */
   readonly sizes: number[] = [];
   caughtUp = 0;
   watch!: Watch;

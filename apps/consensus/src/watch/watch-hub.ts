@@ -32,27 +32,27 @@ export interface WatchSink {
    * @returns false if the receiver has no room for more events; the hub then waits for a call of `resume`
    */
   deliver(events: readonly WatchedEvent[], revision: Revision): boolean;
-  /** Ends the watch, because its next events are gone. */
+  /** Cancels the watch, because the events it needs next have been compacted. */
   compacted(revision: Revision): void;
   /** Called when a watch that was behind has received all missed events. */
   caughtUp?(): void;
 }
 
 export interface Watch {
-  /** Whether the watch has received all events up to the hub's current revision. */
+  /** Whether the watch has caught up with the latest processed revision. */
   readonly caughtUp: boolean;
   /** The watch has received all its events up to this revision. */
   readonly through: Revision;
   /** Latest revision of the watched key space. */
   readonly revision: Revision;
-  /** Continues the delivery of events. The receiver calls this method when it has room again. */
+  /** Resumes event delivery. The receiver calls this method when it can accept more events. */
   resume(): void;
   cancel(): void;
 }
 
-/** Number of events to read from the history in one step, for watches that are behind. etcd sends as many revisions in one response. */
+/** Number of past events that a lagging watch reads in one step. etcd uses the same number as its limit of revisions per response. */
 const CATCH_UP_EVENTS = 1_000;
-/** Size of keys and values at which such a step ends, even if it has read fewer events. A client needs memory for all events of a step. */
+/** Limit on the key and value bytes in one catch-up batch for a lagging watch. The client must hold a whole batch in memory. */
 const CATCH_UP_BYTES = 256 * 1024;
 
 interface Watcher {
@@ -88,7 +88,7 @@ export class WatchHub implements BackgroundTask {
     this.now = keySpace.meta(store).revision;
   }
 
-  /** Latest revision that the hub has processed. */
+  /** Latest revision that has been processed for the watches. */
   get revision(): Revision {
     return this.now;
   }

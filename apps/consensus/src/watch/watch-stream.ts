@@ -33,7 +33,7 @@ export interface WatchStreamResponse {
   readonly canceled?: true;
   readonly cancelReason?: string;
   readonly compactRevision?: Revision;
-  /** True if the next response contains more events that belong together with these. */
+  /** True if this response is a fragment, and its events continue in the next response. */
   readonly fragment?: true;
   readonly events?: readonly WatchedEvent[];
 }

@@ -6,7 +6,10 @@ import { isReserved } from '../state/reserved';
 import type { Applied } from '../state/state-machine';
 import { WatchHub, type Watch, type WatchRequest, type WatchSink } from './watch-hub';
 
-/** Watches of this member. The watched keys decide which key space a watch observes; see `KeySpaces`. */
+/**
+ * Manages this member's watches. Routes each watch to the client key space or the internal key space, depending on the watched keys; see
+ * `KeySpaces`.
+ */
 export class Watches implements BackgroundTask {
   private readonly clients: WatchHub;
   private readonly cluster: WatchHub;
@@ -60,8 +63,8 @@ export class Watches implements BackgroundTask {
   }
 
   /**
-   * Ends the watches of the cluster's keys in the key space of the clients, because the keys are no longer there. The receivers read the
-   * keys again, as after a compaction, and start new watches.
+   * Cancels the watches on Synod's internal keys after these keys have moved out of the client key space. The watchers see a compaction
+   * error, so they read the keys again and start new watches.
    */
   private moveWatches(): void {
     const { revision } = this.keySpaces.cluster.meta(this.store);

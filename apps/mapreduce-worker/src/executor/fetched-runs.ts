@@ -5,7 +5,7 @@ import { checkRun, fileRun, memoryRun, RunWriter } from './run-file';
 
 /** Maximum size of the fetched data in memory. If the data becomes larger, the reducer writes the data to disk. */
 const MEMORY_BYTES = 64 * 1024 * 1024;
-/** Maximum number of files that are merged at once. */
+/** Maximum number of files to merge in one pass. */
 const FAN_IN = 64;
 
 interface DiskRun {

@@ -15,7 +15,10 @@ export class MergedPairs implements PairCursor {
   private started = false;
   private top: PairCursor = NOTHING;
 
-  /** @param visited function that is called whenever this cursor moves to a pair */
+  /**
+   * Creates a cursor that merges the sorted `sources`.
+   * @param visited called whenever the cursor advances to a pair
+   */
   constructor(
     private readonly sources: readonly PairCursor[],
     private readonly visited: () => void = () => undefined,

@@ -19,7 +19,7 @@ export type SplitOrder =
       readonly readTs: bigint;
       readonly start: Uint8Array;
       readonly end: Uint8Array;
-      /** All keys of the split if there are only a few. Otherwise the list is empty, and the executor scans the range. */
+      /** Keys of the input split, listed only for small splits. If the list is empty, the executor scans the split's key range. */
       readonly keys: readonly Uint8Array[];
     };
 
@@ -29,7 +29,7 @@ export interface SourceOrder {
   readonly attempts: readonly AttemptId[];
 }
 
-/** Order from the worker to an executor. An executor works on one order at a time. */
+/** Instruction from the worker to an executor. An executor handles one instruction at a time. */
 export type Order =
   | {
       readonly kind: 'map';
@@ -46,7 +46,7 @@ export type Order =
       readonly program: ProgramOrder;
       readonly partition: number;
       readonly sources: readonly SourceOrder[];
-      /** Beginning of the paths of all temporary files. */
+      /** Path prefix of all temporary files. */
       readonly scratchPrefix: string;
       readonly outputFile: string;
     };

@@ -181,7 +181,7 @@ export class PairBuffer {
     return hash ^ hashKey(this.arena, start, start + (this.valueLengths[index] as number));
   }
 
-  /** Returns the index of the first pair of each partition. The last element is the number of pairs. */
+  /** Returns the start index of each partition, followed by the total number of key-value pairs. */
   private partitionStarts(): Uint32Array {
     const starts = new Uint32Array(this.partitions + 1);
     for (let index = 0; index < this.count; index++) {

@@ -14,7 +14,10 @@ export interface Program {
   /** Bytes that separate records. A document can be split only at these bytes. */
   readonly separators: Separators;
   readonly folding: Folding;
-  /** Processes some complete records of one document. @returns the number of emitted pairs */
+  /**
+   * Runs the map function on a chunk of complete records from one document.
+   * @returns the number of emitted pairs
+   */
   map(document: Buffer, chunk: RecordChunk, sink: PairSink): number;
   readonly combine: GroupFunction | undefined;
   readonly reduce: (key: Buffer, values: Parameters<GroupFunction>[1], emit: EmitPair) => void;

@@ -116,7 +116,7 @@ function blockHeader(bytes: Buffer, offset: number, where: string): BlockHeader 
 }
 
 /**
- * Checks all blocks of a run in memory.
+ * Validates all blocks of a sorted run in memory.
  * @param where source of the run, for the error message
  * @throws {SynodError} `corrupt` if a block is incomplete or damaged; the message contains the offset
  */
@@ -134,7 +134,7 @@ export function checkRun(bytes: Buffer, where: string): void {
   }
 }
 
-/** Returns a cursor over a run in memory. The caller must have checked the run with `checkRun`. */
+/** Returns a cursor over a sorted run in memory. The caller must have validated the run with `checkRun`. */
 export function memoryRun(bytes: Buffer): PairCursor {
   let at = 0;
   return new RunCursor(() => {

@@ -1,4 +1,4 @@
-/** Number of bytes that are compared one by one, not by `Buffer.compare`. */
+/** Number of bytes to compare in a plain loop before falling back to `Buffer.compare`. */
 const LOOP_BYTES = 24;
 
 /** Compares two byte ranges in unsigned byte order. @returns a negative number, 0 or a positive number */

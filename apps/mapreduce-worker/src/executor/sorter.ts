@@ -4,7 +4,7 @@ import { PairBuffer, type Folding } from './pair-buffer';
 import { forEachGroup, type GroupFunction, type PairCursor } from './pairs';
 import { fileRun, RunWriter } from './run-file';
 
-/** Maximum number of files that are merged at once. Limits the number of open files. */
+/** Maximum number of files in one merge pass. Limits the number of open files. */
 const FAN_IN = 64;
 
 export interface SorterOptions {
@@ -14,7 +14,7 @@ export interface SorterOptions {
   readonly combine: GroupFunction | undefined;
   /** Memory for pairs. When the memory is full, the pairs are sorted and written to disk. */
   readonly bufferBytes: number;
-  /** Beginning of the paths of all temporary files. */
+  /** Path prefix of all temporary files. */
   readonly spillPrefix: string;
 }
 

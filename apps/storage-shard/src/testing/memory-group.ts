@@ -13,7 +13,10 @@ interface Pending<R> {
   readonly settle: (result: ProposeResult<readonly R[]>) => void;
 }
 
-/** Test double of a Paxos group. Keeps one log in memory, and applies each command to all replicas at once. The test chooses the leader. */
+/**
+ * Test double of a Paxos group. Keeps one log in memory, and applies each command to all replicas in the same step. The test chooses the
+ * leader.
+ */
 export class MemoryGroup<R> {
   private readonly replicas: Replica<R>[] = [];
   private leader: NodeId | undefined;
@@ -68,7 +71,7 @@ export class MemoryGroup<R> {
     this.replicas.find((replica) => replica.nodeId === nodeId)?.leadershipChanged(true);
   }
 
-  /** Continues with all proposals and read barriers that were held back. */
+  /** Resumes all deferred proposals and read barriers. */
   release(): void {
     this.holding = false;
     this.barriersHeld = false;

@@ -15,11 +15,14 @@ export interface BenchShard {
   readonly stores: readonly [MemoryStore, MemoryStore];
 }
 
-/** Several shards for tests of `ShardHost`, with a clock that the test advances and an oracle that counts upwards. Key `2/x` belongs to shard 2. */
+/**
+ * Test fixture for `ShardHost`: several shards, a manual clock, and a counter as the timestamp oracle. The key prefix selects the shard:
+ * `2/x` belongs to shard 2.
+ */
 export class ShardBench {
   readonly time = new ManualTime();
   readonly shards: readonly BenchShard[];
-  /** Set with the names of the rare situations that the test has reached. */
+  /** Names of the rare situations that the test has reached. */
   readonly reached = new Set<string>();
   private clock: Timestamp = 0n;
   /** While true, the timestamp oracle does not answer. */

@@ -1,4 +1,4 @@
-/** Move of a shard's leadership to another node. */
+/** Leadership transfer of a shard to another node. */
 type LeaderMove = { readonly shard: number; readonly to: string };
 
 /**
@@ -23,8 +23,8 @@ export function spreadLeaders(
 }
 
 /**
- * Finds a chain of leadership moves, for example from `a` to `b` and from `b` to `c`. Node `a` leads at least two shards more than `c`.
- * Returns `undefined` if there is no such chain.
+ * Finds a chain of leadership transfers that improves the balance, such as `a` → `b` → `c`. The first node must lead at least two more
+ * shards than the last. Returns `undefined` if there is no such chain.
  */
 function findChain(replicas: readonly (readonly string[])[], leaders: readonly string[]): LeaderMove[] | undefined {
   const led = new Map<string, number>();
@@ -57,7 +57,7 @@ function movesByLeader(
   return edges;
 }
 
-/** Finds the shortest chain of leadership moves from the node `start` to a node that `isGoal` accepts. */
+/** Finds the shortest chain of leadership transfers from the node `start` to a node that satisfies `isGoal`. */
 function shortestChain(
   start: string,
   edges: ReadonlyMap<string, ReadonlyMap<string, number>>,

@@ -2,7 +2,7 @@ import { weightOf, type RingNode } from './ring';
 
 /** Minimum, maximum and ideal number of replicas for one node. */
 export interface LoadBounds {
-  /** Fair share of all replicas, according to the node's weight. Not rounded. */
+  /** Ideal number of replicas for the node, in proportion to its weight. Not rounded. */
   readonly share: number;
   /**
    * Maximum number of replicas on the node (invariant `no-node-above-cap`). Source: Mirrokni, Thorup & Zadimoghaddam, "Consistent Hashing

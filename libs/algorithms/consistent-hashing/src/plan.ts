@@ -62,7 +62,7 @@ export function planPlacement(request: PlanRequest): PlacementPlan {
 class Draft {
   private readonly nodes: ReadonlyMap<string, RingNode>;
   private readonly bounds: ReadonlyMap<string, LoadBounds>;
-  /** All nodes for each shard, in ring order. The planner prefers the first ones. */
+  /** Candidate nodes for each shard, in hash-ring order. The planner prefers earlier nodes. */
   private readonly proposed: readonly (readonly string[])[];
   private readonly holders: string[][];
   private readonly load = new Map<string, number>();
@@ -214,7 +214,7 @@ function leaderFirst(holders: readonly string[], leader: string | undefined): st
   return [...holders.filter((node) => node === leader), ...holders.filter((node) => node !== leader)];
 }
 
-/** Returns one move for each node that is in `after` but not in `before`. */
+/** Returns the replica moves of a shard: one for each node that is in `after` but not in `before`. */
 function movesOf(shard: number, before: readonly string[], after: readonly string[]): Move[] {
   const gone = before.filter((node) => !after.includes(node));
   const come = after.filter((node) => !before.includes(node));

@@ -1,4 +1,4 @@
-/** Named sums that the tasks of a job report, such as the number of records. */
+/** Named counters, such as the number of records, summed over the tasks of a job. */
 export type Counters = Readonly<Record<string, number>>;
 
 export function addCounters(sum: Record<string, number>, counters: Counters): void {

@@ -64,7 +64,7 @@ export type SchedulerEffect =
     }
   /** Stops an attempt. Its slot becomes free when the worker confirms the stop. */
   | { readonly kind: 'stop'; readonly worker: WorkerId; readonly attempt: AttemptId }
-  /** Deletes the output of a late attempt. The job does not use this output. */
+  /** Deletes the output of an attempt that finished too late to be used. */
   | { readonly kind: 'discard'; readonly worker: WorkerId; readonly attempt: AttemptId }
   /**
    * Gives the output files of all reduce tasks their final names. Either all files become visible or none. `parts` lists one attempt for

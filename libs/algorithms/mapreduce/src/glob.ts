@@ -2,7 +2,7 @@
 export type GlobSegment =
   /** Segment `**`, which matches any number of nested folders. With `hidden`, it also matches folders whose names start with a dot. */
   | { readonly kind: 'any-depth'; readonly hidden: boolean }
-  /** Segment that matches the name of one file or folder. */
+  /** Glob segment that matches one file or folder name. */
   | { readonly kind: 'name'; readonly matches: (name: string) => boolean };
 
 /** Parsed glob pattern, such as `logs/*.txt`. */
@@ -12,7 +12,7 @@ export interface Glob {
    * An empty path means the current folder.
    */
   readonly prefix: string;
-  /** A file must match one of these patterns. `a{b,c}` becomes `ab` and `ac`. */
+  /** Patterns after brace expansion: `a{b,c}` becomes `ab` and `ac`. A file must match one of them. */
   readonly alternatives: readonly (readonly GlobSegment[])[];
   /** Whether the pattern has no special characters and therefore names exactly one file or folder. */
   readonly plain: boolean;

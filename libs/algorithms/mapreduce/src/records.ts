@@ -24,7 +24,7 @@ export interface RecordChunk {
 }
 
 export interface RecordLimits {
-  /** Number of bytes to read from the document at once. */
+  /** Number of bytes per read from the document. */
   readonly blockBytes: number;
   /** Maximum size of a record in bytes. A complete record must fit in memory. */
   readonly recordBytesMax: number;

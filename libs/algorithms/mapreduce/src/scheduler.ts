@@ -12,7 +12,7 @@ export interface SchedulerOptions {
   readonly partitions: number;
   /** Number of failed attempts at one task after which the whole job fails. Attempts on a lost worker do not count. */
   readonly attemptsMax: number;
-  /** The job can fail if the output of one map task is lost more often than this. */
+  /** Number of times that a map task's output may be lost. Further losses can fail the job. */
   readonly outputsLostMax: number;
   /** Reports whether a worker is near the data of a split. The scheduler prefers such a worker, but never waits for one (Dean & Ghemawat, §3.4). */
   readonly isLocal?: (split: number, worker: WorkerId) => boolean;
@@ -194,7 +194,10 @@ export class JobScheduler {
     return [];
   }
 
-  /** Returns `maps` or `reduces`, depending on the kind of the attempt's task. Returns `undefined` if the attempt is no longer running. */
+  /**
+   * Returns the task table (`maps` or `reduces`) that contains an attempt; undefined if the attempt is no longer running on the given
+   * worker.
+   */
   private runningIn(worker: WorkerId, attempt: AttemptId): TaskTable | undefined {
     if (!this.running) return undefined;
     return [this.maps, this.reduces].find((table) => {

@@ -7,7 +7,7 @@ export function separators(...values: readonly number[]): Separators {
   return table;
 }
 
-/** Separators for lines: LF. `forEachLine` also removes a CR before the LF. */
+/** Line separator (LF). `forEachLine` also strips a CR before the LF. */
 export const LINE_SEPARATORS = separators(0x0a);
 
 /** Separators for words: the bytes 09 to 0D and 20 (hex), which are white space in ASCII. Other white space does not separate words. */

@@ -40,13 +40,13 @@ export interface Task {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Maximum number of tasks to check for nearby input data. */
+/** Maximum number of tasks to examine when looking for one whose input is local to a worker. */
 const LOCALITY_WINDOW = 64;
 
 /** Table of all map tasks or all reduce tasks of a job. Only this class changes the state of a task. */
 export class TaskTable {
   private readonly tasks: Mutable<Task>[];
-  /** Idle tasks without any attempt so far, in the order of their index. */
+  /** Tasks that have never been attempted, in index order. */
   private readonly untried = new Set<Mutable<Task>>();
   /** Idle tasks that must run again. They are assigned first, because other tasks already wait for them. */
   private readonly retries = new Set<Mutable<Task>>();

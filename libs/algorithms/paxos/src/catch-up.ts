@@ -39,7 +39,7 @@ export class CatchUp {
     return knownThrough < this.highestChosen;
   }
 
-  /** Requests missing values, unless a peer has not yet answered an earlier request. */
+  /** Requests missing values from a peer. Does nothing while an earlier request is pending. */
   request(knownThrough: Instance): void {
     if (!this.isBehind(knownThrough)) {
       this.pending = undefined;

@@ -85,8 +85,8 @@ export type Settled =
    */
   | { readonly token: number; readonly outcome: 'conflict' }
   /**
-   * The member that should become leader has started an election, so this replica no longer leads. A transfer to this replica itself
-   * changes nothing.
+   * The target of the leadership transfer has started an election, and this replica has stepped down. If the target is this replica itself,
+   * the transfer succeeds as a no-op.
    */
   | { readonly token: number; readonly outcome: 'transferred' }
   /** The leadership transfer failed. Either this replica still leads after the deadline, or a member other than the requested one took over. */
@@ -98,10 +98,12 @@ export type Settled =
   | { readonly token: number; readonly outcome: 'unknown' };
 
 /**
- * Work for the host after one step. The host sends `sendNow`, then makes `persist` durable, and then sends `send`.
+ * Work for the host after one step, in this order:
+ * 1. Send the messages in `sendNow`.
+ * 2. Make the records in `persist`, and those of all earlier steps, durable.
+ * 3. Send the messages in `send`.
  *
- * Before the host sends `send`, the records of all earlier steps must also be durable. The host must not lose a message that the replica
- * sends to itself.
+ * The host must never drop a message that the replica sends to itself.
  */
 export interface Effects {
   /** Messages that the host can send before the records in `persist` are durable. */

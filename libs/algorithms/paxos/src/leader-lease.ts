@@ -89,7 +89,7 @@ export class LeaderLease {
     this.requested = undefined;
   }
 
-  /** Gives up the current lease and any lease that is still requested. */
+  /** Gives up the current lease and abandons any pending lease request. */
   release(): void {
     this.held = this.requested = undefined;
   }

@@ -5,12 +5,11 @@ import type { ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 
 /**
- * Transfer of leadership to a requested member. The leader stops proposing, waits until the member has the whole log, and then asks it to
- * campaign at once.
- * Source: Ongaro, "Consensus: Bridging Theory and Practice", §3.10 (Raft).
+ * Transfer of leadership to a given member. The leader stops proposing, waits until the member has the whole log, and then asks it to
+ * campaign immediately. Source: Ongaro, "Consensus: Bridging Theory and Practice", §3.10 (Raft).
  *
  * Safety does not depend on the transfer: the member needs a higher ballot and a quorum, like any new leader. If no higher ballot appears
- * within `electionTicks`, the old leader continues (invariant `transfer-is-bounded`).
+ * within `electionTicks`, the old leader resumes (invariant `transfer-is-bounded`).
  */
 export class LeadershipTransfer {
   private ticks = 0;

@@ -63,7 +63,7 @@ export class Leadership {
    * `one-value-per-ballot`).
    */
   private next: Instance;
-  /** This leader knows that all instances up to this one are chosen. */
+  /** Instance up to which this leader knows that all values are chosen. */
   private quorumThrough: Instance;
   private settledThrough: Instance;
   /** Last chosen instance that this leader has announced to all members. -1 before the first announcement. */
@@ -78,7 +78,7 @@ export class Leadership {
   /** Version of the newest configuration that this leader proposed itself, or knew at its election. */
   private preparedVersion: number;
   private readonly floor: Instance;
-  /** Number of ticks for which a requested removal of a voter has waited. */
+  /** Number of ticks for which the request to remove a voter has been pending. */
   private removalTicks = 0;
   /** Instance of the first new value that this leader proposes. */
   private readonly firstOwnInstance: Instance;
@@ -378,7 +378,7 @@ export class Leadership {
     this.open(value, token);
   }
 
-  /** Phase 2(a): proposes a value. Sends the accept messages at once, before this replica's own vote is on disk. */
+  /** Phase 2(a): proposes a value. Sends the accept messages immediately, before this replica's own vote is on disk. */
   private open(value: Value, token: number | undefined): void {
     const { acceptor, learner, membership, outbox } = this.parts;
     const members = membership.current;

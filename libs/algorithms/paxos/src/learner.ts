@@ -162,9 +162,9 @@ export class Learner {
   }
 
   /**
-   * Returns copies of the chosen values for which this replica has not voted. The host appends these copies to the log before it truncates
-   * the log.
-   * @param above last instance to omit
+   * Returns log records for the chosen values that this replica learned without voting for them. The host appends these records again
+   * before it truncates the log.
+   * @param above only instances above this one are included
    */
   learnedAbove(above: Instance): Learned[] {
     const learned: Learned[] = [];

@@ -20,8 +20,8 @@ interface Grant {
  * Leases that this acceptor has granted to leaders. Until a lease ends, the acceptor promises no ballot to other candidates (invariant
  * `no-promise-under-a-granted-lease`).
  *
- * The grants are lost in a restart. So the log contains the longest lease duration. After a restart, the acceptor makes no promise and
- * grants no lease for that duration.
+ * Individual grants are not persisted; the log records only the longest lease duration. After a restart, the acceptor waits for that
+ * duration before it makes a promise or grants a lease.
  */
 export class LeaseGrants {
   private hold: Grant | undefined;
@@ -46,7 +46,10 @@ export class LeaseGrants {
     this.restarted = holdUs > 0;
   }
 
-  /** Log record with the maximum duration of the granted leases. Before the host truncates the log, it appends this record again. */
+  /**
+   * Log record that holds the longest lease duration granted. The host appends it again before truncating the log, so that it survives the
+   * truncation.
+   */
   get hardState(): { readonly kind: 'lease-granted'; readonly holdUs: number }[] {
     return this.loggedUs > 0 ? [{ kind: 'lease-granted', holdUs: this.loggedUs }] : [];
   }
@@ -78,8 +81,8 @@ export class LeaseGrants {
   }
 
   /**
-   * Reports whether this acceptor must not promise `ballot`, because another leader may still hold a lease.
-   * @param released leases that a leader has given up; they are ignored
+   * Reports whether another leader may still hold a lease that prevents this acceptor from promising `ballot`.
+   * @param released leases to ignore, because their holder has given them up
    */
   forbids(ballot: Ballot, released: ReleasedLeases | undefined, nowUs: number): boolean {
     const { hold } = this;
@@ -90,12 +93,12 @@ export class LeaseGrants {
     return !isReleased(granted, released);
   }
 
-  /** Ends the lease that this replica has granted, if the leader has released it. */
+  /** Cancels this replica's lease grant if the leader has released that lease. */
   release(released: ReleasedLeases | undefined): void {
     if (this.hold?.granted !== undefined && isReleased(this.hold.granted, released)) this.hold = undefined;
   }
 
-  /** Reports whether a lease from before a restart may still be in force. This acceptor no longer knows which leader holds it. */
+  /** Reports whether a lease that this acceptor granted before its restart may still be valid. The holder of such a lease is unknown. */
   private holderIsUnknown(nowUs: number): boolean {
     return this.hold !== undefined && this.hold.granted === undefined && nowUs < this.hold.untilUs;
   }

@@ -86,13 +86,13 @@ export type Message =
    */
   | { readonly kind: 'confirm'; readonly ballot: Ballot; readonly round: number; readonly holdUs?: number }
   /**
-   * Answer: the receiver of `confirm` has promised no ballot above `ballot`. With `leaseGranted`, it also rejects other candidates for the
-   * time `holdUs`.
+   * Reply to `confirm`: the sender has promised no ballot above `ballot`. If `leaseGranted` is set, the sender will also reject other
+   * candidates for the requested lease duration, `holdUs`.
    */
   | { readonly kind: 'confirmed'; readonly ballot: Ballot; readonly round: number; readonly leaseGranted?: true }
   /**
-   * Asks the receiver to replace the sender as leader. The receiver campaigns at once, without a pre-vote (TimeoutNow in Raft). The sender
-   * has given up all leases that it requested up to round `round`.
+   * Asks the receiver to take over as leader. The receiver campaigns immediately, without a pre-vote (TimeoutNow in Raft). The sender has
+   * given up all leases that it requested in read-index rounds up to `round`.
    */
   | { readonly kind: 'take-over'; readonly ballot: Ballot; readonly round?: number }
   /** Requests the chosen values from `firstInstance` on. */

@@ -21,8 +21,8 @@ export interface ReplicaLimits {
   /** Maximum size in bytes of the old values that a replica keeps in memory for peers that are behind. */
   readonly tailBytes: number;
   /**
-   * Approximate maximum size of the votes in memory, in bytes, while a replica is behind. At this size, the replica stops voting until it
-   * has caught up. The value should be larger than all writes during a snapshot transfer.
+   * Approximate memory limit for the votes of a lagging replica, in bytes. At the limit, the replica stops voting until it has caught up.
+   * The limit should exceed the amount of data that clients write during a snapshot transfer.
    */
   readonly behindBytes: number;
 }

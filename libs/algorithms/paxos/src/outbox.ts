@@ -21,7 +21,7 @@ const NO_EFFECTS: Effects = Object.freeze({
 export class Outbox {
   private gathered: { -readonly [K in keyof Effects]?: Effects[K][number][] } | undefined;
 
-  /** Sends a message at once, without waiting for the disk. The message must not depend on records that are not yet durable. */
+  /** Sends a message immediately, without waiting for the disk. Any records that the message depends on must already be durable. */
   sendNow(to: ReplicaId, message: Message): void {
     ((this.gathered ??= {}).sendNow ??= []).push({ to, message });
   }

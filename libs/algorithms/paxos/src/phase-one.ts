@@ -22,7 +22,7 @@ export interface PhaseOneResult {
   readonly lastFound: Instance;
 }
 
-/** Incomplete promise. Some of its pages have not arrived yet. */
+/** Paginated Paxos promise whose pages have not all arrived yet. */
 interface PartialPromise {
   /** Last log instance that the sender of this promise has delivered. */
   readonly chosenThrough: Instance;
@@ -55,7 +55,7 @@ export class PhaseOne {
     private readonly members: Members,
     limits: ReplicaLimits,
     private readonly outbox: Outbox,
-    /** Leases that the previous leader gave up, so that this replica can replace it. */
+    /** Leader leases that the previous leader released when it transferred leadership to this replica. */
     private readonly released?: ReleasedLeases,
   ) {
     this.retryTimer = new RetryTimer(limits);
@@ -94,8 +94,8 @@ export class PhaseOne {
   }
 
   /**
-   * Adds a page to the promise of a member.
-   * @returns all votes of the promise once all pages have arrived; `undefined` before that
+   * Collects one page of a member's paginated Paxos promise.
+   * @returns all votes in the promise, or `undefined` while pages are missing
    */
   private assemble(from: ReplicaId, { chosenThrough, page, last, votes }: PromisePage): readonly Vote[] | undefined {
     let promise = this.partial.get(from);

@@ -6,7 +6,7 @@ export const RARE_STATES = [
   'paxos.hole-filled',
   /** A replica ignored commands of a deposed leader. */
   'paxos.value-fenced',
-  /** A promise needed several messages. */
+  /** A phase 1 promise was split across several messages. */
   'paxos.promise-paged',
   /** A new leader had delivered fewer instances than another member of its phase 1 quorum. */
   'paxos.leader-behind-its-quorum',
@@ -26,17 +26,17 @@ export const RARE_STATES = [
   'paxos.read-waited-for-next-round',
   /** A leader answered reads without asking other members, because it had a lease. Possible only if leases are enabled. */
   'paxos.read-by-lease',
-  /** A lease delayed the promise or the campaign of a replica. Possible only if leases are enabled. */
+  /** A replica delayed its Paxos promise or its campaign because a leader lease was still in force. */
   'paxos.promise-held-back',
   /** Waiting reads were rejected because the replica lost leadership. */
   'paxos.reads-rejected',
   /** A proposal had to wait in the queue of the leader. */
   'paxos.proposal-queued',
-  /** A leader announced an instance as chosen, but a replica's vote in this instance had another ballot. */
+  /** A leader announced that an instance was chosen, but the receiving replica had voted in a different ballot for that instance. */
   'paxos.vote-not-of-announcer',
   /** A replica learned chosen values from a peer by catch-up. */
   'paxos.caught-up',
-  /** A replica campaigned, because the leader asked it to take over. */
+  /** A replica started an election because of a leadership transfer. */
   'paxos.took-over',
   /** A leadership transfer timed out, and the old leader continued. */
   'paxos.transfer-timed-out',
@@ -46,7 +46,7 @@ export const RARE_STATES = [
   'paxos.change-waited',
   /** The removal of a voter waited until the remaining voters had the whole log. */
   'paxos.removal-waited',
-  /** The configuration changed while a replica campaigned or led, and the replica ran phase 1 again. */
+  /** A candidate or leader ran phase 1 again because the configuration had changed. */
   'paxos.prepared-again',
   /** A leader removed itself from the group. */
   'paxos.leader-removed',
@@ -58,11 +58,11 @@ export const RARE_STATES = [
   'paxos.log-truncated',
   /** A replica needed values that a peer had truncated. */
   'paxos.snapshot-needed',
-  /** A replica continued from a peer's snapshot. */
+  /** A replica caught up by installing a peer's snapshot. */
   'paxos.snapshot-installed',
   /** An accept message arrived for an instance that the acceptor had already truncated. */
   'paxos.accept-below-truncation',
-  /** A replica that was behind stopped voting, because its votes had reached their size limit. */
+  /** A lagging replica stopped voting because its stored votes had reached the size limit. */
   'paxos.vote-withheld',
 ] as const;
 

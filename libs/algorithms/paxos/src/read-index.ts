@@ -130,8 +130,8 @@ export class ReadIndex {
   }
 
   /**
-   * Gives up every lease that a read-index round has requested.
-   * @returns the number of the last round; `undefined` if leases are disabled
+   * Releases all leader leases, including those that are requested but not yet granted.
+   * @returns the number of the latest read-index round; `undefined` if leases are disabled
    */
   releaseLeases(): number | undefined {
     this.lease?.release();

@@ -19,7 +19,7 @@ export type ReplicaRecord =
    * before it makes a promise.
    */
   | { readonly kind: 'lease-granted'; readonly holdUs: number }
-  /** Records up to the instance `through` may be missing from the log, because the store holds their effects durably. */
+  /** Truncation marker. The log may lack records up to the instance `through`, because their effects are durable in the store. */
   | { readonly kind: 'truncated'; readonly through: Instance }
   /** Copy of an earlier vote, written before the log is truncated. Unlike the record `voted`, this copy does not raise the promised ballot. */
   | { readonly kind: 'copied-vote'; readonly instance: Instance; readonly ballot: Ballot; readonly value: Value };

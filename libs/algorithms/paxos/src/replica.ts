@@ -223,7 +223,7 @@ export class Replica {
     return this.grants.needsTime;
   }
 
-  /** Whether this replica waits for a message that could be lost. The host must send ticks only while this is true. */
+  /** Whether this replica is waiting for a message that could be lost. While this is false, the host can skip ticks. */
   get needsTicks(): boolean {
     if (this.isBehind) return true;
     return this.current.kind === 'leading' ? this.current.needsTicks : this.current.kind !== 'follower';
@@ -329,7 +329,7 @@ export class Replica {
     this.outbox.sendNow(from, { kind: 'confirmed', ballot, round });
   }
 
-  /** Campaigns at once, because the leader has asked this replica to take over. No pre-vote is needed. */
+  /** Starts an election immediately, without a pre-vote, because the leader has asked this replica to take over. */
   private takeOver({ ballot, round }: Extract<Message, { kind: 'take-over' }>): void {
     if (this.current.kind !== 'follower' || !this.membership.mayLead) return;
     if (round !== undefined) this.released = { ballot, round };
@@ -339,7 +339,10 @@ export class Replica {
     this.campaign();
   }
 
-  /** Votes for a value. If the instance is already truncated from the log, the replica only reports its last delivered instance. */
+  /**
+   * Handles an accept message (phase 2a). If the instance was already truncated from the log, replies with the last delivered instance
+   * instead of voting.
+   */
   private receiveAccept(from: ReplicaId, message: Extract<Message, { kind: 'accept' }>): void {
     if (this.voteBudgetSpent) return this.outbox.reached('paxos.vote-withheld');
     if (message.instance > this.truncatedThrough) {
@@ -443,7 +446,7 @@ export class Replica {
     this.finishPreVote(); // A group with one voter needs no answers.
   }
 
-  /** Starts a campaign if a majority supports it and no granted lease forbids it. */
+  /** Starts a campaign if the pre-vote has succeeded, unless this replica is still bound by a lease that it granted. */
   private finishPreVote(): void {
     if (this.current.kind === 'pre-vote' && this.current.succeeded && !this.leaseForbids(this.nextBallot()))
       this.campaign();

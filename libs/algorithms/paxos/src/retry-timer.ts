@@ -1,7 +1,7 @@
 /** Next action of a replica that waits for answers from others. */
 export type RetryAction = 'wait' | 'resend' | 'timeout';
 
-/** Timer for messages that need an answer. The timer decides when the replica sends these messages again, and when the replica gives up. */
+/** Retransmission timer. Decides when the replica resends unanswered messages, and when it gives up. */
 export class RetryTimer {
   private sinceProgress = 0;
   private sinceSent = 0;

@@ -7,7 +7,7 @@ export type Vote =
   | { readonly kind: 'yes'; readonly prepTs: Timestamp }
   /** Vote against the commit. The usual reason is a conflict with another transaction. */
   | { readonly kind: 'no'; readonly reason: string }
-  /** The transaction is decided. This is also the answer to a successful `commit-one-phase`. */
+  /** The shard already has a commit or abort decision for the transaction. Also returned after a successful `commit-one-phase`. */
   | { readonly kind: 'decided'; readonly record: Decision }
   /** The participant did not answer. It may still have prepared or even committed the transaction. */
   | { readonly kind: 'unreachable'; readonly reason: string };
@@ -92,7 +92,10 @@ export class Coordinator {
   private replied = false;
   private retries = 0;
 
-  /** @param retriesMax maximum number of retries in each phase; after that, recovery completes the transaction */
+  /**
+   * Creates the coordinator for one commit attempt.
+   * @param retriesMax maximum number of retries per phase; when they run out, recovery completes the transaction
+   */
   constructor(
     private readonly work: CommitAttempt,
     private readonly retriesMax: number,

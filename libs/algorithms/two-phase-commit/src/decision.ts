@@ -16,11 +16,11 @@ export type Decision = Exclude<DecisionRecord, { state: 'none' }>;
 export const UNDECIDED: DecisionRecord = { state: 'none' };
 
 /**
- * Decides a transaction by compare-and-set. No other function decides transactions.
+ * Decides a transaction by a compare-and-set on its decision record. No other function decides transactions.
  *
- * The proposal succeeds if there is no decision yet, or if the record contains the abort of an earlier attempt. A commit never changes
- * (Gray & Lamport, "Consensus on Transaction Commit", §2).
- * @returns the new record; it equals the proposal if the proposal has succeeded
+ * The proposal wins if there is no decision yet, or if the record only holds the abort of an earlier attempt. A commit is final (Gray &
+ * Lamport, "Consensus on Transaction Commit", §2).
+ * @returns the new record, which equals the proposal if the proposal won
  */
 export function compareAndSet(record: DecisionRecord, proposal: Decision): Decision {
   const next = winner(record, proposal);

@@ -145,8 +145,8 @@ function assertAfterLocks<V>(view: ShardView, work: Work<V>, ts: Timestamp): voi
 }
 
 /**
- * Stores a decision at the transaction's anchor shard, unless one is already stored. Applies the stored decision to the transaction's locks
- * there.
+ * Records a commit or abort decision at the transaction's anchor shard, unless a decision already exists. Then applies the recorded
+ * decision to the transaction's locks on that shard.
  * @param participants all shards that voted; can be empty for an abort
  */
 export function decide<V>(

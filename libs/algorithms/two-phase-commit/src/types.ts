@@ -10,7 +10,7 @@ export type TxnId = string;
 /** Index of a shard, starting at 0. */
 export type ShardId = number;
 
-/** Key as a string. The host must convert different keys to different strings. */
+/** Key, encoded as a string. Distinct keys must have distinct encodings. */
 export type Key = string;
 
 /** Full name of a transaction: `txn_id@anchor`. Every intent, lock, record and request contains it. */

@@ -6,7 +6,7 @@ import { SynodClient } from './synod-client';
 export interface ConnectOptions {
   /** Addresses of consensus members as `host:port`, at least one. The client finds all other nodes through these members. */
   readonly endpoints: readonly string[];
-  /** User and password. Required if the consensus service checks users. */
+  /** User name and password. Required if the consensus service has authentication enabled. */
   readonly credentials?: EtcdCredentials | undefined;
   /** Time limit for the first answer of a consensus member, in milliseconds. The default is 8 s, long enough for about two elections. */
   readonly timeoutMs?: number;

@@ -26,11 +26,14 @@ export interface AskOptions {
 const PAUSE_MIN_US = 10_000;
 /** Maximum pause between retries. With a longer pause, clients would notice a new leader too late. */
 const PAUSE_MAX_US = 250_000;
-/** Time for which the client avoids a node after its connection broke. A suspended node stays registered for 10 s. */
+/**
+ * Time for which the client avoids a node after losing the connection to it. Matches the 10 s that an unresponsive node remains in the
+ * registry.
+ */
 const AVOID_US = 10_000_000;
 /**
- * Time after which the client believes another node that names an avoided node as the leader. Until then, the other node may not have noticed
- * that the leader has failed.
+ * Time for which the client ignores leader hints that point to a node that has just failed. The nodes that send these hints may not have
+ * noticed the failure yet.
  */
 const DOUBT_US = 2_000_000;
 
@@ -105,12 +108,12 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     return (usable.length > 0 ? usable : candidates).find((address) => !tried.has(address));
   }
 
-  /** Returns the time since the connection to a node broke; infinity if it has worked since then. */
+  /** Returns the microseconds since the connection to a node broke, or infinity if it is not known to be broken. */
   private brokenForUs(address: string): number {
     return this.ports.clock.monotonicUs() - (this.broken.get(address) ?? -Infinity);
   }
 
-  /** Records what a failed request to the node at `address` reveals about this node and about the leader. */
+  /** Updates the routing state (node health and known leader) after a request to `address` has failed. */
   private learn(target: Target, address: string, { kind, details }: SynodError): void {
     if (this.stream(address).isOpen) this.broken.delete(address);
     else this.broken.set(address, this.ports.clock.monotonicUs());

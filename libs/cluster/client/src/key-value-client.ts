@@ -92,7 +92,7 @@ export class KeyValueClient {
     return { ...page, readTs };
   }
 
-  /** Yields all rows of a key range. All rows are from the same moment. */
+  /** Yields all rows of a key range from one consistent snapshot. */
   async *rows(options: Omit<ScanOptions, 'limit'> & { readonly pageRows?: number } = {}): AsyncGenerator<Row> {
     const { pageRows, ...range } = options;
     let page = await this.scan({ ...range, ...(pageRows === undefined ? {} : { limit: pageRows }) });

@@ -167,9 +167,9 @@ export class MapReduceClient {
   }
 
   /**
-   * Yields the latest state of a job until its end, at most every 100 ms.
-   * @param signal ends the loop with the reason of the signal; the job goes on
-   * @throws {SynodError} after the last state if the job failed or was cancelled
+   * Yields a job's progress, at most once every 100 ms, until the job ends.
+   * @param signal stops the iteration by throwing the abort reason; the job keeps running
+   * @throws {SynodError} after the final update, if the job failed or was cancelled
    */
   async *watch(master: string, jobId: string, signal?: AbortSignal): AsyncGenerator<JobProgress> {
     const options = { idempotent: true, ...(signal === undefined ? {} : { signal }) };

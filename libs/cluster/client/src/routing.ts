@@ -61,7 +61,10 @@ export class Routing {
     return shardOf(key, this.shardCount);
   }
 
-  /** Returns the destination for requests to a shard's leader. Each shard has only one `Target`, because the `Target` stores the leader's address. */
+  /**
+   * Returns the `Target` for requests to a shard's leader. All callers share one `Target` per shard, because it caches the leader's
+   * address.
+   */
   shard(shard: ShardId): Target {
     let known = this.shards.get(shard);
     if (known === undefined) {

@@ -12,7 +12,7 @@ export interface ScanRange {
 
 /** Minimum number of rows to request from a shard, even if the scan needs fewer. */
 const SHARD_ROWS_MIN = 16;
-/** Maximum number of rows to request from a shard at once. */
+/** Maximum number of rows in one request to a shard. */
 const SHARD_ROWS_MAX = 1_000;
 /** Maximum number of shards that are read at the same time. */
 const PARALLEL_MAX = 16;

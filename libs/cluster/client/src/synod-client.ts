@@ -39,8 +39,8 @@ export class SynodClient<C extends Coordination = Coordination> {
   private readonly transactions: TransactionClient;
 
   /**
-   * @param oracle function that returns the addresses for timestamp requests
-   * @param release function that `close` calls at the end
+   * @param oracle returns the addresses of the timestamp oracle
+   * @param release cleanup callback, run as the last step of `close`
    */
   constructor(
     readonly coordination: C,

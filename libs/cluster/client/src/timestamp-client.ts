@@ -9,8 +9,8 @@ const BATCH_MAX = 1 << 18;
 /** Time limit for receiving a timestamp, including retries. */
 const TIMEOUT_US = 10_000_000;
 /**
- * Time limit for the first answer of a consensus member. It is short, because a suspended member delays a transaction several times: first the
- * client asks for a timestamp, then the coordinator, then the shard.
+ * Timeout for the first attempt to get a timestamp from a consensus member. It is short because one transaction can hit it several times if
+ * the member hangs: the client, the coordinator and the shard each request a timestamp.
  */
 const TRY_TIMEOUT_US = 300_000;
 
@@ -31,7 +31,10 @@ export class TimestampClient {
   private asking = false;
   private cancelFlush: Cancel | undefined;
 
-  /** @param endpoints returns the addresses of the consensus members, in any order */
+  /**
+   * Creates a client for the timestamp oracle.
+   * @param endpoints function that returns the addresses of the consensus members, in any order
+   */
   constructor(
     private readonly ports: ClientPorts,
     endpoints: () => readonly string[],

@@ -35,7 +35,7 @@ export interface Committed<T> {
 
 const DEFAULTS = { maxAttempts: 100, timeoutUs: 30_000_000, settleUs: 30_000_000 } as const;
 
-/** Maximum pause after the first aborted attempt. The maximum doubles with every further attempt. */
+/** Maximum backoff before the first retry of an aborted transaction. Doubles with each further retry. */
 const CONFLICT_PAUSE_MIN_US = 4_000;
 const CONFLICT_PAUSE_MAX_US = 256_000;
 

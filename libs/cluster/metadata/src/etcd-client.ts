@@ -27,7 +27,7 @@ export interface EtcdOptions {
   readonly endpoints: readonly string[];
   /** Whether the caller is a service or a client. Only services may write the keys with the cluster's metadata. */
   readonly identity: 'service' | 'client';
-  /** User and password. Required if the store checks users. */
+  /** User name and password. Required if the store has authentication enabled. */
   readonly credentials?: EtcdCredentials | undefined;
 }
 
@@ -41,7 +41,7 @@ const KV = serviceDefinition('etcdserverpb.KV');
 const LEASE = serviceDefinition('etcdserverpb.Lease');
 
 interface CallRules {
-  /** Whether a repeated call has the same effect as a single one. */
+  /** Whether the call is idempotent. */
   readonly idempotent: boolean;
   /** Time limit for the call, including retries at other members. */
   readonly callMs: number;
@@ -103,9 +103,9 @@ export class EtcdCoordination implements Coordination {
   }
 
   /**
-   * Calls a method that answers only after the caller's turn has come, such as `Lock`. After a lost connection, calls the method again at
-   * another member. The method must keep the caller's place in the queue.
-   * @param options.timeoutMs time limit; by default, the call waits for ever
+   * Calls a method that blocks until the caller is first in a queue, such as `Lock`. If the connection is lost, retries on another member,
+   * so the method must preserve the caller's queue position across retries.
+   * @param options.timeoutMs time limit; unlimited by default
    */
   wait<Request extends MessageShape, Response extends MessageShape>(
     method: MethodDefinition<Request, Response>,
@@ -183,7 +183,7 @@ export class EtcdCoordination implements Coordination {
     }
   }
 
-  /** Returns the answer of a member. Fails with `outcome-unknown` if the member falls silent before it answers. */
+  /** Waits for a member's response. Fails with `outcome-unknown` if the member becomes unresponsive first. */
   private unlessSilent<T>(address: string, answer: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const stop = this.silence.observe(address, () =>
@@ -242,7 +242,10 @@ function revisionOf(header: etcdserverpb.ResponseHeader__Output | null): bigint 
   return BigInt(header?.revision ?? 0);
 }
 
-/** Reports whether a member has answered a call, but does not know the outcome. This member works, so the client stays with it. */
+/**
+ * Reports whether the member itself replied that the outcome of a call is unknown. A member that replies is alive, so the client does not
+ * fail over.
+ */
 function isAnswer(error: SynodError): boolean {
   return error.kind === 'outcome-unknown' && statusOf(error)?.details.startsWith('etcdserver: ') === true;
 }

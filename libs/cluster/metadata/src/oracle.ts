@@ -17,8 +17,8 @@ export interface TimestampRange {
 
 export interface OracleOptions {
   /**
-   * Size of the range of timestamps that the oracle reserves in advance, in milliseconds. After a crash, the next holder skips the rest of
-   * this range.
+   * Length of the timestamp range that the oracle reserves in advance, in milliseconds. After a crash, the process that takes over skips
+   * the unused part.
    */
   readonly windowMs: number;
   /** Maximum number of waiting requests. Further requests fail with `overloaded`. */
@@ -30,7 +30,7 @@ export const ORACLE_DEFAULTS: OracleOptions = { windowMs: 3_000, waitingMax: 16_
 /** Shortest pause before the next attempt to take over the oracle. */
 const RETAKE_MIN_US = 100_000;
 const RETAKE_SPREAD_US = 200_000;
-/** The oracle logs a warning if its timestamps are ahead of the wall clock by more than this time. */
+/** Time by which the oracle's timestamps may run ahead of the wall clock before it logs a warning. */
 const SKEW_WARN_MS = 5_000;
 
 interface Request {
@@ -39,16 +39,16 @@ interface Request {
   readonly reject: (error: SynodError) => void;
 }
 
-/** State of the oracle while this process is its holder. Every takeover starts a new term. */
+/** State of the timestamp oracle for one term: the period from a takeover by this process until it stops issuing timestamps. */
 interface OracleTerm {
   readonly holder: string;
   readonly startedUs: number;
   readonly startedWallMs: number;
-  /** The oracle issues only timestamps below this value from the coordination store. Invariant `below-logged-bound`. */
+  /** Exclusive upper bound for issued timestamps, persisted in the coordination store. Invariant `below-logged-bound`. */
   bound: bigint;
   /** Revision of the oracle's record in the coordination store. */
   modRevision: bigint;
-  /** New timestamps are higher than this value. Invariant `timestamps-strictly-increase`. */
+  /** Exclusive lower bound for new timestamps. Invariant `timestamps-strictly-increase`. */
   last: bigint;
 }
 
@@ -63,7 +63,7 @@ export class TimestampOracle {
   private term: OracleTerm | undefined;
   private waiting: Request[] = [];
   private serving = false;
-  /** Counter that `start` and `stop` increase. When the counter changes, an unfinished call of `takeOver` ends without a result. */
+  /** Generation counter, incremented by `start` and `stop`. A pending `takeOver` gives up when the counter changes. */
   private run = 0;
   private started = false;
   private cancelRetake: Cancel = () => undefined;
@@ -79,7 +79,7 @@ export class TimestampOracle {
     private readonly options: OracleOptions = ORACLE_DEFAULTS,
   ) {}
 
-  /** Whether this process believes that it is the holder of the oracle. Another process may have taken over in the meantime. */
+  /** Whether this process believes that it is the active timestamp oracle. Another process may have taken over in the meantime. */
   get holds(): boolean {
     return this.term !== undefined;
   }
@@ -127,8 +127,8 @@ export class TimestampOracle {
   }
 
   /**
-   * Checks that this process is still the holder of the oracle, and then answers all waiting requests. Requests that arrive during the
-   * check wait for the next check.
+   * Confirms that this process is still the active timestamp oracle, and then answers all waiting requests. Requests that arrive during the
+   * confirmation wait for the next one.
    */
   private async serve(): Promise<void> {
     const batch = this.waiting;
@@ -151,7 +151,7 @@ export class TimestampOracle {
   }
 
   /**
-   * Checks in the coordination store that this process is still the holder of the oracle.
+   * Confirms with the coordination store that this process is still the active timestamp oracle.
    * @returns the first of `count` timestamps to issue
    */
   private async confirm(term: OracleTerm, count: number): Promise<bigint> {
@@ -203,7 +203,10 @@ export class TimestampOracle {
     }
   }
 
-  /** Decodes the oracle's record. Also updates `term` if this process is still the holder of the oracle. */
+  /**
+   * Decodes the timestamp oracle's stored record. If the record is newer than `term` and still names this process as the holder, also
+   * updates `term`.
+   */
   private noteRecord(term: OracleTerm, entry: CoordinationEntry | undefined): OracleRecord {
     if (entry === undefined) return { holder: 'nobody: the record was deleted', bound: 0n };
     const record = oracleCodec.decode(entry);
@@ -232,7 +235,7 @@ export class TimestampOracle {
     this.cancelRetake = this.ports.timers.after(delayUs, () => void this.takeOver(run));
   }
 
-  /** Tries to become the holder of the oracle. All new timestamps will be above the upper bound of the previous holder. */
+  /** Tries to take over as the active timestamp oracle. All new timestamps will be above the upper bound that the previous oracle reserved. */
   private async takeOver(run: number): Promise<void> {
     const { coordination, clock, random, log } = this.ports;
     const key = oracleKey();

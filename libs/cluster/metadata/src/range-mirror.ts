@@ -5,8 +5,8 @@ const RETRY_MIN_US = 50_000;
 const RETRY_MAX_US = 250_000;
 
 /**
- * Local copy of a key range in the coordination store. `RangeMirror` reads the range once, and then applies all later changes.
- * `RangeMirror` reads the range again if the store has removed changes that are not in the copy yet. The copy may be outdated.
+ * Local copy of a key range in the coordination store, which may be stale. Reads the range once, and then watches for changes. Reads the
+ * range again if compaction has removed changes that the copy still needs.
  */
 export class RangeMirror {
   private readonly byKey = new Map<string, CoordinationEntry>();

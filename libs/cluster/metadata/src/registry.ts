@@ -5,7 +5,7 @@ import { RangeMirror } from './range-mirror';
 
 /** Time in seconds after which the registration of a silent node expires. */
 const REGISTRATION_TTL_SECONDS = 10;
-/** Interval of lease renewals: a third of the time after which the lease expires. */
+/** Interval between lease renewals: one third of the lease's time to live. */
 const KEEP_ALIVE_US = (REGISTRATION_TTL_SECONDS / 3) * 1_000_000;
 const RETRY_US = 500_000;
 /** Time limit for removing the registration when the node stops. */
@@ -47,7 +47,7 @@ export class Registration {
     this.soon(0);
   }
 
-  /** Changes fields of the registration. */
+  /** Updates fields of this node's entry in the service registry. */
   update(change: Partial<Omit<NodeRegistration, 'service' | 'nodeId' | 'incarnation'>>): void {
     this.current = { ...this.current, ...change };
     this.announced = false;

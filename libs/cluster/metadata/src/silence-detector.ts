@@ -4,17 +4,17 @@ import type { Cancel, Channels, Clock, Timers } from '@synod/runtime';
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 /** Pause between two health checks of a member. */
 const PAUSE_US = 750_000;
-/** Time after which the client looks again whether a health check was answered. */
+/** Polling interval while the client waits for the response to a health check. */
 const LOOK_US = 250_000;
 /**
- * Number of looks without an answer after which a member counts as silent. Several short looks are safer than a single long one: if this
- * process was suspended itself, it reads the answer before the next look.
+ * Number of times the client polls for a health-check response before it considers the member unresponsive. With a single long timeout, a
+ * client that was itself suspended could time out before reading a response that has already arrived.
  */
 const LOOKS_MAX = 3;
-/** Time limit for a health check, so that it ends even if nobody waits for it any more. */
+/** Timeout of a health check. Prevents an abandoned check from staying open forever. */
 const CHECK_MS = 5_000;
 
-/** Time for which other members are preferred to a member that fell silent. */
+/** Time for which the client avoids a member that has stopped responding. */
 const AVOID_US = 10_000_000;
 
 interface Observed {
@@ -25,14 +25,17 @@ interface Observed {
 /** Detects consensus members that do not answer but keep their connections open, for example because the process is suspended. */
 export class SilenceDetector {
   private readonly members = new Map<string, Observed>();
-  /** Members that fell silent, each with the time until which other members are preferred. */
+  /** Members that stopped responding, each mapped to the time until which the client avoids it. */
   private readonly avoided = new Map<string, number>();
 
   constructor(
     private readonly ports: { readonly channels: Channels; readonly clock: Clock; readonly timers: Timers },
   ) {}
 
-  /** Returns the index of the member to use after the one at `index`. Members that fell silent recently are used only if all did. */
+  /**
+   * Returns the index of the next member to try after `index`. Skips members that were recently unresponsive, unless no other member is
+   * left.
+   */
   next(endpoints: readonly string[], index: number): number {
     const now = this.ports.clock.monotonicUs();
     const following = endpoints.map((_, step) => (index + 1 + step) % endpoints.length);

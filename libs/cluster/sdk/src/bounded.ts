@@ -2,8 +2,8 @@ import { SynodError } from '@synod/runtime';
 import type { CallOptions } from './api/options';
 
 /**
- * Waits for a call, but not longer than its options permit.
- * @param kind kind of the error after the time limit: `unavailable` for reads, `outcome-unknown` for writes
+ * Runs a call, and rejects early if its timeout expires or its signal is aborted.
+ * @param kind error kind for a timeout: `unavailable` for reads, `outcome-unknown` for writes
  */
 export function bounded<T>(
   { signal, timeoutMs }: CallOptions,

@@ -6,7 +6,7 @@ import { keyOf } from './coordination-key';
 /** Maximum size of the changes that wait for the caller, in bytes. Further changes stay in the cluster until the caller has caught up. */
 const WAITING_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Changes of a key range. Follows the watch of the coordination store, and stops it while the caller is slow. */
+/** Async iterable of the changes in a key range. Watches the coordination store, and pauses the watch when the consumer falls behind. */
 export class Changes implements AsyncIterable<CoordinationChange> {
   private waiting: CoordinationChange[] = [];
   private waitingBytes = 0;
@@ -44,7 +44,10 @@ export class Changes implements AsyncIterable<CoordinationChange> {
     }
   }
 
-  /** Whether the caller has ended the watch. A getter, because TypeScript ignores that the signal changes while the loop waits. */
+  /**
+   * Whether the caller has aborted the watch. This is a getter because TypeScript would narrow an inline check, as if the signal could not
+   * change across an `await`.
+   */
   private get isAborted(): boolean {
     return this.signal?.aborted === true;
   }

@@ -5,7 +5,7 @@ import { bounded } from './bounded';
 
 const TTL_MS_DEFAULT = 10_000;
 const TTL_MS_MIN = 2_000;
-/** Number of renewals in the lifetime of a lease. Two of them may fail. */
+/** Number of renewal attempts per lease TTL, so that a failed attempt does not lose the lease. */
 const RENEWALS = 3;
 
 /** Lease that this process renews until it is revoked or lost. */
@@ -48,7 +48,7 @@ export class HeldLease implements Lease {
     });
   }
 
-  /** Revokes the lease at the end of a block. If the cluster is not reachable, the lease ends by itself after its lifetime. */
+  /** Revokes the lease at the end of an `await using` block. If the cluster is unreachable, the lease is left to expire. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.revoke().catch((error: unknown) => {
       if (!(error instanceof SynodError)) throw error;

@@ -23,7 +23,7 @@ export function runTransaction<T>(
   );
 }
 
-/** Adds text and JSON to a transaction of bytes. */
+/** Wraps a byte-oriented transaction with methods for text and JSON values. */
 class TextTransaction implements Transaction {
   constructor(private readonly transaction: ClientTransaction) {}
 

@@ -25,7 +25,10 @@ export function fileDescriptors(): readonly FileDescriptor[] {
 
 let names: ReadonlyMap<string, string> | undefined;
 
-/** Returns the names of all fields as in the .proto files, by message and number: `mvccpb.KeyValue/2` has the name `create_revision`. */
+/**
+ * Returns the .proto name of every field, keyed by message type and field number. For example, `mvccpb.KeyValue/2` maps to
+ * `create_revision`.
+ */
 export function fieldNames(): ReadonlyMap<string, string> {
   names ??= new Map(
     fileDescriptors().flatMap(({ bytes }) => {

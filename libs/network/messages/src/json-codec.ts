@@ -5,15 +5,15 @@ import { messageType, serviceType } from './schema';
 /** Converts messages between JSON and their encoded form. */
 export interface JsonCodec {
   /**
-   * Encodes a message that is written in JSON.
-   * @throws {JsonError} if the text is no such message
+   * Converts a message from JSON to binary protobuf.
+   * @throws {JsonError} if the text is not a valid message of the given type
    */
   encode(json: string): Buffer;
   /** Converts an encoded message to JSON. */
   decode(bytes: Uint8Array): string;
 }
 
-/** Error for a text that is no JSON, or that does not fit the type of the message. */
+/** Error for text that is not valid JSON or does not match the message type. */
 export class JsonError extends Error {}
 
 /**
@@ -42,7 +42,7 @@ function codec(name: string, service: string): JsonCodec {
   };
 }
 
-/** Parses JSON. Integers that JavaScript cannot represent become texts. */
+/** Parses JSON. Integers with 16 or more digits are returned as strings, so that they lose no precision. */
 function parse(json: string): unknown {
   const exact = /\d{16}/.test(json)
     ? json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d{16,}(?![\d.eE])/g, (token) =>
@@ -56,7 +56,10 @@ function parse(json: string): unknown {
   }
 }
 
-/** Converts JSON to an object for `fromObject`. @returns undefined for null */
+/**
+ * Converts parsed JSON to the plain object that protobuf.js's `fromObject` expects.
+ * @returns undefined if `json` is null
+ */
 function messageFrom(type: protobuf.Type, json: unknown): Record<string, unknown> | undefined {
   if (json === null) return undefined;
   if (typeof json !== 'object' || Array.isArray(json)) throw unfit(json, type.name);

@@ -20,8 +20,8 @@ export interface MessageCodec<Input, Output> {
   /** Encodes a message. @throws {Error} if a value does not fit the type of its field */
   encode(message: Input): Buffer;
   /**
-   * Decodes a message. Fields of type bytes share memory with the argument `bytes`.
-   * @throws {Error} if `bytes` is no valid message of this type
+   * Decodes a message. Binary fields share memory with the input buffer.
+   * @throws {Error} if the input is not a valid message of this type
    */
   decode(bytes: Uint8Array): Output;
 }

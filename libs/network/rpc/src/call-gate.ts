@@ -183,7 +183,7 @@ export class CallGate {
   }
 }
 
-/** Aborts a call at the deadline of the client or of the server, whichever comes first. */
+/** Aborts a call when the client's or the server's deadline expires, whichever comes first. */
 function atDeadline(context: CallContext, abandon: (error: StatusError) => void): NodeJS.Timeout | undefined {
   const ms = context.remainingMs;
   if (ms > TIMER_MS_MAX) return undefined;

@@ -39,15 +39,15 @@ export interface GrpcServerOptions {
   readonly observer?: RpcObserver;
   readonly limits?: Partial<RpcLimits>;
   /**
-   * Place where a handler finds the trace id of its call. With `ambient`, the default, `currentTraceId()` returns the id, but every promise
-   * in the process becomes slower. With `explicit`, only the call context contains the id.
+   * Way in which handlers get the trace id of a call. With `ambient` (the default), they call `currentTraceId()`; this slows down every
+   * promise in the process. With `explicit`, they read it from the call context.
    */
   readonly tracing?: Tracing;
   /** Answers HTTP requests that are not gRPC calls, on the same ports. If this function is missing, the server rejects such requests. */
   readonly pages?: PageHandler;
-  /** Restrictions for these requests. By default, there are none. */
+  /** Access restrictions for HTTP requests that are not gRPC calls. By default, there are none. */
   readonly access?: HttpAccess;
-  /** HTTP/2 implementation. By default, the built-in one. With `grpc-js`, the server has `pages` over HTTP/1.1 only. */
+  /** HTTP/2 implementation to use; the built-in one by default. With `grpc-js`, the HTTP endpoints in `pages` are served over HTTP/1.1 only. */
   readonly engine?: GrpcEngine;
 }
 
@@ -65,7 +65,7 @@ export interface ServiceOptions {
 
 /** Default maximum duration of a unary call. A call that takes longer is probably stuck. */
 const DEADLINE_MS_MAX = 60_000;
-/** When the server stops, it waits at most this time for the clients to disconnect. */
+/** Maximum time to wait for clients to disconnect during server shutdown. */
 const FAREWELL_MS = 250;
 
 type AnyDefinition = Readonly<Record<string, MethodDefinition<MessageShape, MessageShape>>>;
@@ -141,10 +141,10 @@ export class GrpcServer {
   }
 
   /**
-   * Serves a method in JSON, too. The server must have `pages`.
+   * Exposes a registered gRPC method through the JSON gateway. Requires the server option `pages`.
    * @param url path for HTTP requests
    * @param method `/package.Service/Method`
-   * @throws {Error} if the method is not served
+   * @throws {Error} if the method is not registered
    */
   addJson(url: string, method: string, options: JsonOptions = {}): void {
     const route = this.routes.get(method);

@@ -16,7 +16,7 @@ import { noObserver, type RpcObserver } from './observer';
 import type { OutgoingCall } from './outgoing-call';
 
 export interface GrpcTransportOptions {
-  /** Channels for outgoing connections. Two transports with different channels never share a connection. */
+  /** gRPC channels for outgoing connections. Transports can share a connection only if they use the same `GrpcChannels` object. */
   readonly channels: GrpcChannels;
   /** Server for incoming connections. A transport without a server can only dial. */
   readonly server?: GrpcServer;

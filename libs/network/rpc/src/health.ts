@@ -4,7 +4,7 @@ import type { ServiceHandlers } from './handlers';
 
 type ServingStatus = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
 
-/** Name of the whole server in gRPC's health protocol. */
+/** Service name that stands for the whole server in gRPC health checks. */
 const WHOLE_SERVER = '';
 
 /** Health of each service of a server. Answers gRPC's health protocol. */

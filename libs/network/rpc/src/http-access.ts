@@ -1,17 +1,17 @@
 import { answerText, type HttpExchange, type ServeHttp } from './http-exchange';
 
-/** Names of which a request must have one; `*` stands for all of them. */
+/** Allowlist of host names or origins; `*` allows any name. */
 type Names = ReadonlySet<string>;
 
-/** Restrictions for HTTP requests that are not gRPC calls. They are those of etcd. */
+/** Access restrictions for non-gRPC HTTP requests, modelled on etcd's. */
 export interface HttpAccess {
-  /** Host names that unencrypted requests may use. This protects against web pages that give a name of their own to this server. */
+  /** Host names allowed in unencrypted requests. Protects against DNS rebinding attacks. */
   readonly hosts?: Names;
-  /** Web sites whose pages may send requests and read the responses. Without this set, there are none. */
+  /** Origins that may make cross-origin (CORS) requests; none by default. */
   readonly origins?: Names;
 }
 
-/** Returns a function that serves only permitted requests. Source: etcd, `accessController` in embed/serve.go. */
+/** Wraps an HTTP handler with checks for allowed host names and CORS origins. Source: etcd, `accessController` in embed/serve.go. */
 export function restricted(serve: ServeHttp, { hosts, origins }: HttpAccess): ServeHttp {
   return (exchange) => {
     const host = (exchange.header('host') ?? '').replace(/:\d+$/, '');
@@ -32,7 +32,10 @@ export function restricted(serve: ServeHttp, { hosts, origins }: HttpAccess): Se
   };
 }
 
-/** Reports whether a request comes from a web page of another site. @param origin site of the page; undefined if there is no page */
+/**
+ * Reports whether a request is cross-origin.
+ * @param origin value of the `Origin` header, if present
+ */
 function isForeign(exchange: HttpExchange, origin: string | undefined): boolean {
   return origin !== undefined && origin.replace(/^https?:\/\//, '') !== exchange.header('host');
 }

@@ -3,15 +3,15 @@ import { ErrorCode, headerBlock } from './http2/frames';
 import { peerOf } from './http2/socket';
 import type { Http2Stream, Peer } from './http2/stream';
 
-/** HTTP request that is no gRPC call, with its response. */
+/** Non-gRPC HTTP request and its response. */
 export interface HttpExchange {
   readonly method: string;
-  /** Path and query. */
+  /** Path and query string of the URL. */
   readonly url: string;
   readonly peer: Peer;
   /** Returns the value of a request header. The name must be in lower case. */
   header(name: string): string | undefined;
-  /** Begins to deliver the body of the request. */
+  /** Starts streaming the request body to `reader`. */
   receive(reader: { data(chunk: Buffer): void; ended(): void }): void;
   pause(): void;
   resume(): void;
@@ -21,10 +21,10 @@ export interface HttpExchange {
   addHeader(name: string, value: string): void;
   /** Sends the status and the headers of the response. */
   respond(status: number, headers: Readonly<Record<string, string>>): void;
-  /** Sends a part of the response. Calls `left` when the part has left. */
+  /** Writes a chunk of the response body. Calls the callback `left` once the chunk has been sent. */
   write(bytes: Buffer, left?: () => void): void;
   end(): void;
-  /** Breaks the exchange off. */
+  /** Aborts the HTTP request and its response. */
   destroy(): void;
 }
 
@@ -37,7 +37,7 @@ export function answerText(exchange: HttpExchange, status: number, body: string)
   exchange.end();
 }
 
-/** Exchange over HTTP/1.1. */
+/** One HTTP/1.1 request and its response. */
 export class Http1Exchange implements HttpExchange {
   constructor(
     private readonly request: IncomingMessage,
@@ -97,7 +97,7 @@ export class Http1Exchange implements HttpExchange {
   }
 }
 
-/** Exchange on a stream of an HTTP/2 connection. */
+/** HTTP request and its response, carried by one HTTP/2 stream. */
 export class Http2Exchange implements HttpExchange {
   private readonly added: Record<string, string> = {};
 

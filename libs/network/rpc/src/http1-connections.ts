@@ -45,7 +45,10 @@ export class Http1Connections {
     );
   }
 
-  /** Closes a connection after a timeout. @returns function to call if the connection may stay open */
+  /**
+   * Starts a timer that closes the connection.
+   * @returns function that cancels the timer
+   */
   private hold(socket: Socket): () => void {
     const limit = setTimeout(() => socket.destroy(), PATIENCE_MS);
     const release = (): void => {

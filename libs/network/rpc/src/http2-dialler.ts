@@ -68,7 +68,7 @@ export class Http2Dialler {
   }
 }
 
-/** Returns the name for the TLS handshake. An IP address is not permitted there (RFC 6066 §3). */
+/** Returns the TLS option that sets the server name (SNI). Omits the name if `host` is an IP address, which SNI forbids (RFC 6066 §3). */
 function serverName(host: string): { readonly servername?: string } {
   return isIP(host) === 0 ? { servername: host } : {};
 }

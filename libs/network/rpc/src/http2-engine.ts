@@ -17,7 +17,7 @@ export class Http2Engine implements ServerEngine {
     private readonly limits: RpcLimits,
     /** Names of all services of the server. */
     private readonly services: ReadonlySet<string>,
-    /** Serves HTTP requests that are no gRPC calls. If absent, they are rejected. */
+    /** Handler for non-gRPC HTTP requests. Without a handler, such requests are rejected. */
     private readonly serveHttp: ServeHttp | undefined,
   ) {}
 

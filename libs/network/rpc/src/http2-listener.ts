@@ -11,7 +11,7 @@ import type { TlsMaterial } from './tls-files';
 /** The listening sockets of a server, with all connections that they have accepted. */
 export class Http2Listener {
   private readonly servers = new Set<Server>();
-  /** All open connections, also those that are still in their TLS handshake. */
+  /** All open connections, including those still in the TLS handshake. */
   private readonly sockets = new Set<Socket>();
   /** Open connections that the engine serves. */
   private readonly served = new Set<Socket>();
@@ -138,7 +138,7 @@ function withSocket({ receivedBytes, sentBytes }: Traffic, { bytesRead, bytesWri
   return { receivedBytes: receivedBytes + bytesRead, sentBytes: sentBytes + bytesWritten };
 }
 
-/** Reports whether the error means that this machine does not have the address. */
+/** Reports whether the error means that the address is not available on this machine. */
 function isAbsent(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT';

@@ -25,7 +25,10 @@ const ENCODINGS = { 'grpc-accept-encoding': 'identity' };
 const TIMEOUT = /^(\d{1,8})([HMSmun])$/;
 const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 
-/** Server side of one call. Delivers whole messages, sends responses, and ends with a status. Each engine has its own class for it. */
+/**
+ * Server side of one gRPC call: receives complete request messages, sends responses, and ends with a status. Each HTTP/2 engine has its own
+ * implementation.
+ */
 export interface IncomingCall {
   /** Time at which the client's deadline passes, in milliseconds of the wall clock; Infinity if there is no deadline. */
   readonly deadlineAtMs: number;
@@ -43,25 +46,22 @@ export interface IncomingCall {
   receive(sink: MessageSink): void;
   /** Waits for the single message of a unary request and passes it to `run`. Does not wait for the end of the client's stream. */
   receiveOne(run: (request: Buffer) => void): void;
-  /** Yields the client's messages, and ends without an error even if the client is gone. If the handler is slow, the client waits. */
+  /** Yields the client's messages. Ends without an error even if the client disconnects. A slow consumer applies backpressure to the client. */
   messages(): AsyncGenerator<Buffer, void, undefined>;
   /** Sends the response headers immediately, before the first message. */
   respond(): void;
   /**
    * Sends a message.
-   * @param left callback that runs when the message has left
+   * @param left called once the message has left the send queue
    */
   write(message: Uint8Array, left: () => void): void;
   /** Sends the single message of a unary response, with the final status. */
   answer(message: Uint8Array, metadata: FinalStatus['metadata']): void;
-  /** Ends the call with a status, after all written messages. */
+  /** Ends the call with a status, after all queued messages have been sent. */
   finish(final: FinalStatus): void;
 }
 
-/**
- * Call on a stream of the HTTP/2 layer in `http2/`.
- * Source: "gRPC over HTTP2" (doc/PROTOCOL-HTTP2.md).
- */
+/** Incoming gRPC call, implemented with Synod's own HTTP/2 layer. Source: "gRPC over HTTP2" (doc/PROTOCOL-HTTP2.md). */
 export class Http2IncomingCall implements IncomingCall {
   private responded = false;
   private finished = false;

@@ -3,7 +3,7 @@ import type { RpcLimits } from './limits';
 /** HTTP/2 connection that can be checked with pings. */
 interface Pinged {
   readonly destroyed: boolean;
-  /** Whether the connection is not open yet. */
+  /** Whether the connection is still being established. */
   readonly connecting?: boolean;
   ping(answered: () => void): unknown;
   destroy(): void;

@@ -1,4 +1,4 @@
-/** Limits of one server or one set of channels. */
+/** Resource limits of a gRPC server, or of a client's channels. */
 export interface RpcLimits {
   /** Maximum size of a message, in bytes. */
   readonly messageBytesMax: number;
@@ -6,7 +6,10 @@ export interface RpcLimits {
   readonly inflightMax: number;
   /** Maximum number of open streams. Further streams fail with RESOURCE_EXHAUSTED. */
   readonly streamsMax: number;
-  /** Maximum number of streams that a client may open on one connection, up to 4,096. The client learns this number, and waits before it opens more. */
+  /**
+   * Maximum number of concurrent streams per connection, at most 4,096. The server advertises this limit, and clients queue further
+   * streams.
+   */
   readonly connectionStreamsMax: number;
   /**
    * Maximum number of open streams for health checks and reflection. These streams have a separate limit, so that they cannot displace

@@ -1,12 +1,15 @@
 import { connect } from 'node:net';
 import { parseAddress } from './address';
 
-/** Time limit for a connection. A machine that is switched off does not answer at all. */
+/** Time limit for a connection attempt. Needed because a powered-off machine never answers. */
 const CONNECT_MS = 1_000;
-/** Extra time for the other addresses after the first has accepted a connection. */
+/** Time to keep waiting for the remaining addresses once one address has accepted a connection. */
 const OTHERS_MS = 50;
 
-/** Returns the addresses that accept a connection. Answers at once if all of them refuse, as they do when no cluster runs. */
+/**
+ * Returns the addresses that accept a connection. Returns immediately if all connections are refused, as happens when no cluster is
+ * running.
+ */
 export async function listening(addresses: readonly string[]): Promise<string[]> {
   const open = new Set<string>();
   const attempts = addresses.map(async (address) => {

@@ -49,7 +49,7 @@ export class MessageReader {
     if (at < bytes.length) this.append(Buffer.alloc(0), bytes.subarray(at));
   }
 
-  /** Copies a chunk behind the beginning of the message. One growing buffer needs less memory than many small chunks. */
+  /** Appends a chunk to the partially received message. One growing buffer needs less memory than many small chunks. */
   private append(beginning: Buffer, chunk: Buffer): void {
     const size = this.bytes + chunk.length;
     let buffer = beginning;

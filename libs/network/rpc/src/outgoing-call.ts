@@ -22,9 +22,12 @@ export interface CallEvents {
   ended(end: CallEnd): void;
 }
 
-/** Client side of one bidirectional call. Each engine has its own class for it. */
+/** Client side of a bidirectional call. Each gRPC engine has its own implementation. */
 export interface OutgoingCall {
-  /** Sends a message. Then calls the function `left`, even if there was an error. */
+  /**
+   * Sends a message.
+   * @param left callback that runs when the write has completed or failed
+   */
   write(message: Uint8Array, left: () => void): void;
   /** Ends the call after all written messages have been sent. */
   close(): void;
@@ -32,10 +35,7 @@ export interface OutgoingCall {
   cancel(): void;
 }
 
-/**
- * Call on a stream of the HTTP/2 layer in `http2/`.
- * Source: "gRPC over HTTP2" (doc/PROTOCOL-HTTP2.md).
- */
+/** Client side of a gRPC call over Synod's built-in HTTP/2 implementation. Source: "gRPC over HTTP2" (doc/PROTOCOL-HTTP2.md). */
 export class Http2OutgoingCall implements OutgoingCall {
   private over = false;
 

@@ -1,6 +1,6 @@
 import type { RpcLimits } from './limits';
 
-/** Sends encoded messages, and calls `left` when they are sent or have failed. */
+/** Sends encoded messages. Calls the callback `left` when the write completes or fails. */
 export interface ByteSink {
   write(bytes: Buffer, left: () => void): unknown;
 }

@@ -2,7 +2,7 @@ import type { HttpExchange } from './http-exchange';
 
 export interface PageRequest {
   readonly method: string;
-  /** Path without the query after `?`. */
+  /** URL path without the query string. */
   readonly path: string;
   readonly query: URLSearchParams;
 }
@@ -19,7 +19,7 @@ export type PageHandler = (request: PageRequest) => PageAnswer | Promise<PageAns
 /** Maximum number of requests in progress. A request is in progress until the client has read the answer. */
 const OPEN_MAX = 64;
 
-/** Time limit for a request, until the client has read the answer. */
+/** Time limit for a request, including the time that the client takes to read the response. */
 const PATIENCE_MS = 10_000;
 
 /** Serves HTTP pages. */

@@ -27,7 +27,7 @@ export class Reflection {
     }
   }
 
-  /** Answers questions of a client about services and types. After an invalid question, sends an error message and continues. */
+  /** Serves a stream of gRPC reflection requests. An invalid request gets an error response, and the stream stays open. */
   async serve(questions: AsyncIterable<Question>, answers: ResponseWriter<Answer>): Promise<void> {
     for await (const question of questions) {
       if (!answers.send({ validHost: question.host, originalRequest: question, ...this.answer(question) })) {

@@ -35,7 +35,7 @@ function serialsIn(der: Buffer): string[] {
   });
 }
 
-/** Writes a serial number without the leading zero byte that marks a positive number. */
+/** Formats a certificate's serial number as upper-case hex, without leading zero bytes. */
 function serialText(bytes: Buffer): string {
   return bytes
     .toString('hex')
@@ -43,7 +43,7 @@ function serialText(bytes: Buffer): string {
     .replace(/^(00)+(?=..)/, '');
 }
 
-/** Returns the elements inside another element. */
+/** Returns the children of an ASN.1 DER element. */
 function elements(der: Buffer, { start, end }: Element): Element[] {
   const found: Element[] = [];
   for (let at = start; at < end;) {

@@ -115,7 +115,7 @@ function answer(outcome: Outcome<Uint8Array>, call: IncomingCall): void {
   else call.finish(outcome.status);
 }
 
-/** Ends a call with the status in `outcome`, after all written messages. */
+/** Ends a call with the status in `outcome`, after all queued messages have been sent. */
 export function finish(outcome: Outcome<void>, call: IncomingCall): void {
   if (outcome.kind === 'failed') return call.finish(outcome.status);
   call.respond();

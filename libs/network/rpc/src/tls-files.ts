@@ -27,13 +27,13 @@ export interface TlsFiles {
    * file trusts the default authorities of Node.js.
    */
   readonly ca?: NamedFile;
-  /** File with a list of revoked certificates, PEM or DER. They are rejected on both ends. */
+  /** Certificate revocation list file, in PEM or DER format. Both clients and servers reject the listed certificates. */
   readonly revoked?: NamedFile;
-  /** Name that the certificate of the other end must have: its common name, or one of its host names and addresses. */
+  /** Name that the peer's certificate must contain, either as its common name or as one of its host names or addresses. */
   readonly requiredName?: { readonly kind: 'common-name' | 'host'; readonly name: string };
-  /** Allowed cipher suites of TLS 1.2, in the notation of OpenSSL. With this list, connections do not use a later version of TLS. */
+  /** Allowed TLS 1.2 cipher suites, in OpenSSL notation. Setting this option disables TLS 1.3. */
   readonly ciphers?: string;
-  /** Whether a client accepts every certificate. Connections are then encrypted, but nobody knows the other end. */
+  /** Whether the client skips certificate verification. Connections are still encrypted, but the server is not authenticated. */
   readonly acceptsAnyServer?: boolean;
 }
 
@@ -77,7 +77,7 @@ export class TlsMaterial {
     return this.current.context;
   }
 
-  /** Options of a client for a new connection. */
+  /** TLS options for an outgoing connection. */
   get dialOptions(): ConnectionOptions {
     return {
       secureContext: this.context,
@@ -99,7 +99,10 @@ export class TlsMaterial {
     return false;
   }
 
-  /** Returns the reason to reject a certificate that its authority has signed; undefined if there is none. */
+  /**
+   * Checks that a CA-signed certificate has the required name and is not revoked.
+   * @returns the reason to reject it, or undefined if it is acceptable
+   */
   private objection(certificate: DetailedPeerCertificate): string | undefined {
     const { requiredName } = this.files;
     if (requiredName !== undefined && !hasName(certificate, requiredName)) {
@@ -226,7 +229,7 @@ function refusal(file: NamedFile, what: string): SynodError {
   return new SynodError('invalid-argument', `${file.name} ${file.path} ${what}`);
 }
 
-/** Returns a text that changes whenever one of the files is written or replaced. */
+/** Returns a fingerprint that changes whenever one of the TLS files is modified or replaced. */
 function versionsOf({ identity, ca, revoked }: TlsFiles): string {
   const files = [identity?.cert, identity?.key, ca, revoked].filter((file) => file !== undefined);
   return files.map(({ path }) => versionOf(path)).join();

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 /** Metadata key that carries the trace id of a request between services and back to the client. */
 export const TRACE_ID_KEY = 'x-trace-id';
 
-/** Form of a valid trace id. Trace ids of clients are checked, because they are written to logs. */
+/** Pattern for a valid trace id. Ids sent by clients are validated because they are written to logs. */
 const TRACE_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
 /** Maximum number of trace ids with the same random prefix. */
@@ -29,7 +29,7 @@ export function traceIdFrom(received: string | undefined): string {
   return received !== undefined && TRACE_ID.test(received) ? received : freshTraceId();
 }
 
-/** Returns a new trace id with a random prefix and a counter. New random bytes for every call would be slow. */
+/** Returns a new trace id, made of a random prefix and a counter. This is faster than generating random bytes for every id. */
 function freshTraceId(): string {
   if (fresh === undefined || fresh.next === FRESH_MAX) fresh = { start: randomBytes(4).toString('hex'), next: 0 };
   return fresh.start + (fresh.next++).toString(16).padStart(8, '0');

@@ -55,7 +55,10 @@ export interface StateMachine<R> {
    * with the current `prefix` (see `load`).
    */
   apply(transaction: StoreTransaction, command: Uint8Array, position: Position): R;
-  /** Called once in each store transaction, after the last `apply`. Writes data for which one update per transaction is enough. */
+  /**
+   * Called once per store transaction, after the last `apply`. Lets the state machine write data once per transaction instead of once per
+   * command.
+   */
   finish?(transaction: StoreTransaction): void;
   /** Called after the store has committed the changes that `apply` made. The proposers receive the results of their commands only after this call. */
   committed?(store: StoreReader): void;
@@ -87,8 +90,8 @@ export type BarrierResult =
 /** Outcome of a leadership transfer. */
 export type TransferResult =
   /**
-   * The requested member campaigns with a higher ballot, and this replica no longer leads. The new leader serves requests once it has
-   * finished phase 1 of Paxos.
+   * This replica has stepped down, because the transfer target is campaigning with a higher ballot. The target serves requests once it has
+   * finished Paxos phase 1.
    */
   | { readonly kind: 'transferred' }
   | { readonly kind: 'not-leader'; readonly leader: NodeId | undefined }
@@ -120,7 +123,7 @@ export interface GroupStatus {
   readonly appliedThrough: Instance;
   /** Last instance that is no longer in memory. A member that needs this instance or an earlier one must receive a snapshot. */
   readonly truncatedThrough: Instance;
-  /** Members that already have a node. */
+  /** Group members that have been assigned to a node. */
   readonly members: readonly Member[];
 }
 
@@ -160,7 +163,7 @@ export interface GroupOptions<R> {
   readonly stateMachine: StateMachine<R>;
   /** Prefix of the group's keys in the store. Must be the same at every start. The first byte must lie between 0x01 and 0xfd. */
   readonly prefix: Buffer;
-  /** True to start an election at once if the group has no leader. Set it only on the member that should lead. */
+  /** True to start an election immediately if the group has no leader. Set it only on the member that should lead. */
   readonly preferred: boolean;
   /**
    * Called with `true` when this replica can serve requests as the leader. At that time, the replica has applied all earlier log entries.

@@ -4,19 +4,19 @@ import type { GroupId, NodeId } from './api';
 import type { HostedGroup } from './hosted-group';
 import type { LedGroup } from './peer-messages';
 
-/** A new leader is considered failed if it does not report its leadership within this number of election timeouts. */
+/** Number of election timeouts within which a new leader must announce its leadership. Otherwise it is considered failed. */
 const UNLISTED_TIMEOUTS = 5;
 
 /** Maximum delay of an election after a leader's exit, as a fraction of the election timeout. */
 const EXIT_DELAY_SHARE = 1 / 20;
-/** Maximum random delay between the last message from a silent leader and the next election, beyond one election timeout, as a share of it. */
+/** Maximum jitter added to the election timeout when the leader goes silent, as a fraction of that timeout. */
 const SILENT_DELAY_SHARE = 3 / 10;
 
 /** State of the failure detector for the leader of one group. */
 interface LeaderWatch {
   /** Ballot of the last leader that reported its leadership of this group. */
   listed: Ballot | undefined;
-  /** Time at which the group was first missing from the leader's reports, in monotonic microseconds. */
+  /** Time at which the leader's node stopped listing this group among those it leads, in monotonic microseconds. */
   unlistedSinceUs: number | undefined;
   /** Time at which this node starts an election, in monotonic microseconds. Messages from the leader's node postpone the election. */
   suspectAtUs: number;
@@ -29,11 +29,9 @@ interface LedList {
 }
 
 /**
- * Detects failed leaders.
- *
- * Each node sends heartbeats, which prove that it runs, and a list of the groups that it leads (decision 0005). If a node is silent for an
- * election timeout, or its process has ended, the detector suspects the node in all groups that it leads. If a group disappears from the
- * node's list, the detector suspects the node in that group only.
+ * Detects failed leaders. Each node sends heartbeats and a list of the groups that it leads (decision 0005).
+ * - If a node exits or is silent for an election timeout, all groups on its list suspect their leader.
+ * - If a node drops a group from its list, only that group suspects its leader.
  */
 export class FailureDetector {
   private readonly lastMessageUs = new Map<NodeId, number>();
@@ -47,8 +45,8 @@ export class FailureDetector {
   ) {}
 
   /**
-   * Starts to watch the leader of a group.
-   * @param impatient true to start an election at once; false to wait for a random delay first
+   * Starts monitoring the leader of a group.
+   * @param impatient true to start an election immediately; false to wait for a random delay first
    */
   watch(group: HostedGroup<unknown>, impatient: boolean): void {
     const now = this.ports.clock.monotonicUs();
@@ -66,8 +64,8 @@ export class FailureDetector {
   }
 
   /**
-   * Prepares an election after a leader's process has ended.
-   * @returns microseconds to wait before the election
+   * Schedules an early election because the leader's process has exited.
+   * @returns delay until the election, in microseconds
    */
   suspectSoon(group: HostedGroup<unknown>): number {
     const delayUs = this.ports.random.below(this.electionTimeoutUs * EXIT_DELAY_SHARE);
@@ -87,7 +85,7 @@ export class FailureDetector {
     this.ledGroups.delete(nodeId);
   }
 
-  /** Reports whether this node has the given version of a peer's list. The list contains the groups that the peer leads. */
+  /** Reports whether this node has the given version of the list of groups that a peer leads. */
   hasLedGroups(nodeId: NodeId, version: number): boolean {
     return this.ledGroups.get(nodeId)?.version === version;
   }
@@ -96,7 +94,7 @@ export class FailureDetector {
     this.ledGroups.set(nodeId, { version, groups: new Map(led.map(({ group, ballot }) => [group, ballot])) });
   }
 
-  /** Reports whether the replica should start an election now. After a result of true, the result is false for a random time. */
+  /** Reports whether the replica should start an election now. After returning true, it returns false for a random backoff period. */
   suspects(group: HostedGroup<unknown>, now: number): boolean {
     const watch = this.watches.get(group);
     if (watch === undefined || group.replica.role === 'leader') return false;

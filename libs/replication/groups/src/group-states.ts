@@ -3,13 +3,13 @@ import { type Ballot, type Instance, NO_BALLOT } from '@synod/paxos';
 import { prefixEnd, type StoreReader, type StoreTransaction } from '@synod/runtime';
 import type { GroupId } from './api';
 
-/** First byte of the keys under which the store holds the progress of each group. The key prefixes of groups must start with a higher byte. */
+/** Prefix byte of the store keys that record each group's progress. A group's own key prefix must start with a higher byte. */
 const STATES = Buffer.from([0x00]);
 /** First byte of all keys in slot 1 (see `Slot`). All keys in slot 0 must start with a lower byte. */
 const SECOND_SLOT = Buffer.from([0xfe]);
-/** Size of a stored `GroupState` in the first format, in bytes. That format contains the applied index only. */
+/** Size of a stored `GroupState` in format 1, in bytes. Format 1 contains only the applied index. */
 const APPLIED_BYTES = 6;
-/** Size of a stored `GroupState` in the second format, in bytes. That format does not contain the term. */
+/** Size of a stored `GroupState` in format 2, in bytes. Format 2 does not contain the term. */
 const SLOT_BYTES = 13;
 
 /**
@@ -77,8 +77,8 @@ export function otherSlot(slot: Slot): Slot {
 }
 
 /**
- * Returns a digest of a group's state in one view of a store. Replicas that applied the same commands have equal digests. Tests and
- * checkers compare the digests.
+ * Returns a digest of a group's state, read through `reader`. Replicas that applied the same commands have equal digests, which tests and
+ * checkers verify.
  */
 export function stateDigest(reader: StoreReader, group: GroupId, prefix: Buffer): string {
   const start = slotPrefix(prefix, readGroupState(reader, group).slot);

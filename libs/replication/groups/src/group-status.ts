@@ -2,7 +2,7 @@ import type { Replica, ReplicaId } from '@synod/paxos';
 import type { GroupConfiguration, GroupMember, GroupOptions, GroupStatus, Member, NodeId } from './api';
 import type { GroupState } from './group-states';
 
-/** Data for the status of a group. */
+/** Inputs from which a group's status is computed. */
 export interface StatusSource {
   readonly bootstrap: GroupOptions<unknown>['bootstrap'];
   readonly self: Member;

@@ -25,7 +25,7 @@ import { SuspendDetector } from './suspend-detector';
  */
 const WAITING_BYTES_MAX = 16 << 20;
 
-/** Maximum number of new replicas whose node is remembered. */
+/** Maximum number of cached node ids for new replicas that the local configuration does not list yet. */
 const UNLISTED_REPLICAS_MAX = 64;
 
 type Resolve<T> = (result: T) => void;
@@ -72,7 +72,10 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     readonly options: GroupOptions<R>,
     readonly self: Member,
     readonly replica: Replica,
-    /** Progress of the group in the store. Invariant `applied-in-order`: the applied index grows by one with each applied instance. */
+    /**
+     * Position up to which the store has applied the group's log. Invariant `applied-in-order`: the applied index grows by one with each
+     * applied instance.
+     */
     private state_: GroupState,
     private readonly wake: () => void,
     private readonly clock: Clock,

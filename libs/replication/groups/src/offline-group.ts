@@ -22,7 +22,7 @@ export interface OfflineGroupOptions {
   readonly group: GroupId;
   /** Key prefix with which the group was added to the `ReplicaHost`. */
   readonly prefix: Buffer;
-  /** Write-ahead log of the member. Omit a corrupt log to read only the store. */
+  /** Location of the member's write-ahead log. If omitted, only the store is read, which is useful when the log is corrupt. */
   readonly log?: { readonly disk: Disk; readonly folder: string };
 }
 

@@ -29,11 +29,11 @@ export interface ReplicationTimes {
   /** Period between two ticks of a replica that waits for answers. On a tick, the replica may resend messages. */
   readonly tickUs: number;
   /**
-   * A replica starts an election if the leader's node is silent for a random time. This value is the minimum of that time. The maximum is
-   * twice as long.
+   * Base election timeout. A replica starts an election when the leader's node has been silent for a random time between one and two times
+   * this value.
    */
   readonly electionTimeoutUs: number;
-  /** Period between two flushes of the store. After a crash, the node repeats the unflushed changes from its log. */
+  /** Interval between flushes of the store. After a crash, the node replays unflushed changes from its log. */
   readonly flushUs: number;
 }
 
@@ -101,7 +101,10 @@ export interface ReplicaHostOptions {
   readonly walFolder: string;
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;
-  /** Clock limits for lease reads; if absent, every read asks a majority. A lease lasts one election timeout, minus the possible clock error. */
+  /**
+   * Bounds on clock error, which enable lease reads. If absent, a majority must confirm every read. A lease lasts one election timeout,
+   * minus the possible clock error.
+   */
   readonly leases?: LeaseOptions;
   readonly observer?: ReplicationObserver;
   /** Called once if the log or the store fails. The caller must then end the process, because the log may have lost Paxos promises and votes. */

@@ -18,7 +18,7 @@ function leaveOnly(cluster: OneGroup, pairs: readonly (readonly [string, string]
   cluster.world.network.cut(cut);
 }
 
-/** Writes a word through every member that believes it is the leader. Returns the time until the word was applied, in microseconds. */
+/** Proposes `word` on every member that believes it is the leader. Returns the time until a proposal was applied, in microseconds. */
 async function progress(cluster: OneGroup, word: string): Promise<number> {
   const began = cluster.world.now;
   let done = false;
@@ -41,7 +41,7 @@ async function leaderOf(cluster: OneGroup): Promise<string> {
   return cluster.leader!.status().leader!;
 }
 
-/** Returns all pairs of machines that contain `middle`. */
+/** Returns the links of a star topology: `middle` paired with each other machine. */
 function star(cluster: OneGroup, middle: string): (readonly [string, string])[] {
   return cluster.nodes.filter(({ name }) => name !== middle).map(({ name }) => [middle, name] as const);
 }

@@ -26,26 +26,25 @@ export interface PeerEvents {
 }
 
 /**
- * Versions of the peer protocol. Increase `speaks` after any change of messages, log entries or snapshots that the previous release cannot
- * read. Increase `understands` to end the support for an old version.
- *
- * Since version 2, the log of the coordination service can contain the command `separate`.
+ * Peer protocol versions of this release: `speaks` is the current version, and `understands` is the oldest one supported. Increase `speaks`
+ * whenever the previous release could not read the new messages, log entries or snapshots. Version 2 added the `separate` command to the
+ * coordination service's log.
  */
 const RELEASE: PeerRelease = { speaks: 2, understands: 1 };
 
 const BACKOFF_MIN_US = 50_000;
-/**
- * Maximum random part of the pause before a new connection attempt. The value is low, so that a brief network failure does not become a
- * long outage.
- */
+/** Maximum jitter added to the reconnect backoff. Kept low, so that a brief network failure does not become a long outage. */
 const BACKOFF_SPREAD_US = 200_000;
-/** Normally, only the node with the lower id tries to connect. If there is still no connection after this time, the other node tries too. */
+/** Time without a connection after which the node with the higher id also dials its peer. Normally, only the node with the lower id dials. */
 const REVERSE_DIAL_US = 3_000_000;
 /** Maximum time between opening a connection and the peer's hello message. After that time, this node closes the connection and opens a new one. */
 const HELLO_TIMEOUT_US = 1_000_000;
 /** Maximum time for `checkProcess`. After that time, the node assumes that the process is running. */
 const CHECK_TIMEOUT_US = 1_000_000;
-/** Maximum number of successive calls of `checkProcess`. A process may still accept connections while it is being stopped. */
+/**
+ * Maximum number of consecutive `checkProcess` probes. One probe is not enough, because a dying process may still accept connections
+ * briefly.
+ */
 const CHECKS_MAX = 10;
 const CHECK_PAUSE_US = 20_000;
 
@@ -67,19 +66,17 @@ interface Open {
 }
 
 /**
- * Connections to all peers: one connection for each pair of nodes.
+ * Connections to all peers, one for each pair of nodes. Normally, the node with the lower id dials. After several seconds without a
+ * connection, the other node dials too. Each node first sends a hello message, which identifies the node and its cluster.
  *
- * Normally, the node with the lower id connects. After several seconds without a connection, the other node also tries. Each node first
- * sends a hello message, which identifies the node and its cluster.
- *
- * When a connection breaks, each node checks at once whether the other node's process still runs. This check detects a dead process much
+ * When a connection breaks, each node immediately checks whether the peer's process is still running. This detects a dead process much
  * sooner than a heartbeat timeout.
  */
 export class PeerLinks {
   private readonly open = new Map<NodeId, Open>();
   private readonly addresses = new Map<NodeId, string>();
   private readonly redials = new Map<NodeId, Cancel>();
-  /** Functions that cancel the checks of peers' processes, by the id of the peer. */
+  /** Cancel functions for the pending checks of whether a peer's process has exited, by peer id. */
   private readonly processChecks = new Map<NodeId, Cancel>();
   /** Last reason for rejecting each node. A repeated rejection for the same reason is not logged again. */
   private readonly rejections = new Map<NodeId, string>();

@@ -10,7 +10,7 @@ import type { LedGroup, PeerMessage } from './peer-messages';
 /** Parts of a node that `Peers` uses: the node's groups, and a function that stops a replica. */
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
-  /** Stops a removed replica for good. */
+  /** Permanently stops a replica that was removed from its group. */
   destroy(group: HostedGroup<unknown>): void;
 }
 
@@ -22,10 +22,7 @@ export class Peers {
   private readonly ports: ReplicaHostPorts;
   private readonly links: PeerLinks;
   private readonly failures: FailureDetector;
-  /**
-   * Each node has a list of the groups that it leads. This number is the version of this node's list. The version increases with every
-   * change of the list.
-   */
+  /** Version of the list of groups that this node leads. Increases whenever the list changes. */
   private ledVersion = 1;
   private readonly sentLedVersion = new Map<NodeId, number>();
   private stopped = false;

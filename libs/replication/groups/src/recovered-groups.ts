@@ -10,7 +10,7 @@ interface RecoveredGroup {
   readonly destroyed: Set<ReplicaId>;
 }
 
-/** Records that were found in the log at startup, for all groups that are not added yet. */
+/** Log records read at startup, kept until their group is added. */
 export class RecoveredGroups {
   private readonly groups = new Map<GroupId, RecoveredGroup>();
 
@@ -27,7 +27,7 @@ export class RecoveredGroups {
     return this.groups.get(group);
   }
 
-  /** Forgets the records of a group. The host has already taken them with `get`. */
+  /** Frees a group's recovered log records after the host has read them with `get`. */
   remove(group: GroupId): void {
     this.groups.delete(group);
   }

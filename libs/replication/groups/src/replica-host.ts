@@ -101,10 +101,9 @@ export class ReplicaHost {
   }
 
   /**
-   * Starts a replica of a group. The replica continues from the log, or starts with the initial members if the log does not contain the
-   * group.
-   * @throws {SynodError} `failed-precondition` if this node is not a member of the group, or if the log contains other initial members;
-   * `corrupt` if the store and the log do not belong together
+   * Starts a replica of a group. Recovers its state from the log; a group that is not in the log yet starts with its initial members.
+   * @throws {SynodError} `failed-precondition` if this node is not a member of the group, or if the log records different initial members;
+   * `corrupt` if the store does not match the log
    */
   addGroup<R>(options: GroupOptions<R>): ReconfigurableGroup<R> {
     const { group, members } = options.bootstrap;

@@ -12,7 +12,7 @@ import { chunkChecksum } from './snapshot-chunk';
 import { snapshotProtocol } from './snapshot-codec';
 import type { SnapshotChunk, SnapshotDescriptor, SnapshotRequest, SnapshotResponse } from './snapshot-messages';
 
-/** Number of received bytes after which the store is flushed. The limit saves memory. */
+/** Number of bytes to receive between flushes of the store. Bounds the unflushed data in memory. */
 const FLUSH_BYTES = 4 << 20;
 /** Maximum time to wait for a chunk. After that time, the receiver requests the chunk again over a new connection. */
 const CHUNK_TIMEOUT_US = 5_000_000;

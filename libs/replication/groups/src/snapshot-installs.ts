@@ -54,7 +54,7 @@ export class SnapshotInstalls {
     });
   }
 
-  /** Empties the store area for a group's next snapshot. */
+  /** Clears the part of the store that will receive a group's next snapshot. */
   clearIdleSlot(group: HostedGroup<unknown>): Promise<void> {
     const { group: id } = group.bootstrap;
     const shouldContinue = (): boolean => !this.stopped;

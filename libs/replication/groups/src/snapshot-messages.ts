@@ -28,7 +28,7 @@ export interface SnapshotDescriptor {
 export interface SnapshotChunk {
   readonly kind: 'chunk';
   readonly snapshot: SnapshotDescriptor;
-  /** All keys in this chunk are greater than `after`. */
+  /** Exclusive lower bound of the keys in this chunk. */
   readonly after: Buffer;
   /** Entries in key order. Their keys do not include the group's prefix. */
   readonly entries: readonly Entry[];
@@ -40,7 +40,7 @@ export interface SnapshotChunk {
 export type SnapshotResponse =
   | SnapshotChunk
   /**
-   * Rejection of a request. The replica that sent the request must start again with a new snapshot. The replica can ask the same member
-   * again later, or ask another member.
+   * The snapshot request was rejected. The requesting replica must restart the transfer, either from another member or later from the same
+   * one.
    */
   | { readonly kind: 'refused'; readonly reason: string };

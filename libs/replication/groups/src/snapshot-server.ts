@@ -46,8 +46,8 @@ interface Served {
 }
 
 /**
- * Serves snapshots of groups to members that lag behind. Each request returns one chunk. Invariant `snapshot-is-of-its-index`: index,
- * configuration and state come from the same view of the store.
+ * Serves group snapshots to lagging members, one chunk per request. Invariant `snapshot-is-of-its-index`: a snapshot's applied index,
+ * configuration and state all come from the same view of the store.
  */
 export class SnapshotServer {
   private readonly served = new Map<string, Served>();

@@ -1,8 +1,8 @@
 import type { Clock } from '@synod/runtime';
 
 /**
- * Minimum length of a suspension that the detector reports, in milliseconds. Usual corrections of the wall clock are smaller, and are
- * therefore not reported.
+ * Shortest suspension that the detector reports, in milliseconds. Large enough that routine wall-clock adjustments are not mistaken for
+ * suspensions.
  */
 const SLACK_MS = 100;
 

@@ -9,7 +9,7 @@ import { checkStorePages, openStore } from '@synod/store';
 const KEYS_PER_TRANSACTION = 120;
 
 let folder = '';
-/** Compiled child program. It lies inside this repository, so that it finds the native module of LMDB. */
+/** Compiled program for the child process. It is placed inside the repository so that Node can resolve LMDB's native module. */
 const program = join(__dirname, '../../../../dist/e2e/commit-forever.cjs');
 
 beforeAll(async () => {

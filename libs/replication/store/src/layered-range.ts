@@ -49,7 +49,7 @@ class TableCursor {
   }
 }
 
-/** Cursor over the entries in LMDB, below the memtables. Reads each entry as late as possible, because a read may have to load a page from disk. */
+/** Cursor over the entries in LMDB only, ignoring the memtables. Reads entries lazily, because each read may load a page from disk. */
 class BaseCursor {
   private current: { readonly key: string; readonly entry: Entry } | undefined;
   private isDone = false;
@@ -79,9 +79,9 @@ class BaseCursor {
 }
 
 /**
- * Reads a range of keys from several memtables and the data below them. Returns only the newest value of each key.
+ * Reads a key range by merging the memtables with the underlying LMDB data. Returns only the newest value of each key.
  * @param tables memtables, newest first
- * @param base entries of the same range in LMDB, in the same direction
+ * @param base LMDB entries for the same range and scan direction
  * @param check called before each step; may throw to stop the read
  */
 export function* layeredRange(

@@ -5,7 +5,10 @@ import { checkPagesFrom } from './scrub-step';
 
 /** Faster replacement for the `binary` encoding of lmdb-js. Values are copied, because lmdb-js reuses its read buffer. */
 const KEYS = {
-  /** @param key bytes, or a string with one character for each byte, as in a memtable */
+  /**
+   * Copies a key into LMDB's buffer, and returns the end offset.
+   * @param key bytes, or a Latin-1 string, the form in which memtables hold keys
+   */
   writeKey(key: Uint8Array | string, target: Buffer, at: number): number {
     if (typeof key === 'string') return at + target.write(key, at, 'latin1');
     target.set(key, at);
@@ -21,14 +24,14 @@ const VALUES = {
 /** Smallest key that the store can contain. */
 const FIRST_KEY = Buffer.from([0]);
 
-/** Read-only view of the data below the memtables, at one version. */
+/** Read-only snapshot of the data that has been flushed from the memtables. */
 export interface BaseSnapshot {
   get(key: Uint8Array): Buffer | undefined;
   range(range: KeyRange): Iterable<Entry>;
   close(): void;
 }
 
-/** Store below the memtables. In production, this is LMDB. */
+/** Persistent storage layer to which the memtables are flushed. In production, this is LMDB. */
 export interface StoreBase {
   get(key: Uint8Array): Buffer | undefined;
   /** Returns all entries of a range, read on demand. Ignores `range.limit`. */
@@ -47,10 +50,8 @@ export interface StoreBase {
 }
 
 /**
- * Store below the memtables, based on LMDB. Only this file uses lmdb-js.
- *
- * All writes use `batch`, with `overlappingSync` off. With these settings, lmdb-js commits and syncs on its own thread, so that the event
- * loop does not wait for the disk.
+ * LMDB storage layer to which the memtables are flushed. Only this file uses lmdb-js. All writes use `batch`, with `overlappingSync` off.
+ * With these settings, lmdb-js commits and syncs on its own thread, so that the event loop does not wait for the disk.
  */
 export class LmdbBase implements StoreBase {
   private constructor(
@@ -148,7 +149,7 @@ export class LmdbBase implements StoreBase {
   }
 }
 
-/** Statistics from LMDB about the number of pages in one tree. */
+/** LMDB's page counts for one tree. */
 interface TreeStats {
   readonly pageSize: number;
   readonly treeBranchPageCount: number;

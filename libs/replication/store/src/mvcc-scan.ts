@@ -20,7 +20,7 @@ export interface PageOptions {
   readonly timestamp: bigint;
   /** Maximum number of entries to return. */
   readonly limit: number;
-  /** Maximum size of the keys and values on the page, in bytes. The page ends with the entry that reaches this size. */
+  /** Target size of a page's keys and values, in bytes. The first entry that reaches this limit ends the page. */
   readonly bytesMax?: number;
   /** Maximum number of stored versions to read for the page. Without this limit, a scan over many deleted keys could block the event loop. */
   readonly visitsMax?: number;
@@ -74,8 +74,8 @@ interface Visit {
 }
 
 /**
- * Maximum number of single steps through the versions of one key. After that, the scan uses a seek to skip all versions that it does not
- * need. One seek takes about as long as three steps.
+ * Maximum number of versions of one key that a scan steps through before it skips ahead with a seek. One seek costs about as much as three
+ * steps.
  */
 const STEPS_BEFORE_SEEK = 4;
 

@@ -51,10 +51,7 @@ function newestBelow(reader: StoreReader, start: Buffer, timestamp: bigint): Ver
   return undefined;
 }
 
-/**
- * Returns the original value from the stored value of a version. The result shares its memory with `stored`. Returns undefined if the
- * version is a deletion.
- */
+/** Decodes the stored form of a version and returns its value, or undefined for a deletion. The result shares memory with `stored`. */
 export function valueOf(stored: Buffer): Buffer | undefined {
   return stored[0] === TAG.present ? stored.subarray(1) : undefined;
 }

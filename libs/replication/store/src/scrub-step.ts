@@ -5,15 +5,15 @@ import { TreeCheck } from './tree-check';
 /** Time that one step of the page check may take, in milliseconds. Between the steps, the event loop can do other work. */
 const STEP_MS = 2;
 /**
- * Maximum number of attempts for one step. A step may fail by accident if it reads a file header while LMDB writes it. Real corruption
- * fails every time.
+ * Maximum number of attempts per scrub step. A step can fail spuriously if it reads a file header that LMDB is writing, whereas real
+ * corruption fails every attempt.
  */
 const ATTEMPTS = 3;
 
 /**
- * Checks the next data pages of the newest version. Repeated calls check all data pages.
+ * Checks the next batch of data pages in the latest version of the store. Call it repeatedly to check all pages.
  * @param from result of the previous call; undefined for the first call
- * @returns argument for the next call; undefined if all pages were checked
+ * @returns the position to resume from; undefined once all pages are checked
  * @throws {SynodError} see `checkStoreFile`
  */
 export function checkPagesFrom(folder: string, from: Buffer | undefined): Buffer | undefined {

@@ -1,4 +1,4 @@
-/** A `SortedKeys` consists of short lists. Each list contains at most this number of keys. */
+/** Maximum number of keys in one of the sorted sublists (runs) of a `SortedKeys`. */
 const RUN_LENGTH_MAX = 256;
 
 /**
@@ -52,7 +52,7 @@ export class SortedKeys implements Iterable<string> {
     for (const run of this.runs) yield* run;
   }
 
-  /** Finds the short list for a key. Returns its index in `runs`, or -1 if the key is lower than all others. */
+  /** Returns the index of the sorted run in which `key` belongs, or -1 if `key` is lower than all stored keys. */
   private lastRunFrom(key: string): number {
     let low = 0;
     let high = this.runs.length;

@@ -153,7 +153,7 @@ describe('checkStorePages', () => {
     await isNamed();
   });
 
-  /** Replaces the clock of the page check. The new clock advances by `ms` milliseconds whenever the check asks for the time. */
+  /** Mocks `performance.now()` so that it advances by `ms` milliseconds on every call. */
   function setStepMs(ms: number): void {
     let now = performance.now();
     jest.spyOn(performance, 'now').mockImplementation(() => (now += ms));

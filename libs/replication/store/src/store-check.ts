@@ -6,7 +6,7 @@ import { TreeCheck, type TreeVisitor } from './tree-check';
 
 /** Maximum time that `checkTree` blocks the event loop, in milliseconds. */
 const TURN_MS = 10;
-/** Number of bytes to read at once. */
+/** Number of bytes per read. */
 const READ_AHEAD_BYTES = 4 << 20;
 
 /**

@@ -25,7 +25,7 @@ export interface EntryPlace {
 }
 
 export interface TreeVisitor {
-  /** Called before a page is checked. If a large value has several pages, `count` is their number. */
+  /** Called before a page is checked. For a large value that spans several pages, `count` is the number of pages. */
   page?(number: number, count: number): void;
   /** Called for every entry. The buffers of key and value are valid only during the call. */
   entry?(entry: EntryPlace): void;

@@ -89,7 +89,7 @@ export class BatchBuilder {
 }
 
 /**
- * Returns a batch for the position `place`.
+ * Encodes a batch to be written at the log position `place`.
  * @param body encoded records of the batch
  */
 export function batchOf(body: Buffer, place: Place, header: BatchHeader): Buffer {

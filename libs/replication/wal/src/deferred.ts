@@ -1,4 +1,4 @@
-/** Promise with its `resolve` and `reject` functions. Nobody has to handle a rejection of this promise. */
+/** Promise with its `resolve` and `reject` functions. Rejecting it never causes an unhandled rejection. */
 export interface Deferred<T> {
   readonly promise: Promise<T>;
   resolve(value: T): void;

@@ -5,11 +5,11 @@ import type { ReplayEnd } from './replay';
 import { createSegment, SEGMENT_HEADER_BYTES, segmentName, type SegmentHeader } from './segment';
 
 /**
- * Writes the last batch of the log to a new segment at startup, then removes the old copy. Overwriting the old copy would not be safe,
- * because a power cut could destroy it.
+ * Copies the log's last batch to a new segment at startup, then removes the original.
  *
- * After a crash, the last batch may exist only in the page cache of the kernel. Another sync would not help, because the kernel may treat
- * the data as written although it never reached the disk (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020, §3).
+ * After a crash, the last batch may exist only in the page cache. Syncing it again is not enough: after a failed sync, the kernel may mark
+ * pages as clean although they never reached the disk (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020, §3).
+ * Rewriting the batch in place is unsafe, because a power cut could destroy the only copy.
  *
  * Invariant `written-before-believed`: the log opens only after its last batch was written and synced again.
  * @param headerOf returns the header for a segment; `firstSequence` is the number of its first batch

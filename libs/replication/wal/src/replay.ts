@@ -38,7 +38,10 @@ export interface ReplayEnd {
 
 /** Ignored data at the end of a segment. A crash during `rewriteLastBatch` can leave such data. */
 export interface Overlap extends Place {
-  /** Ignored records at the end of a segment; undefined if there are no valid ones. The next segment must begin with the same records. */
+  /**
+   * Encoded records of the leftover batch at the end of the segment; undefined if the leftover data is not a valid batch. The next segment
+   * must begin with the same records.
+   */
   readonly copy: Buffer | undefined;
 }
 
@@ -49,12 +52,11 @@ export interface LastBatch extends Place {
 }
 
 /**
- * Reads all records in the order of their appends. Changes nothing on disk.
- *
- * Invariant `torn-is-not-corrupt`: a crash may leave incomplete data at the end of a segment, and the replay ignores this data. All other
- * invalid data is reported as corruption, because an acceptor that forgets a vote can cause two chosen values.
- * @throws {SynodError} `corrupt` if the log is corrupt; `failed-precondition` if this release cannot read the log, because a later release
- * wrote it
+ * Reads all records in the order in which they were appended, without modifying the log. Invariant `torn-is-not-corrupt`: a torn write at
+ * the end of a segment is ignored, because a crash can leave one. Any other invalid data is reported as corruption: skipping it could lose
+ * a vote and let Paxos choose two values for one instance.
+ * @throws {SynodError} `corrupt` if the log is corrupt; `failed-precondition` if a later release wrote the log in a format that this
+ * release cannot read
  */
 export async function replay(options: ReplayOptions): Promise<ReplayEnd> {
   const { disk, folder } = options;

@@ -51,11 +51,14 @@ async function replayOf(disk: FaultyDisk): Promise<string[]> {
   return replayed;
 }
 
-/** Disk contents that were already checked, with the number of acknowledged appends. The same contents need no second check. */
+/**
+ * Set of crash states that were already checked, so that duplicates can be skipped. A state consists of the disk contents and the number of
+ * acknowledged appends.
+ */
 class Seen {
   private readonly keys = new Set<string>();
 
-  /** Adds a disk's contents. Returns true if they are new. */
+  /** Records a disk's contents. Returns true if they were not seen before with the same value of `acknowledged`. */
   add(disk: FaultyDisk, acknowledged: number): boolean {
     const files = disk.names().map((name) => `${name} ${disk.contents(name).toString('latin1')}`);
     const key = [acknowledged, ...files].join('\0');

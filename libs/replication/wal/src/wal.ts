@@ -66,8 +66,8 @@ export class Wal {
   private deleting: Promise<void> = Promise.resolve();
 
   /**
-   * Batch that collects new records. The log writes this batch after the batch in `writing`. The promise `durable` resolves once the new
-   * records are durable.
+   * Batch that collects new records while the previous batch is being written. Its `durable` promise resolves once the new records are on
+   * disk.
    */
   private filling = { batch: new BatchBuilder(), durable: deferred<number>() };
   private writing = { batch: new BatchBuilder(), durable: deferred<number>() };
@@ -219,7 +219,10 @@ export class Wal {
     this.deleteBefore(oldest);
   }
 
-  /** Deletes all segments before `oldest`. The header of the newest segment must already contain `oldest`. Appends do not wait for the deletion. */
+  /**
+   * Deletes all segments before `oldest` in the background, without blocking appends. The newest segment's header must already record
+   * `oldest` as the start of the log.
+   */
   private deleteBefore(oldest: number): void {
     const { disk, folder } = this.options;
     const numbers = Array.from({ length: oldest - this.deletedBefore }, (_, index) => this.deletedBefore + index);

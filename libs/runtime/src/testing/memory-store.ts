@@ -1,7 +1,7 @@
 import BTree from 'sorted-btree';
 import type { Entry, KeyRange, Store, StoreSnapshot, StoreTransaction } from '../store';
 
-/** In-memory store for tests. Writes are durable at once. If a transaction throws, all its changes are undone. */
+/** In-memory store for tests. Writes count as durable immediately. If a transaction throws, all its changes are undone. */
 export class MemoryStore implements Store {
   private tree = new BTree<Buffer, Buffer>(undefined, Buffer.compare);
 

@@ -12,8 +12,8 @@ export function watchNpm(onEnd: () => void): void {
 }
 
 /**
- * Calls `onEnd` when the process that started this one has ended.
- * @param parent id of that process; give it if the process may have ended already
+ * Calls `onEnd` when the parent process exits.
+ * @param parent process id of the parent; pass it explicitly if the parent may have exited already
  */
 export function watchParent(onEnd: () => void, parent = process.ppid): void {
   watchLink(process.pid, parent, onEnd);

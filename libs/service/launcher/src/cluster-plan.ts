@@ -30,7 +30,7 @@ export interface Ports {
 /** Plan for one process of a cluster. Saved in `cluster.json` at the first start, and never changed afterwards. */
 export interface ProcessPlan {
   readonly service: Service;
-  /** Node id: the service and a number from 1, such as `storage-shard-2`. */
+  /** Node id: the service name and a 1-based index, such as `storage-shard-2`. */
   readonly id: string;
   readonly ports: Ports;
 }
@@ -43,7 +43,7 @@ export interface ClusterPlan {
 /** Default client port of the first consensus node. It is the port of etcd, so that etcdctl needs no flags. */
 export const DEFAULT_PORT_BASE = 2379;
 
-/** Difference between the HTTP port (metrics, health) and the client port of a node. */
+/** Offset from a node's client port to its HTTP port for metrics and health checks. */
 const HTTP_OFFSET = 1000;
 
 /** Function that chooses the ports of a process. `index` is the position of the process among those of the same service, counted from 0. */

@@ -43,7 +43,7 @@ export interface SupervisorOptions {
 
 /** Pause before a process is restarted. The pause begins at `first` and doubles with each restart, up to `most`. */
 const RESTART_PAUSE_MS = { first: 300, most: 5_000 };
-/** If a process has run for longer than this time, the pause before its next restart is `RESTART_PAUSE_MS.first` again. */
+/** Uptime after which a process counts as stable, and its restart backoff is reset to `RESTART_PAUSE_MS.first`. */
 const STEADY_MS = 10_000;
 /** Time between two checks of whether a starting process is ready. */
 const READY_POLL_MS = 100;
@@ -57,7 +57,7 @@ interface Supervised {
   child: ChildProcess | undefined;
   /** Whether somebody has stopped this process on purpose. If so, the process is not restarted. */
   stoppedOnPurpose: boolean;
-  /** Latest output of the process, to find its error message. */
+  /** Most recent output of the process, kept for extracting an error message. */
   lastOutput: string;
   /** Whether the process was ready at the last check. */
   wasReady: boolean;

@@ -18,7 +18,7 @@ export class InfoRequested extends Error {
   }
 }
 
-/** Flags that ask for information. They take no value. */
+/** Flags that only print information and take no value. */
 const QUESTIONS = ['help', 'version'];
 
 /** Value of a setting and the source of this value. Error messages contain the source. */

@@ -29,7 +29,7 @@ export interface Version {
 
 const FILE = 'VERSION';
 const LOCK = 'LOCK';
-/** Subfolder with certificates that the service creates for itself. A quarantine leaves them in place. */
+/** Subfolder for the certificates that the service generates for itself. They stay in place when the data folder is quarantined. */
 export const FIXTURES = 'fixtures';
 const QUARANTINE = /^harmed-\d+$/;
 /** Maximum number of quarantine folders in a data folder. Quarantine folders are never deleted automatically. */
@@ -48,10 +48,8 @@ const versionSchema = z.object({
 });
 
 /**
- * Data folder of a node, locked by this process.
- *
- * Invariant `old-disk-or-new-one`: after any crash, the next start finds either all data and the old incarnation, or no data and a new
- * incarnation.
+ * Data folder of a node, locked by this process. Invariant `old-disk-or-new-one`: after a crash, the folder either keeps all its data and
+ * its incarnation id, or is empty and has a new incarnation id.
  */
 export class DataFolder {
   private constructor(
@@ -174,8 +172,8 @@ export class DataFolder {
   }
 
   /**
-   * Checks that the folder may get another quarantine folder.
-   * @throws {SynodError} `failed-precondition` if it already contains `QUARANTINES_MAX` of them
+   * Checks that the data folder has not reached its limit of quarantine folders.
+   * @throws {SynodError} `failed-precondition` if there are already `QUARANTINES_MAX`
    */
   async checkQuarantineRoom(): Promise<void> {
     const before = await this.quarantines();
@@ -192,8 +190,8 @@ export class DataFolder {
   }
 
   /**
-   * Returns the incarnation that the folder will have after its data is moved to quarantine. The first call chooses the incarnation; later
-   * calls return the same one.
+   * Returns the incarnation id that the data folder will have after its contents are quarantined. The first call chooses and saves the id;
+   * later calls return the same one.
    */
   async reserveIncarnation(): Promise<string> {
     const { nextIncarnation = drawIncarnation() } = this.current;
@@ -251,8 +249,8 @@ export class DataFolder {
 }
 
 /**
- * Moves the files behind a link to a subfolder beside them, because they can be on another disk. The link stays in place, and the quarantine
- * folder gets a link to the moved files.
+ * Quarantines the contents of a symlinked folder. The folder may be on another disk, so its files move into a subfolder on that disk. The
+ * symlink stays in place, and the main quarantine folder gets a link to the subfolder.
  */
 async function quarantineLinked(link: string, quarantine: string): Promise<void> {
   const folder = await readlink(link);

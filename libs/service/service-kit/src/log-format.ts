@@ -3,7 +3,7 @@ import winston from 'winston';
 /** Format of log lines. `json` is Synod's own format. The others are those of etcd. */
 export type LogFormat = 'json' | 'zap' | 'capnslog';
 
-/** Letters for levels in the format `capnslog`. */
+/** One-letter codes for log levels in the `capnslog` format. */
 const LETTERS: Readonly<Record<string, string>> = { debug: 'D', info: 'I', warn: 'W', error: 'E' };
 
 /** Returns the formatter of log lines. */

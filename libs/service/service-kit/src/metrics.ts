@@ -5,7 +5,10 @@ import { MetricSet, type Reading } from './metric-set';
 /** Prometheus metrics of a service. The metrics describe gRPC calls, the Node.js process, and the service itself. */
 export class Metrics extends MetricSet {
   readonly rpc: RpcObserver;
-  /** Metrics without the labels `service` and `node`: those of Node.js and the process, and those whose labels another program defines. */
+  /**
+   * Metrics that omit the `service` and `node` labels: Node.js and process metrics, and metrics that must match another program's, such as
+   * etcd's.
+   */
   readonly unlabelled: MetricSet;
   private readonly process = new Registry();
   private readonly calls: Counter;

@@ -12,11 +12,11 @@ export interface Running {
   stop(): Promise<void>;
 }
 
-/** Surroundings of a service: the sources of its settings, the stream for its log, and the callback that ends it. */
+/** Runtime context of a service: its configuration sources, its log stream, and a callback for fatal errors. */
 export interface ServiceContext extends ConfigSources {
   /** Stream for log lines. */
   readonly output: NodeJS.WritableStream;
-  /** Ends the service. The argument is the error that the service cannot recover from. */
+  /** Stops the service because of the given fatal error. */
   readonly end: (error: unknown) => void;
 }
 

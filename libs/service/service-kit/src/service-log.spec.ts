@@ -2,7 +2,7 @@ import { Writable } from 'node:stream';
 import type { LogFormat } from './log-format';
 import { ServiceLog } from './service-log';
 
-/** Logs one line in a format, and returns the text on each of two streams. */
+/** Logs one line in the given format to two streams, and returns the text that each stream received. */
 function lines(format: LogFormat): string[] {
   const texts = ['', ''];
   const streams = texts.map(

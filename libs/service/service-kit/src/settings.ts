@@ -57,7 +57,7 @@ export function endpointsSetting(description: string): z.ZodType<Endpoint[]> {
     .describe(description);
 }
 
-/** Words that turn a setting on or off. The short forms are accepted because programs written in Go accept them. */
+/** Accepted spellings of a boolean setting, including the short forms that Go programs accept. */
 const SWITCH_WORDS = new Map([
   ...['true', 't', '1'].map((word) => [word, true] as const),
   ...['false', 'f', '0'].map((word) => [word, false] as const),
@@ -175,7 +175,10 @@ export function insecureListenSetting(): z.ZodType<boolean> {
   return switchSetting('accept connections from other machines without TLS');
 }
 
-/** Returns the setting for the HTTP/2 implementation of a service whose calls are not frequent. */
+/**
+ * Returns the schema of the setting that selects the HTTP/2 implementation for gRPC. The default, `grpc-js`, suits services with a low call
+ * rate.
+ */
 export function grpcEngineSetting(): z.ZodType<GrpcEngine> {
   return z
     .enum(GRPC_ENGINES, { error: `one of ${GRPC_ENGINES.join(', ')}` })

@@ -16,8 +16,9 @@ export class StatusServer {
   private readonly listener: RequestListener;
 
   /**
-   * @param ready returns the reason why the service cannot work at the moment; undefined if it can
-   * @param pages additional pages of the service, by path; each page also decides which methods it accepts
+   * Creates the HTTP server for metrics and health checks.
+   * @param ready returns the reason why the service is not ready, or undefined if it is ready
+   * @param pages additional handlers by URL path; each handler must check the HTTP method itself
    */
   constructor(metrics: Metrics, ready: () => string | undefined, pages: Readonly<Record<string, PageHandler>> = {}) {
     const paths = ['/metrics', '/healthz', '/readyz', ...Object.keys(pages)];

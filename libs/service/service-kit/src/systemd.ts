@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import type { Log } from '@synod/runtime';
 
 /**
- * Reports a state to systemd, for units with `Type=notify`. Does nothing if systemd does not wait for a report. Node.js has no datagram
- * sockets for local addresses, so the program `systemd-notify`, a part of systemd, sends the message.
+ * Reports the service's state to systemd, for units with `Type=notify`. Does nothing if systemd expects no notification. Runs the
+ * `systemd-notify` program, because the protocol needs Unix datagram sockets, which Node.js lacks.
  */
 export function notifySystemd(
   state: 'READY=1' | 'STOPPING=1',

@@ -7,28 +7,28 @@ export interface Finished {
   readonly code: number | null;
   readonly out: Buffer;
   readonly err: string;
-  /** Output and errors together, in the order of arrival. */
+  /** Standard output and standard error, interleaved in order of arrival. */
   readonly output: string;
 }
 
 export interface RunOptions {
   /** Data for standard input. If absent, the program has no standard input. */
   readonly input?: Buffer | string;
-  /** Working folder of the program; by default, the one of this process. */
+  /** Working directory of the program; inherited from this process by default. */
   readonly cwd?: string;
   /** Environment variables in addition to those of this process. */
   readonly env?: Readonly<Record<string, string>>;
   /** Pattern to search for in the output. When the output matches, the program receives SIGINT. For programs that run forever. */
   readonly until?: RegExp;
-  /** An abort kills the program and all its descendants. */
+  /** Abort signal that kills the program and all its descendants. */
   readonly signal?: AbortSignal;
-  /** Time limit in milliseconds, for programs that need longer than others. */
+  /** Time limit in milliseconds; overrides the default for slow programs. */
   readonly withinMs?: number;
 }
 
 /** Default time limit. Must be shorter than the time limit of a test (`testTimeout` in `jest.preset.cjs`). */
 const WITHIN_MS = 100_000;
-/** Number of characters of output that an error quotes. */
+/** Maximum number of characters of process output to include in an error message. */
 const QUOTED_MAX = 1_000;
 
 /**

@@ -1,18 +1,18 @@
 import { createServer, type Server } from 'node:net';
 import { eventually } from './eventually';
 
-/** Range of ports for tests. It lies below the ports that the system assigns to outgoing connections. */
+/** Range of ports for tests, below the operating system's ephemeral port range. */
 const PORTS = { first: 10_000, end: 32_000 };
 /** Number of ports in a block. Each test file has blocks of its own. */
 const BLOCK = 2_000;
-/** Default distance between the client port and the HTTP port of a service. */
+/** Default offset from a service's client port to its HTTP port. */
 const HTTP_OFFSET = 1_000;
-/** Values for `synod up --port-base` in tests. Each block of ports contains `count` such values, with a distance of `step`. */
+/** Values for `synod up --port-base` in tests. Each block of ports provides `count` base ports, `step` ports apart. */
 const BASES = { at: 0, step: 30, count: 3 };
 const REACH = 540;
-/** Time that a block stays reserved after the last test of its file. */
+/** Time for which a block of ports stays reserved after its test file has finished. */
 const HELD_MS = 10_000;
-/** Part of a block of ports, for use by `singlePort`. */
+/** Offsets within a port block that are reserved for `singlePort`. */
 const SINGLE = { at: 600, end: 600 + 380 };
 
 /** Block of ports that belongs to one test file. `guard` listens on the last port of the block, so that no other test file takes the block. */
@@ -38,7 +38,7 @@ class Block {
     });
   }
 
-  /** Lets other test files take the block, after the services of this file have certainly ended. */
+  /** Releases the block of ports to other test files, after a delay that lets this file's services exit. */
   releaseLater(): void {
     setTimeout(() => this.guard.close(), HELD_MS).unref();
   }
@@ -65,7 +65,7 @@ class Block {
   }
 }
 
-/** Function that returns all ports that a service uses if it starts with the given port base. */
+/** Function that returns all ports that a service uses for a given base port. */
 export type PortsFrom = (base: number) => readonly number[];
 
 /** Blocks of ports that this process has taken. New ports come from the last block. */

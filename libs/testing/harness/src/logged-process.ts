@@ -13,13 +13,16 @@ export interface Start {
   readonly folder?: string;
 }
 
-/** Program in its own process. Keeps the lines that the program writes to its output and its error output. */
+/** Child process whose stdout and stderr lines are recorded. */
 export class LoggedProcess {
   private readonly child: ChildProcess;
   private readonly lines: string[] = [];
   private readonly closed: Promise<number | null>;
 
-  /** @param name name of the process in error messages */
+  /**
+   * Starts the process.
+   * @param name name of the process in error messages
+   */
   constructor(
     private readonly name: string,
     { program, interpreter = process.execPath, flags, env = {}, folder }: Start,

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { eventually } from './eventually';
 
-/** Process id with its start time. The system may give the same id to another process later. */
+/** Process id and start time. The id alone is not unique, because the operating system reuses ids. */
 export interface Seen {
   readonly pid: number;
   readonly startTime: string;

@@ -16,7 +16,7 @@ export function builtProgram(app: string, file = 'main.js'): string {
   return program;
 }
 
-/** Python of the operating system, whose packages contain grpcio. */
+/** System Python interpreter, which has grpcio installed. */
 export const PYTHON = '/usr/bin/python3';
 
 /** Runs `synod` and waits until it ends. */

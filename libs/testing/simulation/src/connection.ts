@@ -26,7 +26,7 @@ export interface ConnectionContext {
   readonly forget: (connection: SimConnection) => void;
 }
 
-/** Connection between two processes, with one end for each. */
+/** Simulated connection between two processes. */
 export class SimConnection {
   readonly dialler: End;
   /** The server's end of the connection; absent until the server accepts. */
@@ -39,7 +39,7 @@ export class SimConnection {
     readonly id: number,
     readonly protocol: AnyProtocol,
     inc: Incarnation,
-    /** Link from the dialler to the server. `down` is the link back. */
+    /** Link from the client to the server. `down` is the opposite direction. */
     readonly up: Link,
     readonly down: Link,
     handler: ConnectionHandler<unknown>,
@@ -52,7 +52,7 @@ export class SimConnection {
     return this.context.time.shape.network.datagramProtocols.includes(this.protocol.name);
   }
 
-  /** Creates the server's end, and asks the server for a handler. */
+  /** Creates the server side of the connection, and asks the server for a handler. */
   accept(inc: Incarnation, accept: (connection: Connection<unknown>) => ConnectionHandler<unknown>): void {
     const server = new End(this, inc, this.down, this.protocol.down, 'open');
     this.server = server;

@@ -19,7 +19,7 @@ async function machine(seed: number): Promise<Machine> {
   return { world, node };
 }
 
-/** Runs `work` with the interfaces of the node, and returns its result. */
+/** Runs `work` on a simulated node, and returns its result. */
 async function doing<T>({ world, node }: Machine, work: (ports: NodePorts) => Promise<T>): Promise<T> {
   let settled: { readonly value: T } | undefined;
   const { host } = node;

@@ -35,8 +35,8 @@ export function drawCut(
 }
 
 /**
- * Splits the servers and the clients into two sides. All possible numbers of servers on a side have the same probability. A side with only
- * one server is therefore not rare.
+ * Splits the servers and clients into two sides. The number of servers on a side is uniformly distributed, so a side often has just one
+ * server.
  */
 function sides(order: readonly string[], clients: readonly string[], draws: Draws): [string[], string[]] {
   const size = order.length < 2 ? 1 : draws.between(1, order.length - 1);

@@ -6,7 +6,7 @@ import { CALM, type WorldShape } from './shape';
 export interface PlanOptions {
   /** Nodes that may crash, pause or be cut off. */
   readonly servers: readonly string[];
-  /** Clients that may be cut off from servers. They have no other faults. */
+  /** Clients that may be partitioned from the servers. No other faults are injected into clients. */
   readonly clients?: readonly string[];
   /** Length of the phase in which faults may begin, in virtual microseconds. */
   readonly horizonUs: number;
@@ -16,7 +16,7 @@ export interface PlanOptions {
   readonly kinds?: readonly FaultKind[];
 }
 
-/** Times, durations and victims of one fault kind in one run. */
+/** Schedule for one kind of fault in a run: when the faults occur, how long they last, and which nodes they hit. */
 interface FaultSchedule {
   readonly draws: Draws;
   readonly timesUs: readonly number[];

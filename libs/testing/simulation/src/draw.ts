@@ -45,7 +45,7 @@ export class Draws implements Random {
     this.low = avalanche(avalanche(this.high ^ seedHigh) + hashText(entity));
   }
 
-  /** Returns the random 32-bit number with index `n`. The result is always the same for the same `n`. */
+  /** Returns the `n`th 32-bit number of the pseudo-random sequence. The same `n` always gives the same number. */
   at(n: number): number {
     return avalanche(avalanche(this.low + Math.imul(n, GOLDEN)) ^ this.high) >>> 0;
   }
@@ -82,10 +82,7 @@ export class Draws implements Random {
     return Math.min(value, 10 * mean);
   }
 
-  /**
-   * Returns an integer in `[low, high]` with a uniform logarithm: results from 1 to 10 are as frequent as results from
-   * 100 to 1,000.
-   */
+  /** Returns a log-uniform random integer in `[low, high]`: results from 1 to 10 are as frequent as results from 100 to 1,000. */
   logUniform(low: number, high: number): number {
     return Math.round(low * Math.pow(high / low, this.next() / 4294967296));
   }

@@ -3,7 +3,7 @@ import { asError } from './failure';
 // Saved when the module loads, because a running world replaces the global function by a trap.
 const nextTurn = setImmediate;
 
-/** Number of steps queued for each turn of the real event loop. A larger number is not faster. */
+/** Number of simulation steps queued per turn of the real event loop. Larger values give no speedup. */
 const STEPS_PER_TURN = 256;
 
 /**

@@ -1,7 +1,4 @@
-/**
- * Owner of an event, usually a process. Events of a dead owner are skipped. A suspended owner keeps its events until it
- * resumes.
- */
+/** Owner of an event, usually a process. Its events are skipped if it is dead, and deferred while it is suspended. */
 export interface Owner {
   /** Number of the node; 0 for events that belong to no node. */
   readonly id: number;
@@ -16,7 +13,7 @@ export interface Event {
   readonly at: number;
   readonly seq: number;
   readonly owner: Owner;
-  /** Work of the event; absent after the event was cancelled. */
+  /** Callback to run when the event fires; undefined if the event was cancelled. */
   run: (() => void) | undefined;
 }
 

@@ -6,7 +6,7 @@ import type { CrashKind } from './incarnation';
 /** Victim of a fault: the name of a node, or `LEADER`. */
 export type Target = string;
 
-/** Placeholder for the leader at the start of a fault. */
+/** Fault target that stands for whichever node is the leader when the fault starts. */
 export const LEADER: Target = '@leader';
 
 /** One action of the nemesis, as data. A test can load a plan from a text file, and shrink it by removing actions. */
@@ -18,10 +18,7 @@ export type NemesisAction =
       readonly how: CrashKind;
       readonly downUs: number;
     }
-  /**
-   * Crash of all servers at once, as in a power failure of a building or a bad deployment. `downUs` holds the downtime
-   * of each node.
-   */
+  /** Simultaneous crash of all servers, as in a site-wide power failure or a bad deployment. `downUs` holds the downtime of each node. */
   | {
       readonly kind: 'crash-all';
       readonly atUs: number;
@@ -45,7 +42,7 @@ export type NemesisAction =
       readonly way: 'in' | 'out' | 'both';
       readonly forUs: number;
     }
-  /** Clog: messages between some nodes wait until the fault ends. */
+  /** Network fault that holds back messages between some nodes, and delivers them when the fault ends. */
   | { readonly kind: 'clog'; readonly atUs: number; readonly directions: readonly Direction[]; readonly forUs: number }
   /** Delays all messages of several nodes. Each node has its own start and end time. */
   | { readonly kind: 'swizzle-clog'; readonly atUs: number; readonly clogs: readonly NodeClog[] }

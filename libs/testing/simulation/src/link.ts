@@ -2,7 +2,7 @@ import type { Draws } from './draw';
 import type { Owner } from './event-heap';
 import type { VirtualTime } from './virtual-time';
 
-/** Delivery that waits until a blocked link is open again. */
+/** Message delivery that is postponed until the link is unblocked. */
 interface Held {
   readonly owner: Owner;
   readonly run: () => void;

@@ -15,7 +15,7 @@ export interface Direction {
   readonly to: string;
 }
 
-/** Machine as the network sees it. */
+/** Network's view of a machine. */
 export interface Machine {
   /**
    * Whether the machine has power. A machine with power refuses connections while no process runs on it. A machine
@@ -122,7 +122,7 @@ export class Network {
     }
   }
 
-  /** Ends the connections of a killed process. After a power cut, the other ends notice this only after a timeout. */
+  /** Breaks the connections of a killed process. If the cause was a power cut, the peers notice only after a timeout. */
   crash(inc: Incarnation, kind: CrashKind): void {
     this.servers.delete(inc);
     const { silenceMinUs, silenceMaxUs } = this.time.shape.network;

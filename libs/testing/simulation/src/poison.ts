@@ -41,7 +41,7 @@ const TIMERS = ['setTimeout', 'setInterval', 'setImmediate'];
 const CHANCE = ['randomBytes', 'randomInt', 'randomUUID', 'randomFill', 'randomFillSync', 'getRandomValues'];
 
 /**
- * Replaces all real clocks, timers and random sources by traps, so that a simulated node cannot use them.
+ * Replaces all real clocks, timers and random sources with stubs that throw, so that a simulated node cannot use them.
  * @returns function that restores the originals
  */
 export function poison(caught: Trap): Undo {

@@ -1,17 +1,17 @@
 /** Behaviour of the network in one run, apart from planned faults. Times are virtual microseconds. */
 export interface NetworkShape {
-  /** Each direction of a link has a random minimum delay, up to this value. */
+  /** Upper bound for a link's base latency, which is chosen at random for each direction. */
   readonly delayMinUsMax: number;
   /**
-   * Upper bound for the mean extra delay of a link. Each direction of each link draws its own mean. The extra delays have an exponential
-   * distribution.
+   * Upper bound for a link's mean jitter. Jitter is exponentially distributed, with a mean chosen at random for each direction of each
+   * link.
    */
   readonly delayMeanUsMax: number;
   /** Names of the protocols whose messages the network may lose, duplicate and reorder. */
   readonly datagramProtocols: readonly string[];
   readonly lossPermille: number;
   readonly duplicatePermille: number;
-  /** Maximum number of messages on their way in one direction of a connection. */
+  /** Maximum number of messages in flight in each direction of a connection. */
   readonly queueMax: number;
   /**
    * Whether messages are encoded to bytes with the codec of their protocol. Otherwise they travel as frozen objects.
@@ -19,7 +19,7 @@ export interface NetworkShape {
   readonly codec: boolean;
   /** Time limit for opening a connection. */
   readonly dialTimeoutUs: number;
-  /** Number of immediately refused dials per 1000 dials over a cut link. The other dials time out. */
+  /** Probability, per thousand, that a connection attempt over a cut link is refused immediately instead of timing out. */
   readonly rejectPermille: number;
   /** Minimum time that a connection stays open after one end has stopped answering. */
   readonly silenceMinUs: number;
@@ -34,11 +34,11 @@ export interface DiskShape {
   readonly syncMeanUs: number;
 }
 
-/** Delays of timers in one run, in addition to the requested time. A real event loop runs timers late, too. */
+/** Extra delay added to timers in one run, to imitate a real event loop that fires timers late. */
 export interface TimerShape {
-  /** Maximum lateness of a timer with a delay above 0. */
+  /** Maximum time by which a timer may fire late. Applies only to timers with a nonzero delay. */
   readonly latenessUsMax: number;
-  /** Longest wait for a timer with delay 0. */
+  /** Maximum time until a zero-delay timer fires. */
   readonly turnUsMax: number;
 }
 
@@ -48,7 +48,7 @@ export interface WorldShape {
   readonly timers: TimerShape;
 }
 
-/** Shape of a world with a local network and without faults. */
+/** Simulation parameters for a local network without faults. */
 export const CALM: WorldShape = {
   network: {
     delayMinUsMax: 200,
@@ -67,7 +67,7 @@ export const CALM: WorldShape = {
   timers: { latenessUsMax: 1_000, turnUsMax: 0 },
 };
 
-/** Returns the shape of a local network without faults, with some network settings replaced. */
+/** Returns the simulation settings for a fault-free local network, with the given overrides. */
 export function calmBut(network: Partial<NetworkShape>): WorldShape {
   return { ...CALM, network: { ...CALM.network, ...network } };
 }

@@ -2,12 +2,12 @@ import type { Cancel, Clock, Timers } from '@synod/runtime';
 import type { Owner } from './event-heap';
 import type { VirtualTime } from './virtual-time';
 
-/** Time that the wall clocks show when a world begins: 2026-01-01 UTC. */
+/** Wall-clock time at the start of a simulation: 2026-01-01 UTC. */
 const WORLD_EPOCH_MS = 1_767_225_600_000;
 
 /** Errors of one machine's clocks, compared with true time. */
 export interface ClockError {
-  /** Initial error of the wall clock. */
+  /** Initial offset of the wall clock from the true time. */
   readonly wallOffsetMs: number;
   /**
    * Drift of the monotonic clock and the timers, in parts per million; positive if they run fast. Leases assume an
@@ -20,9 +20,9 @@ export interface ClockError {
 
 export const EXACT: ClockError = { wallOffsetMs: 0, driftPpm: 0, wallDriftPpm: 0 };
 
-/** Clocks of one machine. They continue when processes on it start and stop. */
+/** Clocks of one machine. They keep running across process restarts. */
 export class SimClock implements Clock {
-  /** Time that the monotonic clock shows when the world begins. This time is random for each machine. */
+  /** Initial value of the monotonic clock at the start of the simulation. Random for each machine. */
   private bootUs: number;
   private steppedMs = 0;
   private error = EXACT;
@@ -59,7 +59,7 @@ export class SimClock implements Clock {
     this.steppedMs += ms;
   }
 
-  /** Converts a duration on the monotonic clock to true time, rounded up. */
+  /** Converts a duration measured on a node's monotonic clock to true simulation time, rounded up. */
   trueDelayUs(localUs: number): number {
     const { driftPpm } = this.error;
     return driftPpm === 0 ? localUs : Math.ceil((localUs * 1_000_000) / (1_000_000 + driftPpm)) + 1;

@@ -98,8 +98,8 @@ export class SimDisk {
   }
 
   /**
-   * Executes a disk call after a random time. If the process dies first, the promise never settles.
-   * @param forget handles a failed sync of a file; absent for other calls
+   * Runs a disk operation after a random delay. If the process dies first, the promise never settles.
+   * @param forget discards a file's unsynced writes when the sync fails; only given for file syncs
    */
   call<T>(inc: Incarnation, work: DiskWork, effect: () => T, forget?: Forget): Promise<T> {
     if (inc.state === 'dead') return new Promise(() => undefined);

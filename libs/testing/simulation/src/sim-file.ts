@@ -59,7 +59,7 @@ export class SimFile {
     return this.seen.read(offset, length);
   }
 
-  /** Returns durable bytes, which survive every power cut. */
+  /** Reads from the synced contents of the file, which survive a power cut. */
   readSynced(offset: number, length: number): Buffer {
     return this.durable.read(offset, length);
   }
@@ -74,7 +74,7 @@ export class SimFile {
     this.pending.push({ seq: ++this.seq, kind: 'truncate', size });
   }
 
-  /** Called when a sync of this file begins. Returns the number of the last change that the sync includes. */
+  /** Returns the sequence number of the file's latest change. Called at the start of a sync to determine which changes the sync covers. */
   mark(): number {
     return this.seq;
   }
@@ -112,7 +112,7 @@ export class SimFile {
     }
   }
 
-  /** Writes unsynced changes to the disk. The loss pattern decides which parts of them are lost. */
+  /** Applies unsynced changes after a power cut or a failed sync. `pattern` decides which parts reach the disk and which are lost. */
   private land(changes: readonly Change[], pattern: LossPattern, fate: Draws): void {
     if (pattern === 'keep') for (const change of changes) apply(this.durable, change);
     else if (pattern !== 'drop' && changes.length > 0) this.damage(changes, pattern, fate);

@@ -10,7 +10,10 @@ export class Folder {
   readonly durable = new Map<string, Entry>();
 }
 
-/** Atomic change of names in one or more folders. A sync of any of these folders makes the whole change durable. */
+/**
+ * Atomic change to the directory entries of one or more folders, such as a rename. Syncing any of these folders makes the whole change
+ * durable.
+ */
 interface NameChange {
   readonly seq: number;
   readonly names: readonly { readonly folder: Folder; readonly name: string; readonly entry: Entry | undefined }[];
@@ -34,7 +37,7 @@ export class FolderTree {
     return entry instanceof Folder ? entry : undefined;
   }
 
-  /** Adds and removes file names atomically. */
+  /** Adds and removes directory entries in one atomic change. */
   change(names: NameChange['names']): void {
     for (const { folder, name, entry } of names) set(folder.seen, name, entry);
     this.pending.push({ seq: ++this.seq, names });

@@ -29,7 +29,7 @@ const byCodeUnit = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0
 /** In-memory store of one machine, which behaves like LMDB with delayed flushes. */
 export class SimStore {
   private tree: Tree = new BTree<string, Buffer>(undefined, byCodeUnit);
-  /** Number of the current state. A range read uses this number to detect a commit during the read. */
+  /** Version counter of the store's contents. A range read uses it to detect a concurrent commit. */
   private version = 0;
   /** State at the last flush. A power cut cannot lose it. */
   private flushed: Boundary = { version: 0, tree: this.tree.clone() };

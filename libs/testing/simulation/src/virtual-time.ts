@@ -8,9 +8,9 @@ import { SometimesRegistry } from './sometimes';
 import { Trace } from './trace';
 
 export interface TimeOptions {
-  /** Integer from 0 to 2^53 − 1. It decides every random choice. */
+  /** Seed for all random choices: an integer from 0 to 2^53 − 1. */
   readonly seed: number;
-  /** Behaviour of network, disks and timers; a calm local network if absent. */
+  /** Behaviour of the simulated network, disks and timers. The default is a local network without faults. */
   readonly shape?: WorldShape;
   /** Number of trace lines that a failure report shows. */
   readonly traceLines?: number;
@@ -68,8 +68,8 @@ export class VirtualTime {
   }
 
   /**
-   * Returns the random sequence for one entity. Keep the result, because a second call with the same arguments would give the same random
-   * numbers again.
+   * Returns the random number generator for one entity. Call it once and reuse the result: a second call with the same arguments would
+   * repeat the same numbers.
    */
   draws(stream: string, entity: string): Draws {
     return new Draws(this.seed, stream, entity);
@@ -84,12 +84,12 @@ export class VirtualTime {
     };
   }
 
-  /** Schedules an event that is never cancelled; otherwise equal to `after`. */
+  /** Schedules an event like `after` does, but the event cannot be cancelled. */
   schedule(delayUs: number, owner: Owner, run: () => void): void {
     this.heap.push({ at: this.nowUs + delayUs, seq: this.sequence++, owner, run });
   }
 
-  /** Calls `run` after the current event and all its promise jobs. The call does not count as an event. */
+  /** Calls `run` after the current event and all its microtasks. The call does not count as a simulation event. */
   atTurnEnd(run: () => void): void {
     this.turnEnds.push(run);
   }

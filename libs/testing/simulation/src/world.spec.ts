@@ -5,7 +5,7 @@ import { chatter } from './testing/chatter';
 import { inOtherProcess } from './testing/other-process';
 import { World } from './world';
 
-/** Runs `body` as the host of one node and returns the failure that ended the run. */
+/** Runs `body` on a simulated node, and returns the failure that ended the simulation. */
 async function failureOf(body: (ports: NodePorts) => unknown): Promise<SeedFailure> {
   const world = new World({ seed: 7 });
   world.addNode('n1', (ports) => body(ports)).start();

@@ -12,7 +12,7 @@ export interface WorldOptions extends TimeOptions {
    * this check.
    */
   readonly traps?: boolean;
-  /** Mode of the simulation (see `Drain`). The default is `turning`. */
+  /** Mode that decides whether the simulation yields to the real event loop: `turning` (the default) yields, `frozen` never does. */
   readonly drain?: Drain;
 }
 
@@ -46,7 +46,10 @@ export class World extends VirtualTime {
     return node;
   }
 
-  /** @throws {RangeError} if no node has this name */
+  /**
+   * Returns the node with the given name.
+   * @throws {RangeError} if there is none
+   */
   node(name: string): SimNode<unknown> {
     const node = this.nodes.get(name);
     if (node === undefined) throw new RangeError(`there is no node ${name}`);

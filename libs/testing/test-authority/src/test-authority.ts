@@ -80,7 +80,7 @@ export class TestAuthority {
     return files;
   }
 
-  /** Writes a list that revokes certificates as `NAME.crl`, and returns the path of the file. */
+  /** Writes a certificate revocation list to `NAME.crl`, and returns the path of the file. */
   async revoke(folder: string, name: string, certificates: readonly string[]): Promise<string> {
     const list = await x509.X509CrlGenerator.create({
       issuer: this.certificate.subject,

@@ -15,7 +15,10 @@ export function putCall(key: string): PreparedCall {
   return { path: kv.Put.path, body: framed(kv.Put.requestSerialize({ key: Buffer.from(key), value })) };
 }
 
-/** @param serializable whether a member answers from its own state, without a quorum */
+/**
+ * Encodes a `Range` call for one key.
+ * @param serializable true to read the member's local state without contacting a quorum
+ */
 export function rangeCall(key: string, serializable: boolean): PreparedCall {
   return { path: kv.Range.path, body: framed(kv.Range.requestSerialize({ key: Buffer.from(key), serializable })) };
 }

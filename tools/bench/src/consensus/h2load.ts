@@ -8,10 +8,7 @@ import type { PreparedCall } from './calls';
 
 const STREAMS_PER_CONNECTION = 64;
 
-/**
- * Whether the load generator `h2load` is missing (Debian package nghttp2-client). It uses much less processor time than a generator in
- * JavaScript.
- */
+/** Whether `h2load` is missing (Debian package nghttp2-client). This load generator uses much less CPU than one written in JavaScript. */
 export const H2LOAD_MISSING = spawnSync('h2load', ['--version']).error !== undefined;
 
 /** Keeps `inflight` identical calls in progress for `seconds`, which must be a whole number. */

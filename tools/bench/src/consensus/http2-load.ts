@@ -2,10 +2,10 @@ import { connect, constants, type ClientHttp2Session } from 'node:http2';
 import { closedLoop, type Sample } from '../measure';
 import type { PreparedCall } from './calls';
 
-/** Number of concurrent streams on one connection, as with gRPC clients. */
+/** Number of concurrent HTTP/2 streams per connection. */
 const STREAMS_PER_CONNECTION = 64;
 
-/** Sends encoded calls over bare HTTP/2, so that the cost of a gRPC client does not hide the cost of the server. */
+/** Load generator that sends pre-encoded gRPC calls over raw HTTP/2, so that client overhead does not distort the measurement of the server. */
 export class Http2Load {
   private readonly sessions: ClientHttp2Session[];
   private next = 0;

@@ -91,7 +91,10 @@ function answeredIds(message: Buffer): number[] {
   return ids;
 }
 
-/** @returns decoded number, and offset of the next byte */
+/**
+ * Decodes a protobuf varint.
+ * @returns the number, and the offset of the next byte
+ */
 function varint(bytes: Buffer, at: number): [value: number, next: number] {
   let value = 0;
   let factor = 1;

@@ -21,7 +21,7 @@ interface Member extends Place {
   process: ChildProcess | undefined;
 }
 
-/** Three durable members of one system on this machine. Each is a process with its data in a temporary folder. */
+/** Local three-member cluster of one system. Each member is a process that persists its data in a temporary folder. */
 export class Trio {
   readonly channels = new GrpcChannels();
   private readonly exit = (): void => {
@@ -88,7 +88,7 @@ export class Trio {
     );
   }
 
-  /** Anonymous memory of each member in bytes. */
+  /** Anonymous (not file-backed) memory used by each member, in bytes. */
   memoryBytes(): number[] {
     return this.members.map(({ process: member }) => {
       const status = readFileSync(`/proc/${member?.pid ?? 'self'}/status`, 'utf8');

@@ -85,7 +85,7 @@ class Cluster {
     };
   }
 
-  /** Returns a line with the processor time of the coordinator. */
+  /** Returns a report line with the coordinator's CPU time per transaction. */
   cost(): string {
     return `coordinator on ${this.engine}: ${Math.round(this.usedUs / this.transactions)} µs of processor time for each transaction`;
   }

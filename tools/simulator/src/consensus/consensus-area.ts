@@ -25,7 +25,7 @@ import { Watches } from './watches';
 const SECOND_US = 1_000_000;
 /** Length of the phase in which clients work and faults are injected. */
 const WORK_US = 10 * SECOND_US;
-/** Time limit for the cluster to recover after all faults have ended. The repairs by the operator also happen in this time. */
+/** Time limit for the cluster to recover after all faults have ended, including any repairs by the simulated operator. */
 const HEAL_US = 30 * SECOND_US;
 /** Maximum duration of each phase of `strike`: message loss, then normal operation. */
 const STRIKE_US = 4_000;
@@ -55,7 +55,7 @@ class ConsensusArea {
   private readonly habits: OperatorHabits;
   private readonly run: SeedRun<MemberClient>;
   private readonly quiet: boolean;
-  /** Disks that fail; absent if none fails in this run. */
+  /** Injector of disk failures; undefined if this run has none. */
   private readonly failingDisks: FailingDisks | undefined;
   private operator: Operator | undefined;
   private healed = false;
@@ -238,8 +238,8 @@ function hasClocksApart(seed: number): boolean {
 }
 
 /**
- * Changes a few fault plans: wall clocks differ by many seconds, leaders crash, and most other faults are removed. Returns the other plans
- * unchanged.
+ * For a few seeds, turns the fault plan into a clock-skew scenario: wall clocks differ by many seconds, leaders crash, and most other
+ * faults are removed. For other seeds, returns the plan unchanged.
  */
 function withClocksApart(plan: FaultPlan, servers: readonly string[]): FaultPlan {
   if (!hasClocksApart(plan.seed)) return plan;

@@ -26,7 +26,7 @@ export interface ConsensusShape {
   readonly disksFill: boolean;
 }
 
-/** Time between two state digests of a member. */
+/** Interval at which a member hashes its state. */
 const AUDIT_PERIOD_US = 2_000_000;
 
 /**
@@ -83,7 +83,7 @@ export class ConsensusCluster {
     return this.machinesOf(leader).every(({ member }) => member?.host.group.status().appliedThrough === chosenThrough);
   }
 
-  /** Returns the log positions at which members have different states. The result must be empty. */
+  /** Returns the log positions at which the members' states differ. A correct cluster has none. */
   diverged(): string[] {
     const digests = new Map<number, Set<string>>();
     for (const { member, node } of this.machines) {

@@ -33,7 +33,7 @@ export class FencedResource {
     return !refused;
   }
 
-  /** Called when a client has lost its lock. Reports an anomaly if the client is certain that it still holds the lock. */
+  /** Records that a client has lost its lock. Reports an anomaly if the client was guaranteed to still hold the lock. */
   deposed({ owner, token, certain }: Claim): void {
     if (!certain) return;
     const detail = `${owner} with token ${token} lost its place`;

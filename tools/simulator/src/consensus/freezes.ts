@@ -4,7 +4,7 @@ import type { FaultSetting } from './machine';
 const SECOND_US = 1_000_000;
 /** Shortest and longest suspension of a leader. Every suspension is longer than a lease and an election together. */
 const FREEZE_US = { min: SECOND_US, max: 2.5 * SECOND_US };
-/** Shortest and longest time for which a resumed leader stays cut off. */
+/** Minimum and maximum time for which a suspended leader stays isolated after it resumes. */
 const ALONE_US = { min: SECOND_US / 2, max: 1.5 * SECOND_US };
 
 /** Suspends leaders that are cut off from the other members. A leader that resumes must notice that its lease has expired. */

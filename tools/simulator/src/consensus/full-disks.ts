@@ -17,7 +17,7 @@ export const SPACE_LIMITS: QuotaLimits = { quotaBytes: Infinity, reserveBytes: 6
  * reject writes.
  */
 const FULL_US = { min: 2 * SECOND_US, max: 4 * SECOND_US };
-/** Time after which a member has certainly noticed its full disk. */
+/** Time within which a member is certain to notice that its disk is full. */
 const NOTICED_US = SECOND_US;
 
 /** Fills some disks at random times, and frees their space after a while. */

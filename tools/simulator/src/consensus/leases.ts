@@ -5,7 +5,7 @@ import type { Tally, Workload } from '../workload/workload';
 import type { MemberClient } from './member-client';
 
 const PREFIX = Buffer.from('lease/');
-/** The leader's clock is at most this many milliseconds per second too fast. Leases may therefore expire a little early. */
+/** Maximum amount by which the leader's clock runs fast, in milliseconds per second. A fast clock makes leases expire slightly early. */
 const FAST_PERMILLE = 1;
 
 /** Time to live and last renewal of a lease, as recorded by the client that holds the lease. */
@@ -15,7 +15,7 @@ interface Promised {
   readonly renewedAt: number;
 }
 
-/** Key that exists as long as its lease. */
+/** Key that is deleted when its lease ends. */
 interface Session extends Promised {
   readonly key: Buffer;
   readonly lease: bigint;

@@ -6,7 +6,7 @@ import { SimGauge } from './sim-gauge';
 export class Machine {
   /** Serial number of the data folder; 0 while the machine is idle. */
   private folder = 0;
-  /** Id of the present data folder. */
+  /** Id of the machine's current data folder. */
   incarnation = '';
   /** Whether the member joins a running cluster instead of taking part in the bootstrap. */
   joins = false;
@@ -56,7 +56,7 @@ export class Machine {
     return this.node.state === 'running' ? this.node.host : undefined;
   }
 
-  /** Starts a new, empty data folder. */
+  /** Gives the machine a new, empty data folder. */
   install(joins: boolean): void {
     this.folder++;
     this.incarnation = `${this.name}-disk-${this.folder}`;
@@ -83,7 +83,7 @@ export class Machine {
     this.lostReplica = replicaId;
   }
 
-  /** Id of the next data folder on this machine. */
+  /** Incarnation id that this machine will get if its data folder is replaced. */
   get nextIncarnation(): string {
     return `${this.incarnation}+`;
   }
@@ -104,7 +104,7 @@ export function addressOf(name: string): string {
   return `${name}:1`;
 }
 
-/** Machines that random faults may affect, and the time within which the faults begin. */
+/** Scope of random faults: the machines to target, and the time window in which faults start. */
 export interface FaultSetting {
   readonly leader: () => Machine | undefined;
   readonly machines: readonly Machine[];

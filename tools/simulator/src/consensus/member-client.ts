@@ -4,7 +4,7 @@ import type { ConsensusNode } from '../../../../apps/consensus/src/node';
 import type { CoordinationClient } from '../workload/workload';
 import type { Machine } from './machine';
 
-/** Time limit for a call. Members have a shorter time limit for their requests to the leader. */
+/** Client-side timeout of a call. It is longer than the timeout that a member uses for its own requests to the leader. */
 const PATIENCE_US = 12_000_000;
 /** Interval at which a waiting client checks its connection. */
 const LOOK_US = 500_000;
@@ -34,7 +34,7 @@ export class MemberClient implements CoordinationClient {
     };
   }
 
-  /** Runs an operation at a given member, or at a random one that has a process. */
+  /** Runs an operation on the given member, or on a random running member. */
   call<T>(lost: Lost, work: (node: ConsensusNode) => Promise<T>, at?: Machine): Promise<T> {
     const machine = at ?? this.any();
     return new Promise((resolve, reject) => {
@@ -68,7 +68,7 @@ export class MemberClient implements CoordinationClient {
     });
   }
 
-  /** Returns a random machine with a process, suspended or not; undefined if all are down. */
+  /** Returns a random machine whose process is running or suspended; undefined if all machines are down. */
   any(): Machine | undefined {
     const up = this.machines.filter(({ node }) => node.host !== undefined);
     return up.length === 0 ? undefined : up[this.random.below(up.length)];

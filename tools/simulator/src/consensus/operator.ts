@@ -16,7 +16,7 @@ export interface OperatorHabits {
   readonly voters: number;
   /** Maximum pause between two inspections of the cluster. */
   readonly pauseUsMax: number;
-  /** Actions to choose from; empty if the members should not change. */
+  /** Actions that the simulated operator may take; empty to keep the membership fixed. */
   readonly actions: readonly OperatorAction[];
 }
 
@@ -26,7 +26,7 @@ export type OperatorAction = 'grow' | 'outgrow' | 'remove' | 'remove-leader' | '
 const VOTERS_MIN = 3;
 /** Maximum time for which the simulation suspends a new leader. */
 const PAUSE_US_MAX = 4_000_000;
-/** Maximum pause between two inspections while a scenario runs. */
+/** Maximum pause between the simulated operator's checks of the cluster while a scenario runs. */
 const HURRY_US_MAX = 100_000;
 
 /**
@@ -40,7 +40,7 @@ export class Operator {
   private unsettled = false;
   private perturbs = true;
   private scenario: Outgrowth | undefined;
-  /** Whether the operator must run the scenario `Outgrowth` first. */
+  /** Whether the simulated operator begins by running the `Outgrowth` scenario. */
   private startsWithScenario: boolean;
   /** Whether nothing is left to repair. */
   tidy = false;
@@ -74,7 +74,7 @@ export class Operator {
     }
   }
 
-  /** Stops all changes except repairs. */
+  /** Stops the simulated operator from making random membership changes. Repairs continue. */
   calm(): void {
     this.perturbs = false;
     this.stopScenario();
@@ -107,13 +107,13 @@ export class Operator {
     this.tidy = members.every((member) => this.machineOf(member).member !== undefined);
   }
 
-  /** Makes sure that earlier requests to change members can no longer take effect. */
+  /** Ensures that earlier membership change requests can no longer take effect. */
   private settle(members: readonly GroupMember[]): Promise<void> {
     const member = this.draws.pick(members);
     return this.change({ kind: 'update', replicaId: member.replicaId, address: this.machineOf(member).address });
   }
 
-  /** Frees the machine of a removed member for a new member. */
+  /** Makes a removed member's machine available for a new member. */
   private retireLeftovers(members: readonly GroupMember[]): boolean {
     const names = new Set(members.map((member) => this.machineOf(member).name));
     const leftover = this.cluster.machines.find((machine) => !machine.idle && !names.has(machine.name));
@@ -183,7 +183,7 @@ export class Operator {
     machine.node.start();
   }
 
-  /** Reports whether the cluster can lose another disk now. */
+  /** Reports whether the cluster would survive the loss of another disk now. */
   private canLoseDisk(voters: readonly GroupMember[]): boolean {
     const machines = this.cluster.machines.filter(({ idle }) => !idle);
     const versions = machines.map(({ member }) => member?.membership.configuration.version);

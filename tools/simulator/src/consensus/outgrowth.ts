@@ -3,14 +3,14 @@ import type { ConsensusCluster } from './consensus-cluster';
 import type { Machine } from './machine';
 import type { MemberClient } from './member-client';
 
-/** Number of new members. Two new members increase the size of a quorum by one. A quorum of the old configuration is then too small. */
+/** Number of members to add. Adding two raises the quorum size by one, so a quorum of the old configuration is too small for the new one. */
 const JOINING = 2;
 /** Time after which members without a leader have certainly started an election, as a multiple of the election timeout. */
 const GIVEN_UP_TIMEOUTS = 2.25;
 /** Maximum time to wait for a configuration update, as a multiple of the election timeout. */
 const WOKEN_TIMEOUTS = 4;
 const LOOK_US = 5_000;
-/** Time limit for the growth of the cluster. */
+/** Time limit for adding the new members to the cluster. */
 const PATIENCE_US = 5_000_000;
 /** Downtime of the old leader. */
 const AWAY_US = 3_000_000;
@@ -27,7 +27,7 @@ export class Outgrowth {
   /** Number of voters after the new members have joined. */
   readonly voters: number;
   private readonly sleeper: Machine;
-  /** Old members that are cut off after `sleeper`. */
+  /** Original members that are partitioned away in step 2 of the scenario, after the member `sleeper`. */
   private readonly side: readonly Machine[];
   private readonly cuts: (readonly Direction[])[] = [];
   private readonly growsUntil: number;
@@ -36,7 +36,7 @@ export class Outgrowth {
   private constructor(
     private readonly world: World,
     private readonly cluster: ConsensusCluster,
-    /** Leader that receives the operator's requests for member changes. Another member might not know the latest changes. */
+    /** Leader of the cluster. The operator sends membership changes to the leader, because a follower's member list may be stale. */
     readonly leader: Machine,
     others: readonly Machine[],
     draws: Draws,
@@ -50,7 +50,10 @@ export class Outgrowth {
     this.growsUntil = world.now + PATIENCE_US;
   }
 
-  /** Disconnects one member if all members are healthy and enough machines are idle. */
+  /**
+   * Starts the scenario by isolating one member. Returns undefined unless all voters are running and there are enough idle machines for the
+   * new members.
+   */
   static begin(
     world: World,
     cluster: ConsensusCluster,
@@ -72,7 +75,7 @@ export class Outgrowth {
     return this.over || this.cluster.leader !== this.leader;
   }
 
-  /** Whether the growth of the cluster exceeds its time limit. */
+  /** Whether the deadline for adding the new members has passed. */
   get isLate(): boolean {
     return this.world.now > this.growsUntil;
   }

@@ -26,7 +26,7 @@ export interface Shown {
 /** Test client that watches all keys on one cluster member after another. */
 interface Observer {
   readonly name: string;
-  /** Events of the registers, in the order of delivery. */
+  /** Watch events received for the register keys, in delivery order. */
   readonly seen: Shown[];
   /** Revision from which the next watch must start. */
   next: bigint;
@@ -41,9 +41,9 @@ interface Look {
 }
 
 /**
- * Workload with watches and serializable reads of the registers. All watches must deliver the same history, in order and without gaps. The
- * history must contain every acknowledged write, and every state that a serializable read returns. Each revision must contain a change of a
- * client's key, and no change of the cluster's own keys.
+ * Workload that watches the registers and runs serializable reads on them. All watches must deliver the same history, in order and without
+ * gaps. The history must contain every acknowledged write, and every state that a serializable read returns. Each revision must change at
+ * least one client key and none of Synod's internal keys.
  */
 export class Watches implements Workload<MemberClient> {
   readonly name = 'watches';
@@ -138,7 +138,10 @@ export class Watches implements Workload<MemberClient> {
     observer.open = { at: incarnation, watch };
   }
 
-  /** Checks that the writes of services use no revision of the clients, and cause no event. */
+  /**
+   * Checks that Synod's internal writes are invisible to clients: they must neither advance the client-visible revision nor produce watch
+   * events.
+   */
   private checkApart(next: bigint, shown: Shown): void {
     if (shown.revision > next) {
       this.intrusions.push(anomaly('revision-without-change', `no event at ${next}, then ${lineOf(shown)}`));

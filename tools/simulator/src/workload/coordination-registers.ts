@@ -9,7 +9,7 @@ import {
 import { endOfFailure, Processes, type CoordinationClient, type Workload, type WorkloadContext } from './workload';
 
 const KEYS = ['reg/a', 'reg/b', 'reg/c'];
-/** The workload uses new keys after this number of operations, because long histories of one key are slow to check. */
+/** Number of operations after which the workload switches to new keys. A long history on one key would be slow to check. */
 const OPERATIONS_PER_GENERATION = 120;
 
 /**
@@ -64,7 +64,7 @@ export class CoordinationRegisters implements Workload<CoordinationClient> {
     ];
   }
 
-  /** Returns the keys in use at present. */
+  /** Returns the keys that the workload currently uses. */
   keys(): string[] {
     const generation = Math.floor(this.counter / OPERATIONS_PER_GENERATION);
     return KEYS.map((key) => `${key}/${generation}`);

@@ -12,8 +12,8 @@ const KEYS = ['kv/a', 'kv/b', 'kv/c', 'kv/d'];
 const OPERATIONS_PER_GENERATION = 120;
 
 /**
- * Reads and writes single keys of the sharded store, each in its own transaction. The answers must be linearizable, in
- * the order of timestamps.
+ * Workload that reads and writes single keys of the sharded store, with one transaction per operation. The timestamp order must be a valid
+ * linearization.
  */
 export class KeyValueRegisters implements Workload {
   readonly name = 'key-value registers';

@@ -11,7 +11,7 @@ export interface CoordinationClient {
   readonly timers: Timers;
 }
 
-/** Resources of a simulated client that uses the whole cluster. */
+/** Environment of a simulated client, with access to all services of the cluster. */
 export interface ClientHost extends CoordinationClient {
   readonly coordination: Coordination;
   readonly client: SynodClient;

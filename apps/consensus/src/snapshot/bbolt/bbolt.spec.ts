@@ -25,7 +25,7 @@ const readerOf = (file: Buffer): DatabaseReader =>
 
 const recordsOf = (file: Buffer, bucket: string): string[] => digests([...readerOf(file).records(bucket)].flat());
 
-/** Returns one text for each record. Jest takes very long to compare large buffers. */
+/** Returns a short digest of each record. Tests compare digests because Jest is very slow at comparing large buffers. */
 function digests(records: readonly Entry[]): string[] {
   return records.map(({ key, value }) => `${key.toString('hex')} ${value.length} ${crc32(value)}`);
 }

@@ -20,7 +20,7 @@ export const ELEMENT_BYTES = 16;
 export const PAGE_KIND = { branch: 1, leaf: 2, meta: 4 } as const;
 /** Flag of an element that contains a bucket. */
 export const IS_BUCKET = 1;
-/** Size of a bucket's value, without its page. */
+/** Size of a bbolt bucket header in bytes, excluding any inline page. */
 export const BUCKET_BYTES = 16;
 
 export type PageNumber = number;
@@ -35,7 +35,7 @@ export interface Meta {
 
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
-/** Number in place of the page with the list of free pages. Readers then search for free pages themselves. */
+/** Sentinel page id meaning that the file stores no freelist. bbolt then finds the free pages by scanning the file. */
 const NO_FREE_LIST = 0xffff_ffff_ffff_ffffn;
 const META_BYTES = 64;
 const CHECKED_BYTES = 56;
@@ -64,7 +64,7 @@ export function encodeMeta(number: PageNumber, { pageBytes, root, pageCount, tra
 
 /**
  * Decodes the start of a meta page.
- * @returns undefined if these bytes are no valid meta page
+ * @returns undefined if the bytes are not a valid meta page
  */
 export function decodeMeta(page: Buffer): Meta | undefined {
   const fields = page.subarray(HEAD_BYTES, HEAD_BYTES + META_BYTES);

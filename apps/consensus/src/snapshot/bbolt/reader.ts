@@ -11,7 +11,7 @@ import {
 } from './page';
 
 export interface DatabaseFile {
-  /** Name of the file in errors. */
+  /** File name to show in error messages. */
   readonly name: string;
   readonly size: number;
   /** Reads bytes of the file. Returns fewer bytes at the end of the file. */
@@ -25,7 +25,7 @@ const META_READ_BYTES = 128;
 const DEPTH_MAX = 32;
 
 interface Element extends Entry {
-  /** Flags of an element in a leaf, or number of the child page in a branch. */
+  /** In a leaf page, the element's flags. In a branch page, the child's page number. */
   readonly number: number;
 }
 
@@ -37,12 +37,12 @@ interface Node {
 /** Reads the buckets of a bbolt database. Checks the structure of each page before it returns the records of the page. */
 export class DatabaseReader {
   private readonly meta: Meta;
-  /** Value of each bucket in the root tree, by name, in the order of the names. */
+  /** Maps each bucket name to the bucket's entry in the root tree. Sorted by name. */
   private readonly buckets = new Map<string, Buffer>();
 
   /**
-   * Reads the names of the buckets.
-   * @throws {SynodError} `corrupt`
+   * Opens a bbolt database and reads its list of buckets.
+   * @throws {SynodError} `corrupt` if the file is damaged or truncated
    */
   constructor(private readonly file: DatabaseFile) {
     this.meta = newestMeta(file);
@@ -129,7 +129,7 @@ export class DatabaseReader {
   }
 }
 
-/** Reads both meta pages. Returns the newer one. After a crash, one of them can be damaged. */
+/** Reads both meta pages, and returns the newest valid one. A crash may have damaged one of the two. */
 function newestMeta(file: DatabaseFile): Meta {
   const metas = [0, ...SECOND_META_AT].flatMap((offset) => {
     const meta = decodeMeta(file.read(offset, META_READ_BYTES));

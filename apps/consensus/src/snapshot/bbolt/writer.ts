@@ -12,7 +12,10 @@ import {
 
 const PAGE_BYTES = 4_096;
 const META_PAGES = 2;
-/** Size from which a node is full. Nodes of several pages waste less space, because records do not cross from one node to the next. */
+/**
+ * Size at which a B+tree node counts as full. A record cannot span nodes, so each node ends with unused space; multi-page nodes reduce this
+ * waste.
+ */
 const NODE_BYTES = 8 * PAGE_BYTES;
 
 export interface Bucket {
@@ -29,9 +32,9 @@ export function databaseStart(bodyBytes: number): Buffer {
 }
 
 /**
- * Yields the pages of a database file that follow its start. Keeps only a few pages in memory. The start contains the number of pages, so
- * callers go through the body twice.
- * @param buckets the buckets of the database, in the order of their names
+ * Yields all pages of a bbolt file except the leading meta pages. Keeps only a few pages in memory. The meta pages contain the page count,
+ * so callers make two passes: one to count the pages, and one to write them.
+ * @param buckets buckets of the database, sorted by name
  */
 export async function* databaseBody(buckets: readonly Bucket[]): AsyncGenerator<Buffer> {
   const pages = new PageWriter();
@@ -54,20 +57,20 @@ export async function* databaseBody(buckets: readonly Bucket[]): AsyncGenerator<
 interface Element {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** Flags of an element in a leaf, or number of the child page in a branch. */
+  /** In a leaf page, the element's flags. In a branch page, the child's page number. */
   readonly number: number;
 }
 
-/** Node of a tree that still accepts elements. */
+/** B+tree node that is still being filled. */
 interface OpenNode {
   elements: Element[];
-  /** Size of the node, in bytes. */
+  /** Size of the B+tree node, in bytes. */
   size: number;
 }
 
 /** Builds a B+tree from sorted elements, from the leaves to the root. Writes each node as soon as it is full. */
 class TreeWriter {
-  /** The open node of each level. Level 0 consists of the leaves. */
+  /** Node that is currently being filled at each level of the tree. Level 0 is the leaf level. */
   private readonly levels: OpenNode[] = [{ elements: [], size: HEAD_BYTES }];
 
   constructor(private readonly pages: PageWriter) {}
@@ -76,7 +79,7 @@ class TreeWriter {
     this.addTo(0, element);
   }
 
-  /** Writes the remaining nodes. Returns the page of the root. */
+  /** Writes the remaining tree nodes and returns the page number of the root. */
   finish(): PageNumber {
     for (let level = 0; ; level++) {
       if (level === this.levels.length - 1) return this.write(level);
@@ -92,7 +95,7 @@ class TreeWriter {
     node.size += size;
   }
 
-  /** Writes the open node of a level, and adds it to its parent. */
+  /** Writes out the B+tree node that is being filled at `level`, and adds the node to its parent. */
   private close(level: number): void {
     const key = this.levels[level]?.elements[0]?.key ?? NOTHING;
     this.addTo(level + 1, { key, value: NOTHING, number: this.write(level) });

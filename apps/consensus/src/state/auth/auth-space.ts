@@ -56,7 +56,7 @@ export class AuthSpace {
     this.prefix = Buffer.concat([groupPrefix, AUTH]);
   }
 
-  /** Returns a copy with the present key prefix. */
+  /** Returns a copy that keeps the current key prefix. */
   copy(): AuthSpace {
     return new AuthSpace(this.groupPrefix);
   }

@@ -12,7 +12,7 @@ interface Flying {
   readonly message: Message;
 }
 
-/** Group of replicas for tests of single messages. Disk writes complete at once, and the test decides which messages are delivered. */
+/** Group of replicas for message-level tests. Disk writes complete immediately, and the test decides which messages are delivered. */
 export class Group {
   readonly replicas: Replica[];
   /** Values that each replica has delivered. The inner map has one value for each instance. */
@@ -21,7 +21,10 @@ export class Group {
   pool: Flying[] = [];
   private nextToken = 1;
 
-  /** @param logs log records on each replica's disk at the start; the stores are empty */
+  /**
+   * Creates a group of `count` replicas with empty stores.
+   * @param logs initial log records of each replica
+   */
   constructor(count: number, limits: Partial<ReplicaOptions> = {}, logs: readonly (readonly ReplicaRecord[])[] = []) {
     const members = Array.from({ length: count }, (_, index) => index + 1);
     this.replicas = members.map((self) => new Replica({ self, members, ...limits }));

@@ -9,7 +9,7 @@ import type { LeaseTerms } from '../options';
 interface ConfirmedLease {
   readonly ballot: Ballot;
   readonly round: number;
-  /** The acceptor must reject other candidates until this time. The time is measured on the clock of the simulation, not on the acceptor's clock. */
+  /** Time until which the acceptor must reject other candidates. Measured on the simulation's clock, not the acceptor's. */
   readonly untilUs: number;
 }
 
@@ -20,8 +20,8 @@ export class LeaseSafety {
   private readonly promises = new Map<string, { readonly ballot: Ballot; readonly by: Set<ReplicaId> }>();
   private readonly confirmed = new Map<ReplicaId, ConfirmedLease[]>();
   /**
-   * Round number of the newest lease that each leader has given up. All older leases of the leader are given up too. The key is the
-   * leader's formatted ballot.
+   * Round of the newest lease that each leader has released, keyed by the leader's ballot as a string. Releasing a lease also releases all
+   * older ones.
    */
   private readonly released = new Map<string, number>();
 

@@ -205,7 +205,7 @@ export class Safety {
     invariant(chosen !== undefined && sameValue(chosen, value), 'delivered-is-chosen', () => `${instance} at ${node}`);
   }
 
-  /** Checks that values of old leaders have no effect once a new leader serves clients. */
+  /** Checks that values proposed by a deposed leader have no effect once a new leader serves clients. */
   private checkFencing({ instance, value, commands }: Delivery): void {
     const proposedIn = fencingBallotOf(value);
     if (proposedIn === undefined || commands.length === 0) return;

@@ -43,7 +43,7 @@ interface FaultRates {
   readonly pause: number;
 }
 
-/** Time between two events, in microseconds. On the clock of a node, this time can be longer or shorter. */
+/** Simulated time between two events, in microseconds. A node's clock may measure a different interval because of drift. */
 const EVENT_US = 100;
 const ROUND_US = 2_000;
 /** Largest error of a simulated clock, in parts per million. */
@@ -70,7 +70,7 @@ export class SimCluster implements NodeWorld {
   private readonly leased: boolean;
   private readonly faults: FaultRates;
   private flying: Flying[] = [];
-  /** Messages that are delayed for long, so that they arrive after much newer ones. */
+  /** Messages that are delayed so long that much newer messages overtake them. */
   private readonly late: Flying[] = [];
   private readonly cut = new Set<string>();
   /** Snapshot transfers in progress. The key is the receiver, and the value is the sender. */
@@ -255,12 +255,12 @@ export class SimCluster implements NodeWorld {
     return this.safety.configuration.members.some(({ replicaId }) => replicaId === id);
   }
 
-  /** Starts a node for the first time if the node is a member of the group. */
+  /** Starts a node that is a member of the group but has never run. Does nothing for other nodes. */
   private startMember(node: SimNode): void {
     if (!node.exists && !node.destroyed && this.isMember(node)) node.join(this.safety.configuration);
   }
 
-  /** Starts all members and stops all other nodes. */
+  /** Starts every node that is a member of the group, and destroys the other nodes. */
   private startAllMembers(): void {
     for (const node of this.nodes) {
       if (!this.isMember(node)) {
@@ -314,7 +314,7 @@ export class SimCluster implements NodeWorld {
     }
   }
 
-  /** Informs a node that the group may have lost its leader. Sometimes this method informs all nodes. */
+  /** Sends the `leader-lost` input to the given node or, occasionally, to all nodes. */
   private loseLeader(node: SimNode): void {
     const losers = this.random.chance(0.2) ? this.nodes : [node];
     for (const loser of losers) loser.step({ kind: 'leader-lost' });

@@ -90,7 +90,7 @@ export class Trace {
   private readonly tokens: string[] = [];
   private output: string[] = [];
 
-  /** Runs a script. Returns the script with the actual effects of its commands. */
+  /** Runs a golden-trace script, and returns a copy in which the expected effects are replaced by the actual ones. */
   static rewrite(script: string): string {
     const trace = new Trace();
     const blocks = script.trimEnd().split(/\n\n+/);
@@ -209,7 +209,10 @@ export class Trace {
     for (const [id, node] of this.nodes) this.start(id, node);
   }
 
-  /** @param from name of the replica that sends the snapshot; by default the receiver */
+  /**
+   * Simulates the installation of a snapshot on replica `id`.
+   * @param from name of the replica that provides the snapshot's term and configuration; by default, replica `id` keeps its own
+   */
   private install(id: ReplicaId, node: Node, from: string | undefined): void {
     const sender = from === undefined ? node : this.nodes.get(Number(from.slice(1)));
     const configuration = sender?.replica?.configuration;

@@ -11,7 +11,7 @@ import type { Key, ShardId, Timestamp, TxnHandle } from '../types';
  */
 export interface Scope {
   readonly transactions: readonly Plan[];
-  /** Rules that are omitted on purpose. The tests then expect a violation. */
+  /** Rules to disable on purpose, so that tests can check that the resulting violation is detected. */
   readonly without?: ReadonlySet<Rule>;
 }
 
@@ -35,10 +35,7 @@ export type Rule =
 
 export interface Exploration {
   readonly states: number;
-  /**
-   * Violations that the search has found. The key is the name of a violation. The value is one of the shortest lists of steps that lead to
-   * this violation.
-   */
+  /** Violations that the search has found. Maps the name of each violation to a shortest sequence of steps that reproduces it. */
   readonly violations: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -62,7 +59,7 @@ interface Running {
   readonly after: readonly string[];
   readonly seen: readonly { readonly key: Key; readonly version: Timestamp }[];
   readonly legs: readonly { readonly shard: ShardId; readonly leg: Leg }[];
-  /** Inputs that the coordinator has received so far. The explorer creates the coordinator again from these inputs for each step. */
+  /** Inputs that the coordinator has received so far. The explorer replays them to rebuild the coordinator at each step. */
   readonly inputs: readonly CoordinatorInput[];
   /** Unanswered `decide` request from the coordinator to the anchor shard. */
   readonly asks: Ask | undefined;

@@ -1,7 +1,7 @@
 import type { ManualTime } from '@synod/metadata/testing';
 import type { Codec, Connection, ConnectionHandler, Protocol, Transport } from '@synod/runtime';
 
-/** Fate of a message in the test network. */
+/** Outcome of sending a message through the test network. */
 export type MessageFate =
   | 'delivered'
   /** The message is lost, but the connection stays open. */

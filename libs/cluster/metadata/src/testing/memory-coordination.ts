@@ -9,7 +9,7 @@ import type {
   WatchHandler,
 } from '../port';
 
-/** Result of a call to `MemoryCoordination`. Tests choose the result to simulate lost messages. */
+/** Simulated network outcome of a call to `MemoryCoordination`. Tests use it to drop requests or replies. */
 export type CallFate =
   | 'answered'
   /** The call has no effect, and the caller receives `unavailable`. */

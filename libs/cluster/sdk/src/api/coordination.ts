@@ -1,6 +1,6 @@
 import type { Bytes, CallOptions } from './options';
 
-/** Key of the coordination store. */
+/** Key in the coordination store, with its value and metadata. */
 export interface CoordinationKey {
   readonly key: string;
   readonly value: string;
@@ -21,7 +21,7 @@ export interface CoordinationChange {
   readonly revision: bigint;
 }
 
-/** Lease that this process renews. Keys of the lease are deleted when it ends. */
+/** Lease that this process keeps alive. When the lease ends, the keys attached to it are deleted. */
 export interface Lease extends AsyncDisposable {
   readonly id: bigint;
   /** Signal that is aborted when the lease has ended, or may have ended because the cluster was not reachable. */
@@ -30,15 +30,15 @@ export interface Lease extends AsyncDisposable {
   revoke(): Promise<void>;
 }
 
-/** Options for leases, and for locks and leaderships, which belong to a lease. */
+/** Options for a lease. Also used for locks and elections, which are backed by a lease. */
 export interface LeaseOptions extends CallOptions {
   /** Time after which the lease ends if this process dies, in milliseconds; 10,000 by default, at least 2,000. */
   readonly ttlMs?: number;
 }
 
-/** Won election. */
+/** Handle that a candidate receives when it wins an election. */
 export interface Leadership extends AsyncDisposable {
-  /** Number that grows with each leader; see `Lock.fencingToken`. */
+  /** Fencing token, which increases with each new leader; see `Lock.fencingToken`. */
   readonly fencingToken: bigint;
   /** Signal that is aborted when the leadership is lost. */
   readonly signal: AbortSignal;
@@ -74,7 +74,7 @@ export interface WatchOptions {
  * ```
  */
 export interface Coordination {
-  /** Returns a key; undefined if it does not exist. */
+  /** Returns a key's value and metadata; undefined if the key does not exist. */
   get(key: Bytes, options?: CallOptions): Promise<CoordinationKey | undefined>;
   /** Returns all keys with a prefix, in byte order. */
   list(prefix: Bytes, options?: CallOptions): Promise<readonly CoordinationKey[]>;

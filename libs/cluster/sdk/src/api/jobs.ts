@@ -4,19 +4,19 @@ import type { CallOptions } from './options';
 export interface JobOptions extends CallOptions {
   /** Input: a folder, a glob pattern for files, or `store:PREFIX` for keys of the store. */
   readonly input: string;
-  /** Folder for the result. It must not exist yet. It appears when the job has succeeded. */
+  /** Output folder of the job. It must not exist yet, and is created when the job succeeds. */
   readonly output: string;
   /** Number of output files. By default, the number depends on the size of the input. */
   readonly reducers?: number;
 }
 
-/** Phase of a job. The last three are final. */
+/** Phase of a job. The last three phases are terminal. */
 export type JobState = 'planning' | 'mapping' | 'reducing' | 'committing' | 'succeeded' | 'failed' | 'cancelled';
 
 /** State of a job at one moment. */
 export interface JobProgress {
   readonly state: JobState;
-  /** Finished part of the job, from 0 to 100. */
+  /** Progress of the job, in percent. */
   readonly percent: number;
   /** Reason why the job failed or was cancelled; otherwise empty. */
   readonly reason: string;
@@ -24,11 +24,11 @@ export interface JobProgress {
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** Job of the cluster. */
+/** Handle to a MapReduce job that was submitted to the cluster. */
 export interface Job {
   readonly id: string;
   /**
-   * Yields the progress of the job until its end. If the loop ends early, the job goes on.
+   * Yields progress updates until the job ends. Breaking out of the iteration does not cancel the job.
    * @throws {SynodError} if the job fails or is cancelled
    */
   progress(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobProgress>;
@@ -37,11 +37,11 @@ export interface Job {
    * @throws {SynodError} if the job fails or is cancelled
    */
   done(options?: CallOptions): Promise<JobProgress>;
-  /** Cancels the job. Its output folder does not appear. Returns false if the job has already ended. */
+  /** Cancels the job without creating its output folder. Returns false if the job has already ended. */
   cancel(options?: CallOptions): Promise<boolean>;
 }
 
-/** Job with its state at the time of the call. */
+/** Job and its state when it was queried. */
 export interface ListedJob extends Job {
   /** Name of the program. */
   readonly program: string;

@@ -1,13 +1,13 @@
 import type { LeaseOptions } from './coordination';
 
-/** A lock belongs to a lease: if this process dies, the cluster releases the lock after `ttlMs`. */
+/** Options for acquiring a lock. Each lock is backed by a lease: if this process dies, the cluster releases the lock after `ttlMs`. */
 export type LockOptions = LeaseOptions;
 
 /** Lock that this process holds. */
 export interface Lock extends AsyncDisposable {
   /**
-   * Number that grows with each holder of the lock. Send it with every write to another system, and let that system reject lower numbers.
-   * A process that has lost the lock without noticing can then do no harm.
+   * Fencing token: a number that increases with each new lock holder. Send it with every write to an external system, which should reject
+   * tokens below the highest it has seen. This blocks writes from a process that has lost the lock without noticing.
    */
   readonly fencingToken: bigint;
   /** Signal that is aborted when the lock is lost, for example because the cluster was not reachable for `ttlMs`. */

@@ -12,7 +12,7 @@ export interface ConnectOptions extends CallOptions {
    * machine that `synod up` has started.
    */
   readonly endpoints?: readonly string[];
-  /** User and password. Required if the cluster checks users. */
+  /** User name and password. Required if the cluster has authentication enabled. */
   readonly credentials?: { readonly user: string; readonly password: string };
   /** Files with certificates, for a cluster that uses TLS. `cert` and `key` identify this client. */
   readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };

@@ -6,7 +6,7 @@ export interface Transaction {
   get(key: Bytes): Promise<string | undefined>;
   getBytes(key: Bytes): Promise<Uint8Array | undefined>;
   getJson<T = unknown>(key: Bytes): Promise<T | undefined>;
-  /** Writes a value when the transaction commits. */
+  /** Buffers a write, which takes effect when the transaction commits. */
   put(key: Bytes, value: Bytes): void;
   putJson(key: Bytes, value: unknown): void;
   /** Deletes a key when the transaction commits. */

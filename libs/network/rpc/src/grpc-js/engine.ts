@@ -5,7 +5,7 @@ import { quietGrpc } from '../quiet-grpc';
 import type { Route, ServerEngine } from '../server-engine';
 import { GrpcJsIncomingCall } from './incoming-call';
 
-/** Messages are encoded and decoded elsewhere. */
+/** Pass-through serializer for grpc-js. Messages are encoded and decoded elsewhere. */
 const untouched = (bytes: Buffer): Buffer => bytes;
 
 /** Serves gRPC calls with @grpc/grpc-js. */

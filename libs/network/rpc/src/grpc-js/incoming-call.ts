@@ -2,7 +2,7 @@ import { Metadata, type ServerDuplexStream, status } from '@grpc/grpc-js';
 import { asBuffer } from '../as-buffer';
 import type { FinalStatus, IncomingCall, MessageSink } from '../incoming-call';
 
-/** Call on a stream of @grpc/grpc-js. */
+/** Incoming gRPC call, implemented with @grpc/grpc-js. */
 export class GrpcJsIncomingCall implements IncomingCall {
   private finished = false;
   private closed = false;
@@ -102,7 +102,10 @@ export class GrpcJsIncomingCall implements IncomingCall {
     return this.finished || this.closed;
   }
 
-  /** Ends the call because of a message that is too large for the service, though not for the server. */
+  /**
+   * Fails the call with `RESOURCE_EXHAUSTED`, because a message exceeds this service's size limit. grpc-js itself enforces only the
+   * server-wide limit.
+   */
   private refuse(bytes: number): void {
     const details = `grpc: received message larger than max (${bytes} vs. ${this.messageBytesMax})`;
     this.finish({ code: status.RESOURCE_EXHAUSTED, details, metadata: {} });

@@ -2,7 +2,7 @@ import type { ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
 import { asBuffer } from '../as-buffer';
 import type { CallEvents, OutgoingCall } from '../outgoing-call';
 
-/** Call on a stream of @grpc/grpc-js. */
+/** gRPC call that is backed by a @grpc/grpc-js stream. */
 export class GrpcJsOutgoingCall implements OutgoingCall {
   private over = false;
 

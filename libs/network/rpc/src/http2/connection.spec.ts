@@ -34,7 +34,7 @@ function setting(id: Setting, value: number): Buffer {
   return frame(Frame.settings, 0, 0, Buffer.concat([Buffer.from([0, id]), number(value)]));
 }
 
-/** A connection without a socket, whose client has just greeted. */
+/** Server-side HTTP/2 connection for tests. It has no socket, and has already received the client preface. */
 class Session {
   readonly streams: Http2Stream[] = [];
   readonly connection = new Http2Connection({
@@ -55,7 +55,7 @@ class Session {
     this.connection.receive(Buffer.concat(frames));
   }
 
-  /** Opens `count` streams, with all their headers. */
+  /** Opens `count` streams by sending one HEADERS frame for each. */
   open(count: number, flags: number = EVERYTHING): void {
     const first = 2 * this.opened + 1;
     this.opened += count;

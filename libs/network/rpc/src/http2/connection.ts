@@ -17,39 +17,42 @@ import { Http2Stream, type Peer, STREAM_WINDOW, type StreamConnection } from './
 
 /** Maximum number of open streams on one connection. */
 const STREAMS_MAX = 4_096;
-/** Maximum size of a header block, encoded and decoded. */
+/** Maximum size of a header block. Applies both before and after HPACK decoding. */
 const HEADERS_MAX = 64 * 1024;
-/** Bytes that the other end may send on the whole connection before it receives credit. */
+/** Flow-control window for receiving on the whole connection, in bytes. */
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
-/** Maximum number of received bytes that wait for slow handlers. Beyond it, the other end receives no credit for the connection. */
+/**
+ * Maximum number of received bytes buffered for slow handlers. Above this limit, the peer gets no more connection-level flow-control
+ * credit.
+ */
 const HELD_MAX = 64 * 1024 * 1024;
-/** Maximum number of unsent bytes at which a connection still accepts streams. */
+/** Limit for a connection's unsent data, in bytes. Above it, the connection refuses new streams. */
 const UNSENT_MAX = 64 * 1024 * 1024;
-/** Number of bytes in the output at which streams wait until the socket has taken them. */
+/** High-water mark of the output buffer, in bytes. At this size, streams wait for the buffer to drain to the socket. */
 const OUTPUT_MAX = 128 * 1024;
 
 // Limits against clients that cause work without any use. A normal client stays far below them.
-/** Maximum number of unsent answers to PING, SETTINGS and refused streams. Go's HTTP/2 server has the same limit. */
+/**
+ * Maximum number of queued control frames: PING and SETTINGS acknowledgements, and resets of refused streams. Go's HTTP/2 server has the
+ * same limit.
+ */
 const REPLIES_MAX = 10_000;
 /**
- * Maximum number of streams that break off between two pings because of the client, minus the number of streams that ended normally. Each
- * may have started work in vain ("rapid reset", CVE-2023-44487). Streams that this end resets after an error of the client count too.
+ * Limit that protects against HTTP/2 "rapid reset" attacks (CVE-2023-44487). The count rises for each stream that is reset by the client or
+ * because of a client error. It falls for each stream that ends normally, and restarts at each outgoing ping.
  */
 const CANCELLED_MAX = 10_000;
 /**
- * Maximum number of frames between two pings that bring no request and no data, such as SETTINGS and WINDOW_UPDATE. The count begins again
- * whenever a request or data are received or sent. Pings of the client do not count, since `REPLIES_MAX` bounds them.
+ * Maximum number of consecutive frames that carry neither a request nor data, such as SETTINGS and WINDOW_UPDATE. The count also resets
+ * when this end sends data or a ping. Incoming pings are limited by `REPLIES_MAX` instead.
  */
 const IDLE_MAX = 10_000;
 
-/** Surroundings of a connection. */
+/** Callbacks and settings of an HTTP/2 connection. */
 export interface ConnectionPorts {
-  /**
-   * Called on a server for each new stream. The function must start to serve the stream before it returns. A connection without this
-   * function belongs to a client.
-   */
+  /** Called for each incoming stream, and must start serving it synchronously. Set on server connections only. */
   readonly opened?: (stream: Http2Stream) => void;
-  /** Maximum number of streams that a client may have open, if it is less than `STREAMS_MAX`. */
+  /** Optional limit on a client's concurrent streams. It cannot raise the limit above `STREAMS_MAX`. */
   readonly streamsMax?: number;
   /** Called when there is new output. Call `takeOutput` soon. */
   readonly output: () => void;
@@ -57,7 +60,7 @@ export interface ConnectionPorts {
 }
 
 const NO_HEADERS = new Headers([], 0);
-/** Size update of the dynamic table to 0 (RFC 7541 §6.3). */
+/** HPACK instruction that sets the dynamic table size to 0 (RFC 7541 §6.3). */
 const NO_TABLE = Buffer.of(0x20);
 
 /** Error that ends the connection (RFC 9113 §5.4.1). */
@@ -76,7 +79,7 @@ class ConnectionError extends Error {
  * Source: RFC 9113. The section numbers below refer to it.
  */
 export class Http2Connection implements StreamConnection {
-  /** Open streams. Streams that were refused or are closed are not part of the map. */
+  /** Currently open streams. Excludes refused and closed streams. */
   readonly streams = new Map<number, Http2Stream>();
   readonly writer: FrameWriter;
   sendWindow = INITIAL_WINDOW;
@@ -89,17 +92,17 @@ export class Http2Connection implements StreamConnection {
   private partial: Buffer[] = [];
   private partialBytes = 0;
   private wantedBytes = PREFACE.length;
-  /** Whether the connection preface has arrived. Only clients send it. */
+  /** Whether the client's HTTP/2 connection preface has arrived. */
   private greeted: boolean;
   private configured = false;
-  /** Header block that continues in the next frame. */
+  /** Incomplete header block that is waiting for a CONTINUATION frame. */
   private block:
     { readonly stream: number; readonly flags: number; readonly parts: Buffer[]; bytes: number } | undefined;
-  /** Highest number of a stream that the client has opened, and of a stream that the server has accepted. */
+  /** Highest stream id that the client has opened. The next field holds the highest id that the server has accepted. */
   private openedStream = -1;
   private lastStream = 0;
   private streamWindow = INITIAL_WINDOW;
-  /** Received bytes for which the client has no credit yet. */
+  /** Received bytes for which flow-control credit has not yet been returned to the client. */
   private uncredited = 0;
   private readonly blocked = new Set<Http2Stream>();
   private socketIsFull = false;
@@ -108,7 +111,7 @@ export class Http2Connection implements StreamConnection {
   private closing = false;
   private over = false;
   private pong: (() => void) | undefined;
-  /** Whether waiting streams may be able to continue. */
+  /** Whether a flow-control window may have grown, so that blocked streams should try to send again. */
   private hasMoreRoom = false;
   private hasSentHeaders = false;
   private readonly streamsMax: number;
@@ -134,7 +137,7 @@ export class Http2Connection implements StreamConnection {
     return this.ports.peer;
   }
 
-  /** Whether the connection has ended, or ends as soon as its output is sent. */
+  /** Whether the connection is closed, or will close once its buffered output is sent. */
   get isOver(): boolean {
     return this.over || (this.closing && this.streams.size === 0);
   }
@@ -151,7 +154,7 @@ export class Http2Connection implements StreamConnection {
     return stream;
   }
 
-  /** Whether this end can open streams, or still accepts them. */
+  /** Whether new streams can still be opened on this connection. */
   get isOpen(): boolean {
     return !this.closing && !this.over;
   }
@@ -186,7 +189,7 @@ export class Http2Connection implements StreamConnection {
     this.unblock();
   }
 
-  /** Sends a PING (§6.7). Calls `answered` at the next sign of life of the other end. */
+  /** Sends a PING frame (RFC 9113 §6.7). Calls `answered` when anything next arrives from the peer. */
   ping(answered: () => void): void {
     this.pong = answered;
     this.cancelled = 0;
@@ -194,20 +197,20 @@ export class Http2Connection implements StreamConnection {
     this.writer.frame(Frame.ping, Flag.none, 0, new Uint8Array(8));
   }
 
-  /** Reports a sign of life of the other end. On a slow connection, the answer to a ping may take long. */
+  /** Treats activity from the peer as the reply to a pending ping, because the real reply can be late on a slow connection. */
   heard(): void {
     this.pong?.();
     this.pong = undefined;
   }
 
-  /** Refuses new streams, and ends the connection after the open ones (§6.8). */
+  /** Starts a graceful shutdown: refuses new streams, and closes the connection once the open streams have finished (RFC 9113 §6.8). */
   close(): void {
     if (this.closing || this.over) return;
     this.closing = true;
     this.sayGoodbye(ErrorCode.none, '');
   }
 
-  /** Reports that the other end sends nothing more, but may still read. Streams end if a part of their data is missing. */
+  /** Handles a half-close: the peer has stopped sending, but may still read. Closes the streams that are still waiting for data. */
   remoteEnded(): void {
     this.close();
     for (const stream of [...this.streams.values()]) if (!stream.isRead) stream.closed();
@@ -220,7 +223,7 @@ export class Http2Connection implements StreamConnection {
     for (const left of this.writer.take().left) left();
   }
 
-  /** Gives the client credit for received bytes of a stream (§6.9). */
+  /** Grants the peer flow-control credit for bytes received on a stream (RFC 9113 §6.9). */
   credit(stream: number, bytes: number): void {
     if (bytes > 0) this.writer.frame32(Frame.windowUpdate, stream, bytes);
   }
@@ -300,7 +303,7 @@ export class Http2Connection implements StreamConnection {
     this.creditConnection();
   }
 
-  /** Checks the connection preface (§3.4). Returns the number of bytes that it takes. */
+  /** Checks the HTTP/2 connection preface (RFC 9113 §3.4). Returns the number of bytes consumed. */
   private greet(bytes: Buffer): number {
     const length = Math.min(bytes.length, PREFACE.length);
     if (PREFACE.compare(bytes, 0, length, 0, length) !== 0) {
@@ -358,7 +361,10 @@ export class Http2Connection implements StreamConnection {
     }
   }
 
-  /** The server accepts no more streams (§6.8). A client says the same, but then simply opens no more streams. */
+  /**
+   * Handles a GOAWAY frame (RFC 9113 §6.8). A client stops opening streams, and fails any stream with an id above `lastStream`. A server
+   * ignores the frame.
+   */
   private leave(lastStream: number): void {
     if (this.ports.opened !== undefined) return;
     this.closing = true;
@@ -366,13 +372,13 @@ export class Http2Connection implements StreamConnection {
     if (this.isOver) this.ports.output();
   }
 
-  /** §6.4 */
+  /** Handles a RST_STREAM frame (RFC 9113 §6.4). */
   private cancel(id: number, code: ErrorCode): void {
     this.active(id);
     this.breakOff(id, code);
   }
 
-  /** Ends a stream because of the client. */
+  /** Closes a stream that the peer has cancelled or misused. Fails the whole connection if too many streams end this way. */
   private breakOff(id: number, code: ErrorCode): void {
     const stream = this.streams.get(id);
     if (stream === undefined) return;
@@ -383,7 +389,7 @@ export class Http2Connection implements StreamConnection {
       throw new ConnectionError(ErrorCode.enhanceYourCalm, 'too many cancelled streams');
   }
 
-  /** §6.1 */
+  /** Handles a DATA frame (RFC 9113 §6.1). */
   private data(bytes: Buffer, start: number, end: number, flags: number, id: number): void {
     this.active(id);
     this.uncredited += end - start;
@@ -398,7 +404,7 @@ export class Http2Connection implements StreamConnection {
     else if (flags & Flag.endStream) stream.remoteEnded();
   }
 
-  /** §6.2 */
+  /** Handles a HEADERS frame (RFC 9113 §6.2). */
   private headers(bytes: Buffer, start: number, end: number, flags: number, id: number): void {
     if (id % 2 === 0) throw new ConnectionError(ErrorCode.protocol, 'the number of a client stream is odd');
     const [first, to] = unpadded(bytes, start, end, flags);
@@ -409,7 +415,7 @@ export class Http2Connection implements StreamConnection {
     this.continuation(bytes.subarray(from, to), Flag.none);
   }
 
-  /** §6.10 */
+  /** Handles a CONTINUATION frame (RFC 9113 §6.10). */
   private continuation(part: Buffer, flags: number): void {
     const { block } = this;
     if (block === undefined) throw new ConnectionError(ErrorCode.protocol, 'there is no header block to continue');
@@ -448,7 +454,7 @@ export class Http2Connection implements StreamConnection {
     if (flags & Flag.endStream) stream.remoteEnded();
   }
 
-  /** §6.5 */
+  /** Handles a SETTINGS frame (RFC 9113 §6.5). */
   private settings(bytes: Buffer, start: number, end: number, flags: number, stream: number): void {
     ofConnection(stream);
     if (flags & ACK) return sized(end === start);
@@ -472,7 +478,7 @@ export class Http2Connection implements StreamConnection {
     this.hasMoreRoom = true;
   }
 
-  /** Resets a stream because of something that the other end did (§5.4.2). */
+  /** Resets a stream after a stream error caused by the peer (RFC 9113 §5.4.2). */
   private refuse(stream: number, code: ErrorCode): void {
     this.countReply();
     this.reset(stream, code);
@@ -492,7 +498,7 @@ export class Http2Connection implements StreamConnection {
     if (++this.replies > REPLIES_MAX) throw new ConnectionError(ErrorCode.enhanceYourCalm, 'too many unread answers');
   }
 
-  /** §6.9 */
+  /** Handles a WINDOW_UPDATE frame (RFC 9113 §6.9). */
   private windowUpdate(id: number, more: number): void {
     if (id !== 0) {
       this.active(id);
@@ -510,7 +516,7 @@ export class Http2Connection implements StreamConnection {
     this.hasMoreRoom = true;
   }
 
-  /** Checks that the client has already opened a stream (§5.1). */
+  /** Throws a protocol error if the client has never opened the stream with this id (RFC 9113 §5.1). */
   private active(stream: number): void {
     if (stream % 2 === 0 || stream > this.openedStream)
       throw new ConnectionError(ErrorCode.protocol, `stream ${stream} is not open`);
@@ -530,7 +536,7 @@ function lengthAt(bytes: Buffer, at: number): number {
   return length;
 }
 
-/** Reports whether a frame brings a request or data. */
+/** Reports whether a frame makes progress on a stream: it carries headers or data, or ends the stream. */
 function isUseful(type: Frame, flags: number, payloadBytes: number): boolean {
   switch (type) {
     case Frame.headers:
@@ -544,7 +550,7 @@ function isUseful(type: Frame, flags: number, payloadBytes: number): boolean {
   }
 }
 
-/** Returns the range of a payload without its padding (§6.1). */
+/** Returns the start and end offsets of a frame's payload, excluding padding (RFC 9113 §6.1). */
 function unpadded(bytes: Buffer, start: number, end: number, flags: number): [from: number, to: number] {
   if (!(flags & Flag.padded)) return [start, end];
   const to = end - (bytes[start] as number);

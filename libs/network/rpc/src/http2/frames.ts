@@ -12,9 +12,9 @@ export const enum Frame {
   continuation = 9,
 }
 
-/** Flag of SETTINGS and PING. */
+/** Acknowledgement flag of SETTINGS and PING frames. */
 export const ACK = 1;
-/** Flags of DATA, HEADERS and CONTINUATION. */
+/** Flags of the HTTP/2 frames DATA, HEADERS and CONTINUATION. */
 export const enum Flag {
   none = 0,
   endStream = 1,
@@ -47,9 +47,9 @@ export const enum Setting {
 }
 
 export const FRAME_HEADER_BYTES = 9;
-/** Maximum size of the payload of a frame, for both directions. It is the default of the protocol. */
+/** Maximum frame payload size, for sending and receiving. This is the HTTP/2 default. */
 export const PAYLOAD_BYTES_MAX = 16_384;
-/** Size of a flow-control window before any setting. */
+/** Default size of a flow-control window, before any SETTINGS frame is received. */
 export const INITIAL_WINDOW = 65_535;
 export const WINDOW_MAX = 2 ** 31 - 1;
 /** First bytes that a client sends on every connection (RFC 9113 §3.4). */
@@ -57,26 +57,29 @@ export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 const BUFFER_BYTES = 64 * 1024;
 
-/** Bytes that are ready to be sent, with the functions to call when they have left. */
+/** Outgoing bytes, and the callbacks to run once they are sent. */
 export interface Output {
   readonly chunks: Buffer[];
   readonly left: readonly (() => void)[];
 }
 
-/** Collects frames, so that all frames of one turn are sent together. */
+/** Buffers frames, so that all frames from one event-loop turn are sent together. */
 export class FrameWriter {
-  /** Buffer with room for the next frames. An idle connection has none. */
+  /** Buffer for outgoing frames. It has length zero while the connection is idle. */
   private buffer = Buffer.alloc(0);
   private at = 0;
-  /** Full buffers before the current one. */
+  /** Buffers that are already full and wait to be sent. */
   private full: Buffer[] = [];
   private fullBytes = 0;
   private left: (() => void)[] = [];
 
-  /** @param begun called when the first frame is written after `take` */
+  /**
+   * Creates a writer with an empty output buffer.
+   * @param begun called whenever a frame is written to the empty buffer
+   */
   constructor(private readonly begun: () => void) {}
 
-  /** Number of bytes that wait for `take`. */
+  /** Number of buffered bytes that `take` has not returned yet. */
   get pendingBytes(): number {
     return this.fullBytes + this.at;
   }
@@ -112,7 +115,7 @@ export class FrameWriter {
     this.frame(type, Flag.none, stream, Uint8Array.of(value >> 24, value >> 16, value >> 8, value));
   }
 
-  /** Calls `left` when everything that was written so far has been sent, or the connection has closed. */
+  /** Calls the `left` callback once all data written so far has been sent, or when the connection closes. */
   onLeft(left: () => void): void {
     this.left.push(left);
   }
@@ -158,7 +161,7 @@ export function headerBlock(fields: Readonly<Record<string, string | number>>): 
   return block.subarray(0, at);
 }
 
-/** Writes a text with its length (RFC 7541 §5.2). Returns the position behind it. */
+/** Writes a length-prefixed string (RFC 7541 §5.2). Returns the offset after the string. */
 function writeText(block: Buffer, start: number, text: string): number {
   let at = start;
   let rest = text.length;

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { Http2Connection } from './connection';
 import { headerBlock } from './frames';
 
-/** Sends requests with node:http2, and returns the headers that the decoder has found. */
+/** Sends requests with node:http2, and returns their headers as decoded by Synod's HPACK decoder. */
 async function throughHttp2(requests: readonly Readonly<Record<string, string>>[]): Promise<Map<string, string>[]> {
   const found: Map<string, string>[] = [];
   const toClient = (): void => wire.push(Buffer.concat(connection.takeOutput().chunks)) as unknown as void;

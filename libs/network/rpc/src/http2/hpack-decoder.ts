@@ -4,12 +4,15 @@ import { areTrailers, isRequest } from './request-fields';
 
 type Field = readonly [name: string, value: string];
 
-/** Maximum size of the dynamic table, in the units of RFC 7541 §4.1. It is the default of the protocol. */
+/** Maximum size of the HPACK dynamic table, calculated as in RFC 7541 §4.1. This is the protocol's default. */
 const TABLE_MAX = 4_096;
-/** Size that each field has in addition to its name and value (RFC 7541 §4.1). */
+/** Overhead added to the size of each HPACK header field, in bytes (RFC 7541 §4.1). */
 const FIELD_OVERHEAD = 32;
 
-/** Error for a header block that cannot be decoded. The connection must close, because its dynamic table is no longer known. */
+/**
+ * Error for a header block that cannot be decoded. The connection must close, because the HPACK dynamic table may now be out of sync with
+ * the peer's.
+ */
 export class HpackError extends Error {}
 
 /** Header fields of one request or response. */
@@ -18,11 +21,11 @@ export class Headers {
 
   constructor(
     readonly fields: readonly Field[],
-    /** Size of all fields, in the units of RFC 9113 §10.5.1. */
+    /** Total size of the header fields, calculated as in RFC 9113 §10.5.1. */
     readonly size: number,
   ) {}
 
-  /** Whether these are the headers of a well-formed request. Repeated headers are checked once. */
+  /** Whether these headers form a well-formed request. The result is cached. */
   get isRequest(): boolean {
     return (this.request ??= isRequest(this.fields));
   }
@@ -40,13 +43,14 @@ export class Headers {
 
 /** Decodes the header blocks of one connection. Source: RFC 7541. */
 export class HpackDecoder {
-  /** Dynamic table, newest entry first. */
+  /** HPACK dynamic table, newest entry first. */
   private readonly table: Field[] = [];
   private tableSize = 0;
   private tableMax = TABLE_MAX;
   /**
-   * Last block and its fields. A client usually repeats the same block for each request. Invariant `same-block-same-headers`: both are
-   * forgotten when the dynamic table changes, because the same bytes may then mean other fields.
+   * Cache of the last header block and its decoded fields. Clients usually send the same block with every request. Invariant
+   * `same-block-same-headers`: the cache is cleared when the dynamic table changes, because the same bytes may then decode to different
+   * fields.
    */
   private last: { readonly block: Buffer; readonly headers: Headers } | undefined;
   private bytes: Buffer = Buffer.alloc(0);
@@ -102,7 +106,7 @@ export class HpackDecoder {
     return field;
   }
 
-  /** Reads an integer with a prefix (RFC 7541 §5.1). */
+  /** Reads an integer in HPACK's prefix encoding (RFC 7541 §5.1). */
   private integer(mask: number): number {
     const prefix = this.byte() & mask;
     if (prefix < mask) return prefix;

@@ -1,11 +1,14 @@
 import { HUFFMAN_BITS } from './hpack-tables';
 
 /**
- * Tree of the Huffman code in one array. Node `n` has its children at `2 * n` and `2 * n + 1`. A positive child is a node, a negative child
- * `~b` is the byte `b`, and 0 means that no code begins like this.
+ * Huffman decoding tree, stored in one array. The children of node `n` are at `2 * n` and `2 * n + 1`. A positive entry is an inner node, a
+ * negative entry `~b` is a leaf for the byte `b`, and 0 marks an invalid code.
  */
 const TREE = buildTree();
-/** Number and size of decoded strings that are remembered. Clients repeat the same few header values. */
+/**
+ * Limits for the cache of decoded strings: number of entries, and bytes per entry. Caching helps because clients repeat a few header
+ * values.
+ */
 const KNOWN_MAX = 1_024;
 const KNOWN_BYTES_MAX = 64;
 const known = new Map<string, string>();
@@ -43,7 +46,7 @@ export function huffmanDecoded(bytes: Buffer, start: number, end: number): strin
   if (scratch.length < 2 * (end - start)) scratch = Buffer.alloc(2 * (end - start)); // The shortest code has 5 bits.
   let length = 0;
   let node = 0;
-  /** Number of bits since the last complete code, and whether all of them were 1. */
+  /** Number of bits read since the last complete Huffman code. The next variable tracks whether they were all ones, as padding must be. */
   let rest = 0;
   let ones = true;
   for (let at = start; at < end; at++) {

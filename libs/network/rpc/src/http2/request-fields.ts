@@ -1,12 +1,12 @@
 type Field = readonly [name: string, value: string];
 
-/** Lower-case names (RFC 9113 §8.2.1) of token characters (RFC 9110 §5.6.2). */
+/** Pattern of a valid header name: only token characters (RFC 9110 §5.6.2), in lower case (RFC 9113 §8.2.1). */
 const NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
-/** Values without control characters, except for tabs (RFC 9110 §5.5). */
+/** Pattern for valid header values: tab is the only control character allowed (RFC 9110 §5.5). */
 const VALUE = /^[^\0-\x08\x0a-\x1f\x7f]*$/;
 /**
- * Fields that describe the request itself, with their values. Each may occur once, before all other fields (RFC 9113 §8.3). `:authority` may
- * have any value, because etcdctl 3.4 puts a scheme in front.
+ * Pseudo-header fields of a request, with their allowed values. Each may occur once, before all regular fields (RFC 9113 §8.3).
+ * `:authority` may have any value, because etcdctl 3.4 includes a URL scheme in it.
  */
 const PSEUDO = new Map([
   [':method', /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/],
@@ -15,10 +15,10 @@ const PSEUDO = new Map([
   [':authority', VALUE],
 ]);
 const REQUIRED = [':method', ':scheme', ':path'];
-/** Fields of HTTP/1.1 connections (RFC 9113 §8.2.2). */
+/** Connection-specific HTTP/1.1 headers, which HTTP/2 forbids (RFC 9113 §8.2.2). */
 const OF_CONNECTION = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
 
-/** Reports whether the fields are those of a well-formed request (RFC 9113 §8.1.1). */
+/** Reports whether the header fields form a valid request (RFC 9113 §8.1.1). */
 export function isRequest(fields: readonly Field[]): boolean {
   const first = fields.findIndex(([name]) => !name.startsWith(':'));
   const pseudo = first < 0 ? fields : fields.slice(0, first);
@@ -31,7 +31,7 @@ export function isRequest(fields: readonly Field[]): boolean {
   );
 }
 
-/** Reports whether the fields may follow the data of a request, or its pseudo-header fields. */
+/** Reports whether all fields are valid as HTTP/2 trailers or regular headers. Pseudo-headers and connection-specific headers are invalid. */
 export function areTrailers(fields: readonly Field[]): boolean {
   return fields.every(
     ([name, value]) =>

@@ -5,15 +5,18 @@ import type { RpcLimits } from '../limits';
 import { Http2Connection } from './connection';
 import type { Http2Stream, Peer } from './stream';
 
-/** Time that the other end has to read the last bytes of a connection. */
+/** Grace period for the peer to read the remaining data of a closing connection, before the socket is destroyed. */
 const FAREWELL_MS = 10_000;
-/** Maximum number of bytes that wait for an end that does not read. Streams stop far below this limit. */
+/**
+ * Maximum number of bytes buffered for a peer that is not reading; above it, the socket is destroyed. Backpressure pauses streams long
+ * before this limit.
+ */
 const UNREAD_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Limits of a connection. */
 export type ConnectionLimits = Pick<RpcLimits, 'keepaliveTimeMs' | 'keepaliveTimeoutMs' | 'connectionStreamsMax'>;
 
-/** HTTP/2 connection on its socket. All frames of one event-loop turn are written together. */
+/** Binds an HTTP/2 connection to a socket. All frames from one event-loop turn are written together. */
 export class Http2Socket {
   readonly connection: Http2Connection;
   /** Error that broke the connection, if there was one. */
@@ -22,7 +25,7 @@ export class Http2Socket {
 
   constructor(
     private readonly socket: Socket,
-    /** Serves a new stream. Undefined for a client. */
+    /** Handler for each new incoming stream. Undefined on the client side. */
     opened: ((stream: Http2Stream) => void) | undefined,
     limits: ConnectionLimits,
   ) {
@@ -65,7 +68,7 @@ export class Http2Socket {
     this.connection.ping(answered);
   }
 
-  /** Ends the connection after the open streams. */
+  /** Closes the connection gracefully, once all open streams have finished. */
   close(): void {
     this.connection.close();
   }

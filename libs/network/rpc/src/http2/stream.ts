@@ -1,10 +1,10 @@
 import { type ErrorCode, Flag, Frame, type FrameWriter, PAYLOAD_BYTES_MAX, WINDOW_MAX } from './frames';
 import type { Headers } from './hpack-decoder';
 
-/** Bytes that the other end may send on one stream before it receives credit. */
+/** Flow-control window for receiving on one stream, in bytes. */
 export const STREAM_WINDOW = 1024 * 1024;
 
-/** Held data are joined to chunks of at least this size. */
+/** Target chunk size for buffered incoming data. Smaller chunks are concatenated until they reach this size. */
 const HELD_CHUNK_BYTES = 4_096;
 
 /** Other end of a connection. */
@@ -16,38 +16,38 @@ export interface Peer {
   readonly encrypted: boolean;
 }
 
-/** Connection, as its streams see it. */
+/** Interface through which streams use their connection. */
 export interface StreamConnection {
   readonly peer: Peer;
   readonly writer: FrameWriter;
-  /** Bytes that may still be sent on the connection. */
+  /** Remaining flow-control window for sending on the connection, in bytes. */
   sendWindow: number;
-  /** Changes the number of received bytes that wait in streams for slow handlers. */
+  /** Adjusts the connection's count of received bytes that are buffered for slow stream handlers. */
   hold(bytes: number): void;
-  /** Bytes of all streams that were not yet written to the output. */
+  /** Total number of bytes that the streams have queued but not yet written to the connection's output. */
   unsentBytes: number;
-  /** Number of received frames since the last request or data, in either direction. */
+  /** Number of frames received since the connection last carried a request or data. Used to detect floods of control frames. */
   idleFrames: number;
-  /** Whether streams must wait before they write more data, because the output is full. */
+  /** Whether the output buffer is full, so that streams must wait before they write more data. */
   readonly outputIsFull: boolean;
-  /** Lets a stream continue when there is room in the window of the connection or in the output. */
+  /** Registers a blocked stream, to be resumed when the connection's flow-control window or output buffer has room again. */
   wait(stream: Http2Stream): void;
-  /** Gives the other end credit for received bytes of a stream. */
+  /** Returns flow-control credit to the peer for bytes received on a stream. */
   credit(stream: number, bytes: number): void;
-  /** Sends the error code with which a stream is broken off. */
+  /** Sends a RST_STREAM frame with the given error code. */
   reset(stream: number, code: ErrorCode): void;
-  /** Returns a header block in the form in which it must be sent. */
+  /** Prepares a header block for sending. The first block on a connection gets a prefix that disables the HPACK dynamic table. */
   encoded(block: Buffer): Buffer;
   /** Removes a closed stream. */
   forget(stream: Http2Stream): void;
 }
 
-/** Receives what the other end sends on a stream. */
+/** Receiver of a stream's incoming data. */
 export interface StreamReader {
-  /** Called on a client for the response headers and for the trailers. */
+  /** Receives the response headers, and later the trailers. Called only on the client side. */
   headers?(headers: Headers): void;
   data(chunk: Buffer): void;
-  /** Called when the other end has sent everything. Not called if it is gone. */
+  /** Called when the peer has finished sending. Not called if the stream is aborted. */
   ended(): void;
 }
 
@@ -60,7 +60,7 @@ interface Piece {
 /** One end of a stream (RFC 9113 §5). */
 export class Http2Stream {
   private reader: StreamReader | undefined;
-  /** Data that waits until the reader is ready. The other end receives credit for it only after that. */
+  /** Received data, buffered until the reader is ready. The sender gets no flow-control credit for data that is still buffered. */
   private held: Buffer[] = [];
   private heldBytes = 0;
   private flows = false;
@@ -68,9 +68,9 @@ export class Http2Stream {
   private remoteIsDone = false;
   private localIsDone = false;
   private isClosed = false;
-  /** Error with which the stream was broken off, if there was one. */
+  /** Error code with which the stream was reset, if any. */
   errorCode: ErrorCode | undefined;
-  /** Bytes that the other end may still send. */
+  /** Remaining flow-control window for receiving on this stream, in bytes. */
   private receiveWindow = STREAM_WINDOW;
   private uncredited = 0;
   private pieces: Piece[] = [];
@@ -82,7 +82,7 @@ export class Http2Stream {
     readonly id: number,
     /** Request headers. Empty on a client. */
     readonly headers: Headers,
-    /** Bytes that may still be sent on this stream. */
+    /** Remaining flow-control window for sending on this stream, in bytes. */
     private sendWindow: number,
   ) {}
 
@@ -90,23 +90,23 @@ export class Http2Stream {
     return this.connection.peer;
   }
 
-  /** Whether nothing more can be sent. */
+  /** Whether the sending side is closed. */
   get isOver(): boolean {
     return this.isClosed || this.localIsDone || this.trailers !== undefined;
   }
 
-  /** Calls `listener` when both ends have finished, or the stream was broken off. */
+  /** Calls `listener` when both sides have finished sending, or when the stream is aborted. */
   onClosed(listener: () => void): void {
     this.whenClosed.push(listener);
   }
 
-  /** Begins to deliver data. */
+  /** Starts delivering incoming data to `reader`. */
   receive(reader: StreamReader): void {
     this.reader = reader;
     this.resume();
   }
 
-  /** Stops the delivery. The other end soon has to wait, too. */
+  /** Pauses the delivery of received data. Flow control then soon blocks the sender. */
   pause(): void {
     this.flows = false;
   }
@@ -133,7 +133,7 @@ export class Http2Stream {
     if (!this.isOver) this.headerFrames(block, Flag.none);
   }
 
-  /** Sends data. Calls `left` when the data have left, or cannot be sent because the stream has ended. */
+  /** Sends data. Calls the callback `left` once the data has been sent, or has been dropped because the stream ended. */
   write(bytes: Buffer, left?: () => void): void {
     if (this.isOver) return left?.();
     this.pieces.push({ bytes, at: 0, left });
@@ -141,7 +141,10 @@ export class Http2Stream {
     this.pump();
   }
 
-  /** Ends this direction, after all written data. @param trailers header block; empty for no trailers */
+  /**
+   * Half-closes the stream once all written data has been sent.
+   * @param trailers encoded header block; empty for no trailers
+   */
   end(trailers: Buffer): void {
     if (this.isOver) return;
     this.trailers = trailers;
@@ -150,7 +153,10 @@ export class Http2Stream {
 
   // The connection calls the methods below.
 
-  /** Receives data. @returns false if the other end has ignored the window of the stream */
+  /**
+   * Handles data received on this stream.
+   * @returns false if the peer has exceeded the stream's flow-control window
+   */
   take(chunk: Buffer, frameBytes: number): boolean {
     this.receiveWindow -= frameBytes;
     if (this.receiveWindow < 0) return false;
@@ -180,18 +186,21 @@ export class Http2Stream {
     if (this.localIsDone) this.closed();
   }
 
-  /** Changes the window of the stream. @returns false if the window becomes too large */
+  /**
+   * Adjusts the stream's flow-control window.
+   * @returns false if the window exceeds its maximum size
+   */
   grow(bytes: number): boolean {
     this.sendWindow += bytes;
     return this.sendWindow <= WINDOW_MAX;
   }
 
-  /** Whether the other end has sent everything. */
+  /** Whether the peer has finished sending. */
   get isRead(): boolean {
     return this.remoteIsDone;
   }
 
-  /** Writes as much data as the windows and the output allow. */
+  /** Writes as much queued data as the flow-control windows and the output buffer allow. */
   pump(): void {
     const { connection, pieces } = this;
     while (pieces.length > 0) {
@@ -216,7 +225,10 @@ export class Http2Stream {
     if (this.remoteIsDone) this.closed();
   }
 
-  /** Ends the stream, whatever its state. @param code error with which it was broken off */
+  /**
+   * Closes the stream in any state, and discards its buffered data.
+   * @param code HTTP/2 error code if the stream was reset
+   */
   closed(code?: ErrorCode): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -230,7 +242,7 @@ export class Http2Stream {
     for (const listener of this.whenClosed.splice(0)) listener();
   }
 
-  /** Breaks the stream off (§5.4.2). */
+  /** Resets the stream (RFC 9113 §5.4.2). */
   reset(code: ErrorCode): void {
     if (this.isClosed) return;
     this.connection.reset(this.id, code);

@@ -3,7 +3,7 @@ import { understoodByNode, understoodByOwn } from '../testing/http2-twin';
 import { frameBytes, type RandomFrame, randomFrames } from '../testing/random-frames';
 import { Frame } from './frames';
 
-/** Seed and number of the random conversations, from the environment. `npm run campaign -- http2` runs many more. */
+/** Seed and number of runs for the HTTP/2 fuzz test, read from environment variables. `npm run campaign -- http2` raises the number of runs. */
 const seed = Number(process.env['SYNOD_FUZZ_SEED'] ?? 1);
 const numRuns = Number(process.env['SYNOD_FUZZ_RUNS'] ?? 300);
 const HOURS_MS = 12 * 3_600_000;

@@ -26,26 +26,29 @@ const HTTP_STATUS: Readonly<Record<status, number>> = {
   [status.UNAUTHENTICATED]: 401,
 };
 
-/** Time that a client has to send its first message, and to read the end of the response. Slow connections need it for large values. */
+/**
+ * Time limit for a client to send its first message, and also to finish reading the response. Long enough for large values on slow
+ * connections.
+ */
 const PATIENCE_MS = 60_000;
-/** Size of a message in JSON, relative to its encoded size. Base64 needs a third more. */
+/** Assumed ratio of a message's JSON size to its protobuf size. Base64 alone makes byte fields a third larger. */
 const JSON_GROWTH = 1.5;
 
-/** Method that is also served in JSON. */
+/** gRPC method that is also exposed through the JSON gateway. */
 export interface JsonMethod {
   readonly request: JsonCodec;
   readonly response: JsonCodec;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
-  /** Whether the call continues after the end of the request body. Otherwise, this end means that the client has finished. */
+  /** Whether the call stays open after the HTTP request body ends. If false, the end of the body closes the client's side of the stream. */
   readonly outlivesRequest: boolean;
   /** Maximum size of an encoded request. */
   readonly messageBytesMax: number;
 }
 
 /**
- * Call with messages in JSON. Each message of a response stream is one line.
- * Source: github.com/grpc-ecosystem/grpc-gateway, version 1.
+ * Incoming gRPC call whose messages are encoded as JSON. A streamed response has one message per line. Source:
+ * github.com/grpc-ecosystem/grpc-gateway, version 1.
  */
 export class JsonIncomingCall implements IncomingCall {
   private responded = false;
@@ -124,7 +127,7 @@ export class JsonIncomingCall implements IncomingCall {
     return messagesOf(this, this.exchange);
   }
 
-  /** Does nothing. The HTTP status is known only with the first message. */
+  /** Does nothing, because the HTTP status cannot be chosen until the first response message is ready. */
   respond(): void {}
 
   write(message: Uint8Array, left: () => void): void {

@@ -8,7 +8,7 @@ export class JsonSplitter {
   private inText = false;
   private escaped = false;
 
-  /** Number of bytes of the value that is not complete yet. */
+  /** Number of bytes buffered for an incomplete JSON value. */
   get pendingBytes(): number {
     return this.bytes;
   }
@@ -34,7 +34,7 @@ export class JsonSplitter {
     this.keep(chunk.subarray(start));
   }
 
-  /** Returns the bytes after the last complete value. They are not empty if the last value is incomplete, or neither an object nor a list. */
+  /** Removes and returns the text left over after the last complete JSON object or array, such as a truncated value. */
   rest(): string {
     const text = Buffer.concat(this.chunks.splice(0)).toString();
     this.bytes = 0;

@@ -3,13 +3,13 @@ import { Duplex } from 'node:stream';
 import { Http2Connection } from '../http2/connection';
 import { Frame, FRAME_HEADER_BYTES, PREFACE } from '../http2/frames';
 
-/** Everything that a server understands from the bytes of a client. */
+/** Result of sending raw bytes to an HTTP/2 server: the requests that it parsed, and whether it rejected anything. */
 export interface Understood {
   /** Whether the server has ended the connection because of an error. */
   readonly error: boolean;
   /** Whether the server has rejected anything: the connection or a stream. */
   readonly rejects: boolean;
-  /** Requests by the number of their stream, without those that the server has reset. */
+  /** Requests by stream id, excluding streams that the server has reset. */
   readonly requests: Record<number, Request>;
 }
 
@@ -20,14 +20,14 @@ interface Request {
   ended: boolean;
 }
 
-/** Last frame for both servers. Its answer shows that a server has read everything before. */
+/** Payload of the final PING sent to both servers under comparison. Its acknowledgement shows that a server has read all earlier frames. */
 const LAST_PING = Buffer.from('the end.');
 
 export function pingFrame(payload: Buffer): Buffer {
   return Buffer.concat([Buffer.from([0, 0, 8, Frame.ping, 0, 0, 0, 0, 0]), payload]);
 }
 
-/** Returns the bytes without an incomplete frame at the end, in which the last ping would disappear. */
+/** Strips a trailing incomplete frame. Otherwise the server would read the test's final PING as part of that frame. */
 function complete(bytes: Buffer): Buffer {
   let at = 0;
   while (at + FRAME_HEADER_BYTES <= bytes.length) {
@@ -38,7 +38,7 @@ function complete(bytes: Buffer): Buffer {
   return bytes.subarray(0, at);
 }
 
-/** Collects what a server sends: resets and the end of the connection. */
+/** Parses the frames from an HTTP/2 server, and records stream resets and connection errors. */
 class Output {
   readonly resets = new Set<number>();
   error = false;
@@ -74,7 +74,7 @@ function headersText(fields: readonly (readonly [string, string])[]): string {
   return fields.map(([name, value]) => `${name}: ${value}`).join('\n');
 }
 
-/** Sends frames to a connection of our own HTTP/2 layer. */
+/** Feeds frames to Synod's HTTP/2 implementation, and returns how it interpreted them. */
 export function understoodByOwn(frames: Buffer): Understood {
   const requests = new Map<number, Request>();
   const connection = new Http2Connection({

@@ -18,7 +18,7 @@ export function frameBytes({ type, flags, stream, payload }: RandomFrame): Buffe
   return Buffer.concat([header, payload]);
 }
 
-/** Codes of all bytes as text of zeros and ones (RFC 7541, appendix B). */
+/** Huffman code of each byte value, written as binary digits (RFC 7541, appendix B). */
 const HUFFMAN_CODES = huffmanCodes();
 
 function huffmanCodes(): string[] {
@@ -54,9 +54,9 @@ function string(value: string, isCoded: boolean): Buffer {
   return Buffer.concat([integer(bytes.length, 0x7f, isCoded ? 0x80 : 0), bytes]);
 }
 
-/** One of the forms in which a field can be encoded (RFC 7541 §6). */
+/** HPACK representation of a header field (RFC 7541 §6). */
 interface Form {
-  /** First byte of a literal: with, without, or never with an entry in the table. */
+  /** First byte of an HPACK literal field. It selects incremental indexing, no indexing, or "never indexed". */
   readonly literal: number;
   readonly usesTable: boolean;
   readonly isCoded: boolean;
@@ -95,7 +95,7 @@ const otherValue = fc.oneof(
   fc.stringMatching(/^([!-~]([ -~]{0,20}[!-~])?)?$/),
   fc.constantFrom('0', 'trailers', '\xe4'),
 );
-/** Fields of a request. Sometimes there is one too many, one too few, or one in the wrong place. */
+/** Generator of request headers. Some results have extra, missing or misplaced fields. */
 const fields = fc
   .tuple(
     fc.array(fc.tuple(fc.nat(8), fc.tuple(otherName, otherValue)), { maxLength: 2 }),
@@ -106,7 +106,10 @@ const fields = fc
     for (const [at, field] of others) all.splice(at, 0, field);
     return all;
   });
-/** Last byte of some blocks: a size update in the wrong place, an entry of the dynamic table, or an entry that does not exist. */
+/**
+ * Generates an optional extra byte for the end of a header block. The byte is a misplaced table size update, a dynamic table index, or an
+ * invalid index.
+ */
 const lastByte = fc.option(fc.constantFrom(0x20, 0x3f, 0xbe, 0xbf, 0x80), { freq: 10 });
 const headerBlock = fc
   .tuple(fields, fc.array(form, { minLength: 8, maxLength: 8 }), lastByte)
@@ -121,7 +124,7 @@ const stream = fc.oneof({ weight: 6, arbitrary: fc.constantFrom(1, 3, 5, 7) }, f
 const connection = fc.oneof({ weight: 20, arbitrary: fc.constant(0) }, stream);
 const padding = fc.option(fc.nat(20), { freq: 4 });
 
-/** Returns the frame with padding (RFC 9113 §6.1), unless `bytes` is null. */
+/** Adds `bytes` bytes of padding to a frame (RFC 9113 §6.1). Returns the frame unchanged if `bytes` is null. */
 function padded(frame: RandomFrame, bytes: number | null): RandomFrame {
   if (bytes === null) return frame;
   const payload = Buffer.concat([Buffer.of(bytes), frame.payload, Buffer.alloc(bytes)]);
@@ -129,7 +132,7 @@ function padded(frame: RandomFrame, bytes: number | null): RandomFrame {
 }
 
 const endFlag = fc.constantFrom(Flag.none, Flag.endStream);
-/** A header block in one frame, or cut into two. */
+/** Header block, either in one frame or split across two. */
 const headers = fc
   .tuple(stream, headerBlock, endFlag, padding, fc.option(fc.nat(30), { freq: 4 }))
   .map(([id, block, ends, pad, cut]) => {
@@ -178,10 +181,10 @@ export const randomFrames: fc.Arbitrary<RandomFrame[]> = fc
   .map((steps) => steps.flat().filter((frame) => !differs(frame)));
 
 /**
- * Reports whether node:http2 and our layer treat a frame differently on purpose:
+ * Reports whether our HTTP/2 layer intentionally handles a frame differently from node:http2:
  * - node:http2 rejects empty DATA frames. Our layer limits their number.
- * - node:http2 rejects answers to PING and SETTINGS that it did not ask for. Our layer ignores them.
- * - After GOAWAY, node:http2 ignores new requests of the client. Our layer serves them.
+ * - node:http2 rejects unsolicited PING and SETTINGS acknowledgements. Our layer ignores them.
+ * - After GOAWAY, node:http2 ignores new requests from the client. Our layer serves them.
  */
 function differs({ type, flags, payload }: RandomFrame): boolean {
   switch (type as Frame) {

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-/** Returns how much more memory the process uses after `work` than before. Garbage does not count. */
+/** Returns the growth in the process's memory use during `work`, excluding collectable garbage. */
 export function retainedBytes(work: () => void): number {
   const before = usedBytes();
   work();

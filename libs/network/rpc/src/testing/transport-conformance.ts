@@ -40,7 +40,7 @@ export class Recorder implements ConnectionHandler<unknown> {
   readonly received: unknown[] = [];
   closedBecause: string | undefined;
   refused: boolean | undefined;
-  /** One word for each event, in order: `message` or `closed`. */
+  /** Names of the recorded events (`message` or `closed`), in order. */
   readonly log: string[] = [];
   private waiting: { readonly holds: () => boolean; readonly resolve: () => void }[] = [];
 

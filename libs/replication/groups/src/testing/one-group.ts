@@ -114,7 +114,7 @@ export class OneGroup {
     return settled;
   }
 
-  /** Writes a new word and retries until the group acknowledges the word. */
+  /** Proposes a unique string, retrying until the group has applied it. Returns the string. */
   async write(attempts = 40): Promise<string> {
     const word = `w${++this.words}`;
     for (let attempt = 0; attempt < attempts; attempt++) {

@@ -2,14 +2,17 @@ import { compareBytes, type Entry, type KeyRange } from '@synod/runtime';
 import type { BaseSnapshot, StoreBase } from '../lmdb-base';
 import type { Memtable } from '../memtable';
 
-/** Test double for the store below the memtables. Keeps its data in memory. The test decides when a write completes or fails. */
+/** In-memory test double for the store to which memtables are flushed. The test decides when a write completes or fails. */
 export class SlowBase implements StoreBase {
   readonly entries = new Map<string, Buffer>();
-  /** Number of memtables in each write so far. */
+  /** One entry per write so far: the number of memtables that the write contained. */
   readonly writes: number[] = [];
   private held: { readonly finish: () => void; readonly fail: (error: Error) => void }[] = [];
 
-  /** @param isHeld returns true if the next write must wait until the test calls `release` */
+  /**
+   * Creates a test store whose writes can be delayed.
+   * @param isHeld returns true if the next write must wait until the test calls `release`
+   */
   constructor(private readonly isHeld: () => boolean) {}
 
   get(key: Uint8Array): Buffer | undefined {

@@ -74,7 +74,7 @@ export class FaultyDisk implements Disk {
     return Buffer.from(this.find(name).live);
   }
 
-  /** Sets the contents of a file and makes them durable at once. */
+  /** Sets the contents of a file. They are durable immediately, without a sync. */
   put(name: string, bytes: Uint8Array): void {
     const contents: Contents = { live: Buffer.from(bytes), durable: Buffer.from(bytes), dirty: [] };
     this.live.set(name, contents);

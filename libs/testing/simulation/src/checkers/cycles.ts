@@ -12,7 +12,7 @@ const KINDS = [
   { name: 'G2', mask: ww | wr | rw, one: false },
 ] as const;
 
-/** Three searches of `findCycles`. The first search ignores the order of operations in time. */
+/** Ordering edges that `findCycles` includes in each of its three passes: none, process order, then both process and real-time order. */
 const TIMES = [
   { suffix: '', mask: 0 },
   { suffix: '-process', mask: process },
@@ -23,8 +23,8 @@ const TIMES = [
 const STARTS_MAX = 64;
 
 /**
- * Finds cycles in a dependency graph. Reports one short cycle of the worst kind for each strongly connected component.
- * @param nodes operations; the operation at index n belongs to graph node n. The other graph nodes are barriers (see `addTimeEdges`).
+ * Finds cycles in a dependency graph. For each strongly connected component, reports one short cycle that shows the most severe anomaly.
+ * @param nodes operations, indexed by graph node. Graph nodes beyond this list are time barriers (see `addTimeEdges`).
  */
 export function findCycles(graph: DependencyGraph, nodes: readonly Operation<unknown, unknown>[]): Anomaly[] {
   const anomalies: Anomaly[] = [];

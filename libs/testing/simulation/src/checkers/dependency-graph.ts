@@ -2,11 +2,11 @@
 export const EDGE = {
   /** A transaction replaces a value that an earlier transaction wrote. */
   ww: 1,
-  /** A transaction reads a value that an earlier transaction wrote. */
+  /** Write-read dependency: a transaction reads a value that an earlier transaction wrote. */
   wr: 2,
-  /** The first transaction read a version, and the second transaction replaced it. */
+  /** Anti-dependency: the first transaction read a version that the second one overwrote. */
   rw: 4,
-  /** A process issued one transaction before the other. */
+  /** Process order: the same process issued both transactions, one after the other. */
   process: 8,
   /** The first transaction ended before the second began. */
   realtime: 16,

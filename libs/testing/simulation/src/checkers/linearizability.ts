@@ -1,7 +1,7 @@
 import { endOf, type Operation } from './history';
 import { LEGAL, type Verdict } from './verdict';
 
-/** Specification of an object whose operations run one after another. Equal states must always be encoded as the same string. */
+/** Sequential specification of an object, for the linearizability checker. Equal states must always be encoded as the same string. */
 export interface Model<I, O> {
   readonly initial: string;
   /**
@@ -17,7 +17,7 @@ export interface Model<I, O> {
 export const STEPS_MAX = 2_000_000;
 
 /**
- * One possible execution so far: the state that it reached, and a bit mask of the open operations that have taken
+ * One candidate linearization of the history so far: the resulting state, and a bit mask of the pending operations that have already taken
  * effect.
  */
 interface Configuration {
@@ -164,8 +164,8 @@ class Search<I, O> {
 }
 
 /**
- * Set of possible executions. The set omits redundant executions: they reach the same state as another execution, but with additional
- * operations of unknown outcome.
+ * Candidate executions in the linearizability search. An execution is pruned if another one reaches the same state using only a subset of
+ * its unknown-outcome operations.
  */
 class Frontier {
   private readonly cheapest = new Map<

@@ -2,7 +2,7 @@ import { endOf } from './history';
 import { externalReads, type ListOperation } from './list-history';
 import type { Anomaly } from './verdict';
 
-/** One append of a transaction, committed or not. */
+/** List append made by a transaction, whether or not the transaction committed. */
 export interface Append {
   readonly key: string;
   readonly value: number;

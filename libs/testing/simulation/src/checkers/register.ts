@@ -24,7 +24,7 @@ export type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 const ABSENT = '-';
 const holding = (value: string | undefined): string => (value === undefined ? ABSENT : `=${value}`);
 
-/** Sequential behaviour of a register with one key. */
+/** Sequential specification of a single-key register. */
 export const registerModel: Model<RegisterInput, RegisterOutput> = {
   initial: ABSENT,
   step(state, input, output) {

@@ -2,9 +2,9 @@ import { EDGE, type DependencyGraph } from './dependency-graph';
 import { endOf, type Operation } from './history';
 
 /**
- * Adds edges for the order in time. A path leads from operation A to operation B if A ended before B began, or if one client called A
- * before B. Extra graph nodes (barriers) keep the number of edges linear.
- * @param nodes operations; the operation at index n belongs to graph node n
+ * Adds real-time ordering edges to the graph. A path leads from operation A to operation B if A ended before B began, or if one client
+ * called A before B. Extra graph nodes (barriers) keep the number of edges linear.
+ * @param nodes operations, indexed by graph node
  */
 export function addTimeEdges(graph: DependencyGraph, nodes: readonly Operation<unknown, unknown>[]): void {
   const lastOf = new Map<string, number>();

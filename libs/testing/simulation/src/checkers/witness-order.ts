@@ -13,7 +13,7 @@ export type Sight =
   /** Failed compare-and-set of a key. `otherThan` is the expected value; undefined if the operation expected no value. */
   | { readonly key: string; readonly otherThan: string | undefined };
 
-/** Write of a key. An absent value deletes the key. Values are unique for each key over all operations. */
+/** Write to a key. An absent value deletes the key. No two operations write the same value to the same key. */
 export interface Put {
   readonly key: string;
   readonly value?: string;
@@ -21,7 +21,7 @@ export interface Put {
 
 /** Reads and writes that happen atomically: a transaction, or one operation on one key. */
 export interface Atomic {
-  /** Values before the operation's own writes. */
+  /** Values that the operation read before its own writes. */
   readonly reads: readonly Sight[];
   readonly writes: readonly Put[];
 }
@@ -104,8 +104,8 @@ class Replay {
   }
 
   /**
-   * Finds the position of each write with an unknown outcome in the order of all writes. The position is known only if another operation
-   * read the value and its version number. `unknown` contains all other writes.
+   * Places writes whose outcome is unknown in the write order. Such a write can be placed only if another operation read its value and
+   * version. The remaining ones are collected in `unknown`.
    */
   private placeUnknown(operations: readonly AtomicOperation[]): void {
     const versions = new Map<string, bigint>();

@@ -3,7 +3,7 @@ import type { Outcome } from '../history';
 import type { ListOperation, ListStep } from '../list-history';
 
 export type ListDefect =
-  /** A transaction reads a state that is several transactions old. */
+  /** Planted bug: a transaction reads a stale snapshot that misses the last few transactions. */
   | 'stale-snapshot'
   /** One read of a transaction returns a list without the last element. All other reads of this transaction return complete lists. */
   | 'fractured-read'
@@ -11,9 +11,9 @@ export type ListDefect =
   | 'dropped-append'
   /** An append appears twice, as after a retry. */
   | 'doubled-append'
-  /** A read returns the last two elements of a list in the wrong order. */
+  /** Planted bug: a read returns the last two elements of a list in the wrong order. */
   | 'swapped-appends'
-  /** A read returns an append of an aborted transaction. */
+  /** A read returned a value that an aborted transaction had appended. */
   | 'aborted-append';
 
 export interface PlayListOptions {

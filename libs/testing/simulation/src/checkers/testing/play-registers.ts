@@ -3,9 +3,9 @@ import type { Outcome } from '../history';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from '../register';
 
 export type RegisterDefect =
-  /** A read that began after an acknowledged write returns the value before the write. */
+  /** Stale read: a read that began after a write was acknowledged returns the old value. */
   | 'stale-read'
-  /** An acknowledged write never takes effect. */
+  /** Planted bug: an acknowledged write never takes effect. */
   | 'lost-write'
   /** Planted bug: compare-and-set ignores the present value. */
   | 'two-winners';
@@ -28,7 +28,7 @@ export function playRegisters({ seed, clients, operations, unknownPercent, defec
   const history: RegisterOperation[] = [];
   const held = new Map<string, string>();
   const before = new Map<string, string>();
-  /** Keys whose value is certain, because no other operation used the key during its last write. */
+  /** Keys whose value is known for certain, because their last write did not overlap any other operation on the same key. */
   const certain = new Set<string>();
   let revision = 0n;
   let planted = defect === undefined;
@@ -117,7 +117,7 @@ function apart(a: Plan, b: Plan): boolean {
   return end(a) < b.callAt || end(b) < a.callAt;
 }
 
-/** Reports whether the operation after `write` is a read that would certainly show the loss of `write`. */
+/** Reports whether the next operation on the key is a read that is certain to detect a lost `write`. */
 function nextIsRead(plans: readonly Plan[], write: Plan): boolean {
   const later = plans.filter((plan) => plan.input.key === write.input.key && plan.effectAt > write.effectAt);
   const [next] = later.sort((a, b) => a.effectAt - b.effectAt);
