@@ -204,6 +204,15 @@ describe('an HTTP/2 connection', () => {
     expect([ended.mock.calls.length, closed.mock.calls.length]).toEqual([0, 1]);
   });
 
+  it('answers the requests of a client that has announced the end of its connection', () => {
+    const session = new Session();
+    session.open(1);
+    session.send(frame(Frame.goAway, 0, 0, Buffer.alloc(8)));
+    session.open(1);
+    for (const stream of session.streams) stream.end(headerBlock({ ':status': '200' }));
+    expect(session.frames()).toMatchObject([1, 3].map((stream) => ({ type: Frame.headers, stream })));
+  });
+
   it('refuses new streams while it closes, and ends after the open ones', () => {
     const session = new Session();
     session.open(1);
@@ -253,6 +262,33 @@ describe('an HTTP/2 connection', () => {
     session.send(...frames);
     expect(session.error()).toBe(code);
     expect(session.connection.isOver).toBe(true);
+  });
+});
+
+describe('the connection of a client', () => {
+  /** Opens the streams 1 and 3, and receives frames of a server. */
+  function clientAfter(...frames: readonly Buffer[]) {
+    const peer = { address: 'server', commonName: undefined, encrypted: false };
+    const connection = new Http2Connection({ output: () => undefined, peer });
+    const streams = [connection.open(REQUEST), connection.open(REQUEST)];
+    connection.receive(Buffer.concat([frame(Frame.settings, 0, 0), ...frames]));
+    return { isOpen: connection.isOpen, errors: streams.map(({ errorCode }) => errorCode) };
+  }
+
+  it('keeps only the streams that a closing server has accepted', () => {
+    const goAway = frame(Frame.goAway, 0, 0, Buffer.concat([number(1), number(ErrorCode.none)]));
+    expect(clientAfter(goAway)).toEqual({ isOpen: false, errors: [undefined, ErrorCode.refusedStream] });
+  });
+
+  it('ends if the server enables push', () => {
+    expect([0, 1].map((value) => clientAfter(setting(Setting.enablePush, value)).isOpen)).toEqual([true, false]);
+  });
+
+  it('resets a stream whose response headers are small only on the wire', () => {
+    // Each byte 0x90 stands for the field "accept-encoding: gzip, deflate".
+    const block = Buffer.concat([headerBlock({ ':status': '200' }), Buffer.alloc(2_000, 0x90)]);
+    const after = clientAfter(frame(Frame.headers, Flag.endHeaders, 1, block));
+    expect(after).toEqual({ isOpen: true, errors: [ErrorCode.protocol, undefined] });
   });
 });
 

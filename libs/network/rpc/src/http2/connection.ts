@@ -149,6 +149,7 @@ export class Http2Connection implements StreamConnection {
   open(headers: Buffer): Http2Stream {
     this.openedStream += 2;
     const stream = new Http2Stream(this, this.openedStream, NO_HEADERS, this.streamWindow);
+    stream.awaitsResponse = true;
     this.streams.set(stream.id, stream);
     stream.sendHeaders(headers);
     return stream;
@@ -399,6 +400,7 @@ export class Http2Connection implements StreamConnection {
     const stream = this.streams.get(id);
     if (stream === undefined) return; // Sent before the client knew that the stream was closed.
     if (stream.isRead) return this.refuse(id, ErrorCode.streamClosed); // §5.1
+    if (stream.awaitsResponse) return this.refuse(id, ErrorCode.protocol); // §8.1
     const [from, to] = unpadded(bytes, start, end, flags);
     if (!stream.take(bytes.subarray(from, to), end - start)) this.refuse(id, ErrorCode.flowControl);
     else if (flags & Flag.endStream) stream.remoteEnded();
@@ -430,18 +432,7 @@ export class Http2Connection implements StreamConnection {
 
   private decoded(headers: Headers, flags: number, id: number): void {
     const { opened } = this.ports;
-    if (opened === undefined || id <= this.openedStream) {
-      // A response or trailers. The stream may already be closed.
-      const known = this.streams.get(id);
-      if (known === undefined) return;
-      if (known.isRead) return this.refuse(id, ErrorCode.streamClosed); // §5.1
-      // A request has at most one more header block, at its end (§8.1).
-      if (opened !== undefined && !(flags & Flag.endStream && headers.areTrailers))
-        return this.refuse(id, ErrorCode.protocol);
-      known.takeHeaders(headers);
-      if (flags & Flag.endStream) known.remoteEnded();
-      return;
-    }
+    if (opened === undefined || id <= this.openedStream) return this.responseOrTrailers(headers, flags, id);
     this.openedStream = id;
     // A refused stream was certainly not served, so that the client can open it again elsewhere (§8.7).
     if (this.closing || this.streams.size >= this.streamsMax || this.unsentBytes > UNSENT_MAX)
@@ -454,17 +445,35 @@ export class Http2Connection implements StreamConnection {
     if (flags & Flag.endStream) stream.remoteEnded();
   }
 
-  /** Handles a SETTINGS frame (RFC 9113 §6.5). */
+  /** Handles a header block that does not open a stream (§8.1). */
+  private responseOrTrailers(headers: Headers, flags: number, id: number): void {
+    this.active(id);
+    const stream = this.streams.get(id);
+    if (stream === undefined) return; // The other end did not know yet that the stream was closed.
+    if (stream.isRead) return this.refuse(id, ErrorCode.streamClosed); // §5.1
+    const ends = (flags & Flag.endStream) !== 0;
+    const isValid =
+      headers.size <= HEADERS_MAX && (stream.awaitsResponse ? headers.isResponse : ends && headers.areTrailers);
+    // An interim response, such as "100 Continue", only announces the real response.
+    const isInterim = headers.get(':status')?.startsWith('1') === true;
+    if (!isValid || (isInterim && ends)) return this.refuse(id, ErrorCode.protocol);
+    if (!isInterim) stream.takeHeaders(headers);
+    if (ends) stream.remoteEnded();
+  }
+
+  /** §6.5 */
   private settings(bytes: Buffer, start: number, end: number, flags: number, stream: number): void {
     ofConnection(stream);
     if (flags & ACK) return sized(end === start);
     sized((end - start) % 6 === 0);
+    // Only a client may enable push (§6.5.2).
+    const enablePushMax = this.ports.opened === undefined ? 0 : 1;
     let window = this.streamWindow;
     for (let at = start; at < end; at += 6) {
       const [setting, value]: [Setting, number] = [bytes.readUInt16BE(at), bytes.readUInt32BE(at + 2)];
       if (setting === Setting.initialWindowSize) window = value;
       const isWrong =
-        (setting === Setting.enablePush && value > 1) ||
+        (setting === Setting.enablePush && value > enablePushMax) ||
         (setting === Setting.maxFrameSize && (value < PAYLOAD_BYTES_MAX || value >= 2 ** 24));
       if (isWrong) throw new ConnectionError(ErrorCode.protocol, `setting ${setting} cannot be ${value}`);
     }

@@ -3,6 +3,7 @@ import { Duplex } from 'node:stream';
 import fc from 'fast-check';
 import { Http2Connection } from './connection';
 import { headerBlock } from './frames';
+import { HpackDecoder } from './hpack-decoder';
 
 /** Sends requests with node:http2, and returns their headers as decoded by Synod's HPACK decoder. */
 async function throughHttp2(requests: readonly Readonly<Record<string, string>>[]): Promise<Map<string, string>[]> {
@@ -51,4 +52,14 @@ it('decodes what the encoder of node:http2 sends, whatever the headers are', asy
     }),
     { numRuns: 60 },
   );
+});
+
+it('recognises a repeated block by its bytes, until the dynamic table changes', () => {
+  const decoder = new HpackDecoder();
+  const decode = (text: string) => decoder.decode(Buffer.from(text, 'latin1'), 0, text.length);
+  const [addOne, addTwo, newestEntry] = ['\x40\x01a\x03one', '\x40\x01a\x03two', '\xbe'];
+  decode(addOne);
+  expect(decode(newestEntry)).toBe(decode(newestEntry));
+  decode(addTwo);
+  expect(decode(newestEntry).fields).toEqual([['a', 'two']]);
 });

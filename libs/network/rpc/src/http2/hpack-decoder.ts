@@ -1,6 +1,6 @@
 import { STATIC_FIELDS } from './hpack-tables';
 import { huffmanDecoded } from './huffman';
-import { areTrailers, isRequest } from './request-fields';
+import { areTrailers, isRequest, isResponse } from './message-fields';
 
 type Field = readonly [name: string, value: string];
 
@@ -28,6 +28,10 @@ export class Headers {
   /** Whether these headers form a well-formed request. The result is cached. */
   get isRequest(): boolean {
     return (this.request ??= isRequest(this.fields));
+  }
+
+  get isResponse(): boolean {
+    return isResponse(this.fields);
   }
 
   get areTrailers(): boolean {

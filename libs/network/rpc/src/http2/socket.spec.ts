@@ -40,6 +40,22 @@ async function pass(ms: number): Promise<void> {
   }
 }
 
+it('writes all frames of one turn to the socket at once', async () => {
+  const written = jest.fn(() => 0);
+  const { connection } = new Http2Socket(
+    slowConnection(written),
+    (stream) => {
+      stream.sendHeaders(headerBlock({ ':status': 200 }));
+      stream.write(Buffer.from('answer'));
+      stream.end(headerBlock({ 'grpc-status': 0 }));
+    },
+    DEFAULT_RPC_LIMITS,
+  );
+  connection.receive(request());
+  await pass(500);
+  expect(written).toHaveBeenCalledTimes(1);
+});
+
 it('keeps a slow connection while its data leave, and closes it when they no longer do', async () => {
   let delayMs = keepaliveTimeMs;
   const socket = slowConnection(() => delayMs);

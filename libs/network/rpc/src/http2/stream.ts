@@ -68,7 +68,9 @@ export class Http2Stream {
   private remoteIsDone = false;
   private localIsDone = false;
   private isClosed = false;
-  /** Error code with which the stream was reset, if any. */
+  /** Whether this is a client's stream whose response headers have not arrived yet. */
+  awaitsResponse = false;
+  /** Error with which the stream was broken off, if there was one. */
   errorCode: ErrorCode | undefined;
   /** Remaining flow-control window for receiving on this stream, in bytes. */
   private receiveWindow = STREAM_WINDOW;
@@ -176,6 +178,7 @@ export class Http2Stream {
   }
 
   takeHeaders(headers: Headers): void {
+    this.awaitsResponse = false;
     this.reader?.headers?.(headers);
   }
 

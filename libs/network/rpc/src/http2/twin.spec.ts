@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { understoodByNode, understoodByOwn } from '../testing/http2-twin';
-import { frameBytes, type RandomFrame, randomFrames } from '../testing/random-frames';
+import { nodeClient, nodeServer, ownClient, ownServer } from '../testing/http2-twin';
+import { clientFrames, differs, type RandomFrame, serverFrames } from '../testing/random-frames';
 import { Frame } from './frames';
 
 /** Seed and number of runs for the HTTP/2 fuzz test, read from environment variables. `npm run campaign -- http2` raises the number of runs. */
@@ -11,51 +11,57 @@ const HOURS_MS = 12 * 3_600_000;
 const AUTHORITY = ':authority: 127.0.0.1:2379\n';
 const SETTINGS: RandomFrame = { type: Frame.settings, flags: 0, stream: 0, payload: Buffer.alloc(0) };
 
-function conversation(frames: readonly RandomFrame[]): Buffer {
-  return Buffer.concat([SETTINGS, ...frames].map(frameBytes));
-}
+const ENDS = [
+  { end: 'server', randomFrames: clientFrames, understoodByOwn: ownServer, understoodByNode: nodeServer },
+  { end: 'client', randomFrames: serverFrames, understoodByOwn: ownClient, understoodByNode: nodeClient },
+];
 
 // Differences that are intended, beside those in random-frames.ts:
 // - Our layer accepts requests with any `:authority` or none, because etcdctl 3.4 puts a scheme in front.
 // - Our layer ignores `host` and `content-length`. A gRPC server does not need them.
 // - Our layer keeps a field whose value begins or ends with a space. node:http2 drops it.
-// - Our layer rejects a request with invalid characters in a field. node:http2 drops the field.
-describe('our HTTP/2 layer and node:http2', () => {
-  it(
-    'accept the same requests and data, and reject the same errors',
-    async () => {
-      const property = fc.asyncProperty(randomFrames, async (frames) => {
-        const bytes = conversation(frames);
-        const [own, node] = [understoodByOwn(bytes), await understoodByNode(bytes)];
-        // An error may end the connection instead of a stream (RFC 9113 §5.4.2).
-        if (own.error || node.error) expect(own.rejects).toBe(node.rejects);
-        else expect(own).toEqual(node);
-      });
-      await fc.assert(property, { seed, numRuns });
-    },
-    HOURS_MS,
-  );
+// - Our layer rejects a request or response with invalid characters in a field. node:http2 drops the field.
+describe.each(ENDS)(
+  'our HTTP/2 $end and that of node:http2',
+  ({ end, randomFrames, understoodByOwn, understoodByNode }) => {
+    it(
+      'accept the same headers and data, and reject the same errors',
+      async () => {
+        const property = fc.asyncProperty(randomFrames, async (frames) => {
+          const sent = [SETTINGS, ...frames];
+          const [own, node] = [understoodByOwn(sent), await understoodByNode(sent)];
+          // An error may end the connection instead of a stream (RFC 9113 §5.4.2).
+          if (own.error || node.error) expect(own.rejects).toBe(node.rejects);
+          else expect(own).toEqual(node);
+        });
+        await fc.assert(property, { seed, numRuns });
+      },
+      HOURS_MS,
+    );
 
-  it(
-    'understand the same if some bytes are wrong, unless our layer rejects them',
-    async () => {
-      const change = fc.tuple(fc.nat(), fc.nat(), fc.nat(255));
-      const changes = fc.array(change, { minLength: 1, maxLength: 3 });
-      const property = fc.asyncProperty(randomFrames, changes, async (valid, wrong) => {
-        const frames = valid.map((frame) => ({ ...frame, payload: Buffer.from(frame.payload) }));
-        for (const [index, at, byte] of wrong) {
-          const payload = frames[index % frames.length]?.payload;
-          if (payload !== undefined && payload.length > 0) payload[at % payload.length] = byte;
-        }
-        const bytes = conversation(frames);
-        const own = understoodByOwn(bytes);
-        const differs = Object.values(own.requests).some(
-          ({ headers }) => !headers.includes(AUTHORITY) || /^(host|content-length):|: [ \t]|[^:][ \t]$/m.test(headers),
-        );
-        if (!own.rejects && !differs) expect(own).toEqual(await understoodByNode(bytes));
-      });
-      await fc.assert(property, { seed, numRuns });
-    },
-    HOURS_MS,
-  );
-});
+    it(
+      'understand the same if some bytes are wrong, unless our layer rejects them',
+      async () => {
+        const change = fc.tuple(fc.nat(), fc.nat(), fc.nat(255));
+        const changes = fc.array(change, { minLength: 1, maxLength: 3 });
+        const property = fc.asyncProperty(randomFrames, changes, async (valid, wrong) => {
+          const frames = valid.map((frame) => ({ ...frame, payload: Buffer.from(frame.payload) }));
+          for (const [index, at, byte] of wrong) {
+            const payload = frames[index % frames.length]?.payload;
+            if (payload !== undefined && payload.length > 0) payload[at % payload.length] = byte;
+          }
+          const sent = [SETTINGS, ...frames];
+          const own = understoodByOwn(sent);
+          const fieldsDiffer = Object.values(own.messages).some(
+            ({ headers }) =>
+              (end === 'server' && !headers.includes(AUTHORITY)) ||
+              /^(host|content-length):|: [ \t]|[^:][ \t]$/m.test(headers),
+          );
+          if (!own.rejects && !fieldsDiffer && !frames.some(differs)) expect(own).toEqual(await understoodByNode(sent));
+        });
+        await fc.assert(property, { seed, numRuns });
+      },
+      HOURS_MS,
+    );
+  },
+);

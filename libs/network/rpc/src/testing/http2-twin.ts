@@ -1,44 +1,33 @@
-import { createServer, type ServerHttp2Stream } from 'node:http2';
+import { connect, createServer, type Http2Stream as NodeStream } from 'node:http2';
 import { Duplex } from 'node:stream';
 import { Http2Connection } from '../http2/connection';
-import { Frame, FRAME_HEADER_BYTES, PREFACE } from '../http2/frames';
+import { Frame, FRAME_HEADER_BYTES, headerBlock, PREFACE } from '../http2/frames';
+import type { Http2Stream } from '../http2/stream';
+import { frameBytes, type RandomFrame, USUAL_STREAMS } from './random-frames';
 
-/** Result of sending raw bytes to an HTTP/2 server: the requests that it parsed, and whether it rejected anything. */
+/** Everything that a receiver, client or server, understands from the frames of the other end. */
 export interface Understood {
-  /** Whether the server has ended the connection because of an error. */
+  /** Whether the receiver has ended the connection because of an error. */
   readonly error: boolean;
-  /** Whether the server has rejected anything: the connection or a stream. */
+  /** Whether the receiver has rejected anything: the connection or a stream. */
   readonly rejects: boolean;
-  /** Requests by stream id, excluding streams that the server has reset. */
-  readonly requests: Record<number, Request>;
+  /** Requests or responses by the number of their stream, without the streams that were reset. */
+  readonly messages: Record<number, Message>;
 }
 
-interface Request {
-  /** Header fields, one for each line. */
-  readonly headers: string;
+/** Request or response. */
+interface Message {
+  /** Fields of the headers and trailers, one on each line. */
+  headers: string;
   data: string;
   ended: boolean;
 }
 
-/** Payload of the final PING sent to both servers under comparison. Its acknowledgement shows that a server has read all earlier frames. */
+/** Payload of the last frame, a ping. The answer shows that the receiver has read all frames before it. */
 const LAST_PING = Buffer.from('the end.');
+const LAST_FRAME: RandomFrame = { type: Frame.ping, flags: 0, stream: 0, payload: LAST_PING };
 
-export function pingFrame(payload: Buffer): Buffer {
-  return Buffer.concat([Buffer.from([0, 0, 8, Frame.ping, 0, 0, 0, 0, 0]), payload]);
-}
-
-/** Strips a trailing incomplete frame. Otherwise the server would read the test's final PING as part of that frame. */
-function complete(bytes: Buffer): Buffer {
-  let at = 0;
-  while (at + FRAME_HEADER_BYTES <= bytes.length) {
-    const end = at + FRAME_HEADER_BYTES + bytes.readUIntBE(at, 3);
-    if (end > bytes.length) break;
-    at = end;
-  }
-  return bytes.subarray(0, at);
-}
-
-/** Parses the frames from an HTTP/2 server, and records stream resets and connection errors. */
+/** Collects what the receiver answers: resets and the end of the connection. */
 class Output {
   readonly resets = new Set<number>();
   error = false;
@@ -47,6 +36,7 @@ class Output {
 
   add(chunk: Buffer): void {
     let bytes = Buffer.concat([this.rest, chunk]);
+    if (bytes.subarray(0, PREFACE.length).equals(PREFACE)) bytes = bytes.subarray(PREFACE.length);
     for (;;) {
       const size = bytes.length < FRAME_HEADER_BYTES ? Infinity : FRAME_HEADER_BYTES + bytes.readUIntBE(0, 3);
       if (bytes.length < size) break;
@@ -61,75 +51,125 @@ class Output {
   }
 }
 
-function result(requests: Map<number, Request>, { resets, error }: Output): Understood {
-  if (error) return { error, rejects: true, requests: {} };
+function result(messages: Map<number, Message>, { resets, error }: Output): Understood {
+  if (error) return { error, rejects: true, messages: {} };
   return {
     error,
     rejects: resets.size > 0,
-    requests: Object.fromEntries([...requests].filter(([id]) => !resets.has(id))),
+    messages: Object.fromEntries([...messages].filter(([id]) => !resets.has(id))),
   };
 }
 
 function headersText(fields: readonly (readonly [string, string])[]): string {
-  return fields.map(([name, value]) => `${name}: ${value}`).join('\n');
+  return fields.map(([name, value]) => `${name}: ${value}\n`).join('');
 }
 
-/** Feeds frames to Synod's HTTP/2 implementation, and returns how it interpreted them. */
-export function understoodByOwn(frames: Buffer): Understood {
-  const requests = new Map<number, Request>();
-  const connection = new Http2Connection({
-    opened: (stream) => {
-      const request: Request = { headers: headersText(stream.headers.fields), data: '', ended: false };
-      requests.set(stream.id, request);
-      stream.receive({
-        data: (chunk) => (request.data += chunk.toString('latin1')),
-        ended: () => (request.ended = true),
-      });
-      stream.onClosed(() => requests.delete(stream.id));
-    },
-    output: () => undefined,
-    peer: { address: 'client', commonName: undefined, encrypted: false },
+/** Formats headers of node:http2, which lists names and values in turns. */
+function rawHeadersText(raw: readonly string[]): string {
+  return headersText(raw.flatMap((name, at) => (at % 2 === 0 ? [[name, raw[at + 1] ?? ''] as const] : [])));
+}
+
+const OWN_PORTS = { output: () => undefined, peer: { address: 'twin', commonName: undefined, encrypted: false } };
+const REQUEST = { ':method': 'POST', ':scheme': 'http', ':authority': 'twin', ':path': '/a.B/C' };
+
+/** Sends frames to a server of our own HTTP/2 layer. */
+export function ownServer(frames: readonly RandomFrame[]): Understood {
+  const messages = new Map<number, Message>();
+  const connection = new Http2Connection({ ...OWN_PORTS, opened: (stream) => recordOwn(stream, messages) });
+  connection.receive(PREFACE);
+  return feedOwn(connection, frames, messages);
+}
+
+/** Sends frames to a client of our own HTTP/2 layer, after the client has opened `USUAL_STREAMS`. */
+export function ownClient(frames: readonly RandomFrame[]): Understood {
+  const messages = new Map<number, Message>();
+  const connection = new Http2Connection(OWN_PORTS);
+  USUAL_STREAMS.forEach(() => recordOwn(connection.open(headerBlock(REQUEST)), messages));
+  return feedOwn(connection, frames, messages);
+}
+
+function recordOwn(stream: Http2Stream, messages: Map<number, Message>): void {
+  const message: Message = { headers: headersText(stream.headers.fields), data: '', ended: false };
+  messages.set(stream.id, message);
+  stream.receive({
+    headers: ({ fields }) => (message.headers += headersText(fields)),
+    data: (chunk) => (message.data += chunk.toString('latin1')),
+    ended: () => (message.ended = true),
   });
-  connection.receive(Buffer.concat([PREFACE, complete(frames), pingFrame(LAST_PING)]));
+  stream.onClosed(() => messages.delete(stream.id));
+}
+
+function feedOwn(
+  connection: Http2Connection,
+  frames: readonly RandomFrame[],
+  messages: Map<number, Message>,
+): Understood {
+  connection.receive(Buffer.concat([...frames, LAST_FRAME].map(frameBytes)));
   const output = new Output();
   for (const chunk of connection.takeOutput().chunks) output.add(chunk);
-  return result(requests, output);
+  return result(messages, output);
 }
 
 /** Sends frames to a server of node:http2. */
-export async function understoodByNode(frames: Buffer): Promise<Understood> {
-  const requests = new Map<number, Request>();
-  const output = new Output();
-  const server = createServer();
-  server.on('stream', (stream: ServerHttp2Stream, _headers: unknown, _flags: unknown, raw: string[]) => {
-    const fields = raw.flatMap((name, at) => (at % 2 === 0 ? [[name, raw[at + 1] ?? ''] as const] : []));
-    const request: Request = { headers: headersText(fields), data: '', ended: false };
-    if (stream.id !== undefined) requests.set(stream.id, request);
-    stream.on('data', (chunk: Buffer) => (request.data += chunk.toString('latin1')));
-    stream.on('end', () => (request.ended = true));
-    stream.on('error', () => undefined);
-    stream.on('close', () => requests.delete(stream.id ?? 0));
-  });
-  await new Promise<void>((resolve) => {
-    const wire = new Duplex({
-      read: () => undefined,
-      write: (chunk: Buffer, _encoding, done) => {
-        output.add(chunk);
-        if (output.hasAnswered || output.error) resolve();
-        done();
-      },
-      destroy: (_error, done) => {
-        resolve();
-        done(null);
-      },
-    });
+export function nodeServer(frames: readonly RandomFrame[]): Promise<Understood> {
+  return feedNode(frames, (wire, messages) => {
+    const server = createServer();
+    server.on('stream', (stream: NodeStream, _headers: unknown, _flags: unknown, raw: string[]) =>
+      recordNode(stream, raw, messages),
+    );
     server.on('sessionError', () => undefined);
     server.emit('connection', wire);
-    wire.push(Buffer.concat([PREFACE, complete(frames), pingFrame(LAST_PING)]));
+    wire.push(PREFACE);
   });
-  // Let the events of the last data arrive.
-  for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate);
+}
+
+/** Sends frames to a client of node:http2, after the client has opened `USUAL_STREAMS`. */
+export function nodeClient(frames: readonly RandomFrame[]): Promise<Understood> {
+  return feedNode(frames, (wire, messages) => {
+    const session = connect('http://twin', { createConnection: () => wire, settings: { enablePush: false } });
+    session.on('error', () => undefined);
+    USUAL_STREAMS.forEach(() => recordNode(session.request(REQUEST), [], messages));
+  });
+}
+
+function recordNode(stream: NodeStream, first: readonly string[], messages: Map<number, Message>): void {
+  const { id = 0 } = stream;
+  const message: Message = { headers: rawHeadersText(first), data: '', ended: false };
+  messages.set(id, message);
+  for (const event of ['response', 'trailers']) {
+    stream.on(event, (_headers: unknown, _flags: unknown, raw: string[]) => (message.headers += rawHeadersText(raw)));
+  }
+  stream.on('data', (chunk: Buffer) => (message.data += chunk.toString('latin1')));
+  stream.on('end', () => (message.ended = true));
+  stream.on('error', () => undefined);
+  stream.on('close', () => messages.delete(id));
+}
+
+/** Sends frames to node:http2 over a connection in memory. `attach` must start a client or a server on this connection. */
+async function feedNode(
+  frames: readonly RandomFrame[],
+  attach: (wire: Duplex, messages: Map<number, Message>) => void,
+): Promise<Understood> {
+  const messages = new Map<number, Message>();
+  const output = new Output();
+  const wire = new Duplex({
+    read: () => undefined,
+    write: (chunk: Buffer, _encoding, done) => {
+      output.add(chunk);
+      done();
+    },
+  });
+  attach(wire, messages);
+  await settle();
+  wire.push(Buffer.concat([...frames, LAST_FRAME].map(frameBytes)));
+  await settle();
   if (!output.hasAnswered) output.error = true;
-  const understood = result(new Map(requests), output);
+  const understood = structuredClone(result(messages, output));
+  wire.destroy();
   return understood;
+}
+
+/** Waits until node:http2 has written its frames and emitted its events. */
+async function settle(): Promise<void> {
+  for (let turn = 0; turn < 4; turn++) await new Promise(setImmediate);
 }

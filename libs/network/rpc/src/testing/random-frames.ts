@@ -78,6 +78,11 @@ function encoded([name, value]: Field, { literal, usesTable, isCoded }: Form): B
   return Buffer.concat([start, known === 0 ? string(name, isCoded) : Buffer.alloc(0), string(value, isCoded)]);
 }
 
+/** Generates a value in one of `cases` cases, and null in the others. */
+function sometimes<T>(value: fc.Arbitrary<T>, cases: number): fc.Arbitrary<T | null> {
+  return fc.oneof({ weight: cases - 1, arbitrary: fc.constant(null) }, value);
+}
+
 const AUTHORITY: Field = [':authority', '127.0.0.1:2379'];
 const NORMAL: readonly Field[] = [
   [':method', 'POST'],
@@ -95,34 +100,54 @@ const otherValue = fc.oneof(
   fc.stringMatching(/^([!-~]([ -~]{0,20}[!-~])?)?$/),
   fc.constantFrom('0', 'trailers', '\xe4'),
 );
-/** Generator of request headers. Some results have extra, missing or misplaced fields. */
-const fields = fc
+/** Fields of a request. Sometimes there is one too many, one too few, or one in the wrong place. */
+const requestFields = fc
   .tuple(
-    fc.array(fc.tuple(fc.nat(8), fc.tuple(otherName, otherValue)), { maxLength: 2 }),
-    fc.option(fc.constantFrom(...NORMAL.filter((field) => field !== AUTHORITY)), { freq: 6 }),
+    sometimes(fc.array(fc.tuple(fc.nat(8), fc.tuple(otherName, otherValue)), { maxLength: 2 }), 2),
+    sometimes(fc.constantFrom(...NORMAL.filter((field) => field !== AUTHORITY)), 6),
   )
   .map(([others, missing]) => {
     const all = NORMAL.filter((field) => field !== missing);
-    for (const [at, field] of others) all.splice(at, 0, field);
+    for (const [at, field] of others ?? []) all.splice(at, 0, field);
     return all;
   });
-/**
- * Generates an optional extra byte for the end of a header block. The byte is a misplaced table size update, a dynamic table index, or an
- * invalid index.
- */
-const lastByte = fc.option(fc.constantFrom(0x20, 0x3f, 0xbe, 0xbf, 0x80), { freq: 10 });
-const headerBlock = fc
-  .tuple(fields, fc.array(form, { minLength: 8, maxLength: 8 }), lastByte)
-  .map(([all, forms, last]) =>
-    Buffer.concat([
-      ...all.map((field, index) => encoded(field, forms[index] as Form)),
-      Buffer.from(last === null ? [] : [last]),
-    ]),
-  );
+const status = fc.oneof(
+  { weight: 4, arbitrary: fc.constant('200') },
+  fc.constantFrom('100', '101', '103', '404', '502', '099', '20', '2000', 'abc', ''),
+);
+const otherField = sometimes(fc.tuple(fc.nat(3), fc.tuple(otherName, otherValue)), 5);
+/** Sometimes adds a random field at a random place. */
+const withOtherField = (fields: fc.Arbitrary<Field[]>): fc.Arbitrary<Field[]> =>
+  fc
+    .tuple(fields, otherField)
+    .map(([all, other]) => (other === null ? all : [...all.slice(0, other[0]), other[1], ...all.slice(other[0])]));
+const responseFields = withOtherField(
+  status.map((code) => [
+    [':status', code],
+    ['content-type', 'application/grpc'],
+  ]),
+);
+const trailerFields = withOtherField(fc.constant<Field[]>([['grpc-status', '0']]));
+/** Last byte of some blocks: a size update in the wrong place, an entry of the dynamic table, or an entry that does not exist. */
+const lastByte = sometimes(fc.constantFrom(0x20, 0x3f, 0xbe, 0xbf, 0x80), 10);
+const headerBlock = (fields: fc.Arbitrary<Field[]>): fc.Arbitrary<Buffer> =>
+  fc
+    .tuple(fields, fc.array(form, { minLength: 8, maxLength: 8 }), lastByte)
+    .map(([all, forms, last]) =>
+      Buffer.concat([
+        ...all.map((field, index) => encoded(field, forms[index] as Form)),
+        Buffer.from(last === null ? [] : [last]),
+      ]),
+    );
 
-const stream = fc.oneof({ weight: 6, arbitrary: fc.constantFrom(1, 3, 5, 7) }, fc.constantFrom(0, 2, 9, 2 ** 31 - 1));
+/** Streams that most frames belong to. */
+export const USUAL_STREAMS = [1, 3, 5, 7];
+const stream = fc.oneof(
+  { weight: 6, arbitrary: fc.constantFrom(...USUAL_STREAMS) },
+  fc.constantFrom(0, 2, 9, 2 ** 31 - 1),
+);
 const connection = fc.oneof({ weight: 20, arbitrary: fc.constant(0) }, stream);
-const padding = fc.option(fc.nat(20), { freq: 4 });
+const padding = sometimes(fc.nat(20), 4);
 
 /** Adds `bytes` bytes of padding to a frame (RFC 9113 §6.1). Returns the frame unchanged if `bytes` is null. */
 function padded(frame: RandomFrame, bytes: number | null): RandomFrame {
@@ -132,10 +157,9 @@ function padded(frame: RandomFrame, bytes: number | null): RandomFrame {
 }
 
 const endFlag = fc.constantFrom(Flag.none, Flag.endStream);
-/** Header block, either in one frame or split across two. */
-const headers = fc
-  .tuple(stream, headerBlock, endFlag, padding, fc.option(fc.nat(30), { freq: 4 }))
-  .map(([id, block, ends, pad, cut]) => {
+/** A header block in one frame, or cut into two. */
+const headers = (blocks: fc.Arbitrary<Buffer>, end: fc.Arbitrary<Flag> = endFlag): fc.Arbitrary<RandomFrame[]> =>
+  fc.tuple(stream, blocks, end, padding, sometimes(fc.nat(30), 4)).map(([id, block, ends, pad, cut]) => {
     const first = { type: Frame.headers, stream: id, payload: block.subarray(0, cut ?? block.length) };
     if (cut === null) return [padded({ ...first, flags: ends | Flag.endHeaders }, pad)];
     const rest = { type: Frame.continuation, flags: Flag.endHeaders, stream: id, payload: block.subarray(cut) };
@@ -163,39 +187,83 @@ const anything = fc
   .tuple(fc.nat(12), fc.nat(255), stream, bytes(12))
   .map(([type, flags, id, payload]) => [{ type, flags, stream: id, payload }]);
 
+const controls = fc.oneof(
+  control(Frame.ping, fc.constant(Buffer.alloc(8)), connection),
+  control(Frame.settings, setting, connection),
+  control(Frame.windowUpdate, uint32, fc.oneof(connection, stream)),
+  control(Frame.resetStream, uint32),
+  control(Frame.priority, fc.constant(Buffer.from([0, 0, 0, 0, 9]))),
+  anything,
+);
+
+const comparable = (steps: RandomFrame[][]): RandomFrame[] => steps.flat().filter((frame) => !differs(frame));
+
 /** Random frames of a client: requests, data, and frames that control the connection. Most of them are valid. */
-export const randomFrames: fc.Arbitrary<RandomFrame[]> = fc
+export const clientFrames: fc.Arbitrary<RandomFrame[]> = fc
   .array(
     fc.oneof(
-      { weight: 8, arbitrary: headers },
+      { weight: 8, arbitrary: headers(headerBlock(requestFields)) },
       { weight: 6, arbitrary: data },
-      control(Frame.ping, fc.constant(Buffer.alloc(8)), connection),
-      control(Frame.settings, setting, connection),
-      control(Frame.windowUpdate, uint32, fc.oneof(connection, stream)),
-      control(Frame.resetStream, uint32),
-      control(Frame.priority, fc.constant(Buffer.from([0, 0, 0, 0, 9]))),
-      anything,
+      { weight: 6, arbitrary: controls },
     ),
     { minLength: 1, maxLength: 12 },
   )
-  .map((steps) => steps.flat().filter((frame) => !differs(frame)));
+  .map(comparable);
+
+/** Headers, data and trailers in the right order on one stream. */
+const wholeResponse = fc
+  .tuple(
+    fc.constantFrom(...USUAL_STREAMS),
+    headers(headerBlock(responseFields), fc.constant(Flag.none)),
+    fc.array(data, { maxLength: 2 }),
+    headers(headerBlock(trailerFields), fc.constant(Flag.endStream)),
+  )
+  .map(([id, first, chunks, last]) => {
+    const middle = chunks.flat().map((frame) => ({ ...frame, flags: frame.flags & ~Flag.endStream }));
+    return [...first, ...middle, ...last].map((frame) => ({ ...frame, stream: id }));
+  });
+
+/** Random frames of a server: whole responses, parts of responses, and frames that control the connection. */
+export const serverFrames: fc.Arbitrary<RandomFrame[]> = fc
+  .array(
+    fc.oneof(
+      { weight: 4, arbitrary: wholeResponse },
+      { weight: 4, arbitrary: headers(headerBlock(responseFields)) },
+      { weight: 1, arbitrary: headers(headerBlock(trailerFields)) },
+      { weight: 2, arbitrary: data },
+      { weight: 6, arbitrary: controls },
+    ),
+    { minLength: 1, maxLength: 5 },
+  )
+  .map(comparable);
+
+/** Types of extension frames (RFC 7838, RFC 8336). */
+const ALTSVC = 0x0a;
+const ORIGIN = 0x0c;
+/** Ids of the settings ENABLE_CONNECT_PROTOCOL (RFC 8441) and NO_RFC7540_PRIORITIES (RFC 9218). */
+const EXTENSION_SETTINGS = [8, 9];
 
 /**
  * Reports whether our HTTP/2 layer intentionally handles a frame differently from node:http2:
  * - node:http2 rejects empty DATA frames. Our layer limits their number.
- * - node:http2 rejects unsolicited PING and SETTINGS acknowledgements. Our layer ignores them.
- * - After GOAWAY, node:http2 ignores new requests from the client. Our layer serves them.
+ * - node:http2 rejects answers to PING and SETTINGS that it did not ask for. Our layer ignores them.
+ * - node:http2 rejects a stream whose priority depends on itself. Our layer ignores priorities.
+ * - After GOAWAY, node:http2 ignores new requests of the client. Our layer serves them.
+ * - node:http2 checks the frames and settings of some extensions. Our layer ignores them.
  */
-function differs({ type, flags, payload }: RandomFrame): boolean {
+export function differs({ type, flags, stream: id, payload }: RandomFrame): boolean {
   switch (type as Frame) {
     case Frame.data:
       return payload.length === 0 && !(flags & Flag.endStream);
     case Frame.ping:
-    case Frame.settings:
       return (flags & ACK) !== 0;
+    case Frame.settings:
+      return (flags & ACK) !== 0 || payload.some((byte, at) => at % 6 === 1 && EXTENSION_SETTINGS.includes(byte));
+    case Frame.priority:
+      return payload.length === 5 && payload.readUInt32BE() % 2 ** 31 === id;
     case Frame.goAway:
       return true;
     default:
-      return false;
+      return type === ALTSVC || type === ORIGIN;
   }
 }

@@ -1,4 +1,4 @@
-import { isRequest } from './request-fields';
+import { isRequest } from './message-fields';
 
 type Field = readonly [name: string, value: string];
 

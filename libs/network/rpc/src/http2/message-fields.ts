@@ -31,7 +31,12 @@ export function isRequest(fields: readonly Field[]): boolean {
   );
 }
 
-/** Reports whether all fields are valid as HTTP/2 trailers or regular headers. Pseudo-headers and connection-specific headers are invalid. */
+/** Reports whether the fields are those of a well-formed response (RFC 9113 §8.3.2). HTTP/2 has no status 101 (§8.6). */
+export function isResponse([first, ...others]: readonly Field[]): boolean {
+  return first?.[0] === ':status' && /^\d{3}$/.test(first[1]) && first[1] !== '101' && areTrailers(others);
+}
+
+/** Reports whether the fields may follow the data of a request or response, or its pseudo-header fields. */
 export function areTrailers(fields: readonly Field[]): boolean {
   return fields.every(
     ([name, value]) =>
