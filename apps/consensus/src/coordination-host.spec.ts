@@ -27,6 +27,13 @@ describe('a write', () => {
     expect(everything).toMatchObject({ revision: 4n, count: 3n });
   });
 
+  it('shares one proposal with the other writes that the leader receives in the same turn', async () => {
+    const bench = await led();
+    const proposeAll = jest.spyOn(bench.member('n1').group, 'proposeAll');
+    await bench.time.until(Promise.all(['a', 'b', 'c'].map((key) => bench.host.put(put(key, '1'), 'client'))));
+    expect(proposeAll.mock.calls.map(([commands]) => commands.length)).toEqual([3]);
+  });
+
   it('waits for a leader, and fails if there is none for too long', async () => {
     const bench = new ClusterBench(['n1', 'n2']);
     const patient = bench.member('n2').host.put(put('a', '1'), 'client');
@@ -184,6 +191,29 @@ describe('a compaction', () => {
     await bench.time.until(bench.member('n2').host.compact(1_500n, true));
     expect([before, bench.member('n2').store.size]).toEqual([1_502, 4]);
     expect(await bench.time.until(codeOf(bench.host.range(get('a', { revision: 1_499n }))))).toBe('compacted');
+  });
+
+  it('lets the caller wait until its own member has removed the history', async () => {
+    const bench = await led();
+    for (const value of ['1', '2']) await bench.time.until(bench.host.put(put('a', value), 'client'));
+    const { host, group } = bench.member('n2');
+    group.paused = true;
+    const outcome = codeOf(host.compact(3n, true));
+    await bench.time.advance(10_000_000);
+    expect(await outcome).toBe('timed-out-apply');
+  });
+
+  it('lets the caller wait beyond the time limit of requests, as long as it makes progress', async () => {
+    const bench = await led(['n1']);
+    for (let index = 0; index < 3_500; index++) void bench.host.put(put('a', '1'), 'client');
+    await bench.time.advance(1_000);
+    // Delay each of the four steps by three seconds.
+    const { group } = bench.member('n1');
+    const propose = group.propose.bind(group);
+    group.propose = (command) => new Promise((resolve) => bench.time.after(3_000_000, () => resolve(propose(command))));
+    const outcome = codeOf(bench.host.compact(3_500n, true));
+    await bench.time.advance(15_000_000);
+    expect(await outcome).toBe('done');
   });
 
   it('continues under the next leader', async () => {

@@ -31,7 +31,6 @@ import { resultOf } from './requests/result-of';
 import { SnapshotViews } from './snapshot/snapshot-views';
 import { checkAuthCommand, type AuthCommand } from './state/auth/auth-commands';
 import type { AuthSpace } from './state/auth/auth-space';
-import { compactionPending } from './state/compaction';
 import { EtcdError } from './state/errors';
 import type { KeySpace } from './state/key-space';
 import { readRange, readTxn, type Refused } from './state/read';
@@ -44,7 +43,7 @@ import {
   type Revision,
   type TxnRequest,
 } from './state/requests';
-import type { ApplyResult, DeleteRangeResult, PutResult, RangeResult, TxnResult } from './state/results';
+import type { ApplyResult, DeleteRangeResult, PutResult, RangeResult, TxnResult, VersionPlace } from './state/results';
 import type { EtcdStateMachine } from './state/state-machine';
 import { Watches } from './watch/watches';
 
@@ -235,7 +234,7 @@ export class CoordinationHost {
    */
   async compact(revision: Revision, physical: boolean, caller: Caller = 'client'): Promise<Revision> {
     const result = resultOf('compacted', await this.proposals.propose({ kind: 'compact', revision }, caller));
-    if (physical) await this.waits.until(() => !compactionPending(this.machine.keySpace, this.options.store));
+    if (physical) await this.historyRemoved(revision);
     return result.revision;
   }
 
@@ -288,6 +287,15 @@ export class CoordinationHost {
         throw new EtcdError('bad-leader-transferee');
       case 'not-transferred':
         throw new EtcdError('leader-transfer-timed-out');
+    }
+  }
+
+  /** Waits until this member has removed the history before a revision. The time limit applies to each step of the removal. */
+  private async historyRemoved(revision: Revision): Promise<void> {
+    const progress = (): VersionPlace => this.machine.keySpace.meta(this.options.store).removedBefore;
+    while (progress().revision < revision) {
+      const before = progress();
+      await this.waits.until(() => progress().revision !== before.revision || progress().sub !== before.sub);
     }
   }
 
