@@ -315,6 +315,14 @@ it('a member with a corrupt store is detected and named', async () => {
     }
   });
   await store.close();
+
+  // With the initial check, the member ends before it opens the port for clients.
+  wrong?.start([...flags, '--experimental-initial-corrupt-check']);
+  await expect(wrong?.logged('"message":"listening"')).rejects.toThrow();
+  expect(await wrong?.ended()).toBe(1);
+  expect(wrong?.log).toContain('the keys of this member differ from those of n2, n3 at revision');
+
+  // Without the initial check, the member starts, and the leader finds the difference later.
   wrong?.start([...flags, '--repair-from-peers=false']);
   await wrong?.ready();
   const alarms = async () => (await call(sound, MAINTENANCE.Alarm, { action: 'GET' })).alarms;

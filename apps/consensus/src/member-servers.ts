@@ -3,11 +3,13 @@ import type { Transport } from '@synod/runtime';
 import { type Metrics, openTls, type ServiceLog, StatusServer } from '@synod/service-kit';
 import type { ConsensusConfig } from './config/config';
 import type { Listener } from './config/listeners';
+import type { MemberHashes } from './health/initial-check';
 import type { ConsensusNode } from './node';
 import { etcdPages } from './services/etcd-pages';
 import { Passwords } from './auth/passwords';
 import { addEtcdServices } from './services/etcd-services';
 import { addJsonRoutes } from './services/json-routes';
+import { memberHashes, serveHashes } from './services/member-hashes';
 
 /** Maximum time that the service waits for unfinished calls before it stops. */
 const DRAIN_MS = 1_000;
@@ -76,6 +78,12 @@ export class MemberServers {
     const { http, peers } = this.config;
     for (const { address, tls } of http) await this.status.listen(address, tls ? this.clientTls : undefined);
     for (const { address, tls } of peers.listeners) await this.peers.listen(address, tls ? this.peerTls : undefined);
+  }
+
+  /** Lets the other members ask for the hash of this member's keys. Returns the functions that ask for their hashes. */
+  exchangeHashes(node: ConsensusNode): MemberHashes {
+    serveHashes(this.peers, node);
+    return memberHashes(this.channels[0], node);
   }
 
   /** Starts the server for clients. Until `setReady` is called, the health service reports that this member does not serve. */

@@ -16,6 +16,7 @@ import { nodeSettings } from './config/node-settings';
 import { createCertificate } from './config/own-certificate';
 import { DATA_FOLDER } from './data-format';
 import { diskLatencies, exposeAsEtcd } from './health/etcd-metrics';
+import { checkInitialState } from './health/initial-check';
 import { LeaderChanges } from './health/leader-changes';
 import { exposeNode } from './health/node-metrics';
 import { NodeStorage } from './health/node-storage';
@@ -74,8 +75,14 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
     failed: end,
   });
   const { host, coordination, cluster } = node;
-  repair.membership = node.membership;
+  const hasEarlierState = storage.identity.joined;
   await data.join(cluster.clusterId);
+  const hashes = servers.exchangeHashes(node);
+  if (config.initialCorruptCheck && hasEarlierState) {
+    servers.obstacle = () => 'comparing the keys with those of the other members';
+    await checkInitialState(hashes, ports);
+  }
+  repair.membership = node.membership;
   node.tasks.add(new ClusterPlanner({ ...ports, coordination }, { ...config, clusterId: cluster.clusterId }));
   const leaderChanges = new LeaderChanges(ports.timers, () => host.group.status().leader);
   exposeNode(metrics, node, repair);

@@ -88,6 +88,7 @@ export function readConfig(given: ConfigSources) {
     diskReserveBytes: values.diskReserveBytes,
     /** Time between two comparisons of the members' states. */
     stateCheckUs: values.experimentalCorruptCheckTime || values.stateCheckSeconds * 1_000_000,
+    initialCorruptCheck: values.initialCorruptCheck,
     retention: retentionOf(read),
     authToken: tokensOf(read),
     jsonGateway: values.enableGrpcGateway,

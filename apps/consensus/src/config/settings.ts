@@ -331,9 +331,9 @@ export const SETTINGS = {
     'experimentalCorruptCheckTime',
     duration('the same as a duration; 0: --state-check-seconds'),
   ),
-  experimentalInitialCorruptCheck: etcd(
-    'experimentalInitialCorruptCheck',
-    switchSetting('always on: each start checks the log and the store, and the members compare their states later'),
+  initialCorruptCheck: etcd(
+    ['initialCorruptCheck', 'experimentalInitialCorruptCheck'],
+    switchSetting('before serving clients, compare the keys with those of the other members; end if they differ'),
   ),
   repairFromPeers: switchSetting('replace a corrupt log or store with data from the other members', {
     default: true,

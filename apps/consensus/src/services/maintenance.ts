@@ -10,7 +10,7 @@ import { ALARM_NAMES } from './encode';
 import type { ServedMember } from './member';
 import { streamSnapshot } from './snapshot-stream';
 
-export function maintenanceService(member: ServedMember): ServiceHandlers<'etcdserverpb.Maintenance'> {
+export function maintenanceService(member: ServedMember): Required<ServiceHandlers<'etcdserverpb.Maintenance'>> {
   const { header, host } = member;
   return {
     Status: (_, context) => member.answer(context, () => statusOf(member)),

@@ -1,0 +1,68 @@
+import type { NodeId } from '@synod/groups';
+import { type Clock, type Log, SynodError } from '@synod/runtime';
+import type { HistoryHash } from '../snapshot/snapshot-hash';
+import type { Revision } from '../state/requests';
+
+export type PeerHash = Pick<HistoryHash, 'hash' | 'compacted'>;
+
+/** Sources of the hashes that `checkInitialState` compares. */
+export interface MemberHashes {
+  /** Names of the other members. */
+  readonly peers: readonly NodeId[];
+  /** Hashes this member's keys and their history. */
+  own(): Promise<HistoryHash>;
+  /**
+   * Asks another member for the hash of its keys and their history, up to a revision.
+   * @throws {SynodError} if the member does not answer, or does not have the revision
+   */
+  ofPeer(peer: NodeId, revision: Revision, timeoutUs: number): Promise<PeerHash>;
+}
+
+/** Time to wait for another member's hash, in addition to twice the time that this member's own hash took. */
+const ANSWER_US = 3_000_000;
+
+/**
+ * Compares this member's keys with those of the other members (`--initial-corrupt-check`). Skips each member that cannot be compared, so
+ * that a cluster can start one member at a time.
+ * Source: etcd, `CheckInitialHashKV`.
+ * Differs from etcd: a member that agrees with a majority passes, so that one corrupt member cannot keep the others from starting.
+ * @throws {SynodError} `corrupt` if another member has a different hash, and no majority has this member's hash
+ */
+export async function checkInitialState(
+  hashes: MemberHashes,
+  { clock, log }: { readonly clock: Clock; readonly log: Log },
+): Promise<void> {
+  const { peers } = hashes;
+  if (peers.length === 0) return;
+  const startUs = clock.monotonicUs();
+  const own = await hashes.own();
+  const timeoutUs = ANSWER_US + 2 * (clock.monotonicUs() - startUs);
+
+  const compare = async (peer: NodeId): Promise<'equal' | 'different' | 'skipped'> => {
+    let reason: string;
+    try {
+      const { hash, compacted } = await hashes.ofPeer(peer, own.revision, timeoutUs);
+      if (compacted === own.compacted) return hash === own.hash ? 'equal' : 'different';
+      reason = 'its history is compacted at another revision';
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      reason = error.message;
+    }
+    log.warn('the initial corruption check skips a member', { member: peer, reason });
+    return 'skipped';
+  };
+  const results = await Promise.all(peers.map(compare));
+  const equal = peers.filter((_, index) => results[index] === 'equal');
+  const different = peers.filter((_, index) => results[index] === 'different');
+
+  if (different.length > 0) {
+    const difference = `the keys of this member differ from those of ${different.join(', ')} at revision ${own.revision}`;
+    const hasMajority = equal.length + 1 > (peers.length + 1) / 2;
+    if (!hasMajority) {
+      const advice = 'if the other members agree ("etcdctl endpoint hashkv"), start this one with an empty data folder';
+      throw new SynodError('corrupt', `the initial corruption check failed: ${difference}; ${advice}`);
+    }
+    log.warn(`${difference}; a majority agrees with this member`);
+  }
+  log.info('the initial corruption check passed', { revision: own.revision, equal: equal.join() });
+}
