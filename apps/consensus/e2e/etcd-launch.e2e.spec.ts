@@ -227,6 +227,7 @@ describe("three members started with etcd's flags alone", () => {
       expect(await etcdctl.persist('get', 'a')).toBe('a\n1\n');
       expect((await etcdctl.output('member', 'list')).match(/, started, n\d, /g)).toHaveLength(3);
       expect((await etcdctl.output('endpoint', 'health', '--cluster')).match(/is healthy/g)).toHaveLength(3);
+      expect((await etcdctl.output('endpoint', 'status', '--cluster')).match(/^http:/gm)).toHaveLength(3);
     });
   });
 

@@ -153,6 +153,21 @@ describe("etcd's own flags", () => {
     });
   });
 
+  it('the initial corruption check is off, unless one of its two flags is given', () => {
+    const given = [[], ['--initial-corrupt-check'], ['--experimental-initial-corrupt-check=true']];
+    expect(given.map((flags) => read(flags).initialCorruptCheck)).toEqual([false, true, true]);
+  });
+
+  it.each([
+    '--listen-metrics-urls=',
+    '--auto-compaction-mode=',
+    '--auto-compaction-retention=',
+    '--snapshot-count=0',
+    '--auth-token-ttl=0',
+  ])('%s means the default, as with etcd', (flag) => {
+    expect(read([flag])).toEqual(read([]));
+  });
+
   it('flags restrict HTTP requests', () => {
     expect(read([])).toMatchObject({ jsonGateway: true, httpAccess: {} });
     const flags = ['--enable-grpc-gateway=false', '--host-whitelist=localhost,db', '--cors=*'];

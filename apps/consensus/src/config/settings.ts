@@ -131,6 +131,13 @@ function etcd<S extends z.ZodType>(names: string | readonly string[], schema: S)
   return { schema, aliases: [names].flat().map((name) => ({ name, variablePrefix: 'ETCD_' })) };
 }
 
+/** Returns a setting that uses its default if its value is `unset`. etcd reads an empty text or 0 in this way for some flags. */
+function defaultIf<S extends z.ZodType>(unset: '' | '0', schema: S) {
+  const withoutUnset = (value: unknown): unknown => (String(value) === unset ? undefined : value);
+  const { description = '' } = schema instanceof z.ZodOptional ? (schema.unwrap() as z.ZodType) : schema;
+  return z.preprocess(withoutUnset, schema).describe(description);
+}
+
 const loopback = (port: number): Endpoint => ({ scheme: undefined, address: `127.0.0.1:${port}` });
 const NO_DISCOVERY = 'there is no discovery of members: list them in --initial-cluster';
 
@@ -193,7 +200,7 @@ export const SETTINGS = {
   ),
   httpListen: etcd(
     'listenMetricsUrls',
-    endpointsSetting('further addresses of /metrics, /health and /version, besides --listen').optional(),
+    defaultIf('', endpointsSetting('further addresses of /metrics, /health and /version, besides --listen').optional()),
   ),
   insecureListen: insecureListenSetting(),
 
@@ -271,11 +278,14 @@ export const SETTINGS = {
 
   snapshotCount: etcd(
     'snapshotCount',
-    countSetting('log entries to keep for slow members; a member further behind gets a snapshot', {
-      min: 1,
-      max: 1_000_000_000,
-      default: DEFAULT_LOG_LIMITS.tailInstances,
-    }),
+    defaultIf(
+      '0',
+      countSetting('log entries to keep for slow members; a member further behind gets a snapshot', {
+        min: 1,
+        max: 1_000_000_000,
+        default: DEFAULT_LOG_LIMITS.tailInstances,
+      }),
+    ),
   ),
   logSegmentBytes: countSetting('size of a log file in bytes; a few files are kept', {
     min: 1 << 16,
@@ -292,16 +302,22 @@ export const SETTINGS = {
   ),
   autoCompactionMode: etcd(
     'autoCompactionMode',
-    z
-      .enum(['periodic', 'revision'], { error: 'periodic or revision' })
-      .default('periodic')
-      .describe('periodic: keep history by time; revision: keep a number of revisions'),
+    defaultIf(
+      '',
+      z
+        .enum(['periodic', 'revision'], { error: 'periodic or revision' })
+        .default('periodic')
+        .describe('periodic: keep history by time; revision: keep a number of revisions'),
+    ),
   ),
-  autoCompactionRetention: etcd('autoCompactionRetention', retention),
+  autoCompactionRetention: etcd('autoCompactionRetention', defaultIf('', retention)),
   authToken: etcd('authToken', authToken),
   authTokenTtl: etcd(
     'authTokenTtl',
-    countSetting('seconds until an unused simple token expires', { min: 1, max: 2 ** 32, default: 300 }),
+    defaultIf(
+      '0',
+      countSetting('seconds until an unused simple token expires', { min: 1, max: 2 ** 32, default: 300 }),
+    ),
   ),
   bcryptCost: etcd(
     'bcryptCost',
