@@ -15,7 +15,7 @@ export function declarations(sources, names) {
     for (const { messageText } of diagnostics ?? []) {
       throw new Error(`${file}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`);
     }
-    return outputText.replaceAll(/^(import|export) [^;]*? from [^;]*;\n/gm, '').replaceAll(/^export \{\};\n/gm, '');
+    return outputText.replaceAll(/^(import|export) .* from ['"].*;\n/gm, '').replaceAll(/^export \{\};\n/gm, '');
   });
   const text = parts.join('\n');
   for (const name of names) {

@@ -1,7 +1,8 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { finished, freePorts, LoggedProcess, type RunOptions, WORKSPACE } from '@synod/harness';
+import { finished, freePortBase, freePorts, LoggedProcess, type RunOptions, WORKSPACE } from '@synod/harness';
+import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
 const SIZE_MAX_MB = 80;
@@ -61,10 +62,12 @@ beforeAll(async () => {
   writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }\n');
   await run('npm', [...NPM_INSTALL, `./${tarball}`]);
   program('longest-line.ts', job);
-  const [port = 0] = await freePorts(1);
+  const portBase = await freePortBase((base) =>
+    planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
+  );
   cluster = new LoggedProcess('synod', {
     program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
-    flags: ['up', '--single', '--json', '--port-base', String(20_000 + (port % 10_000))],
+    flags: ['up', '--single', '--json', '--port-base', String(portBase)],
     folder,
   });
   const ready = JSON.parse(await cluster.logged('"ready":true')) as { consensus: string[] };
