@@ -8,7 +8,13 @@ import type { ReplicaRecord } from './records';
 export type Input =
   | { readonly kind: 'receive'; readonly from: ReplicaId; readonly message: Message }
   /** Asks the replica to propose a batch of commands. Exactly one `settled` effect with the same `token` reports the result. */
-  | { readonly kind: 'propose'; readonly token: number; readonly value: Value }
+  | {
+      readonly kind: 'propose';
+      readonly token: number;
+      readonly value: Value;
+      /** If present, the proposal is rejected unless the replica still leads with this ballot (invariant `proposed-in-its-term`). */
+      readonly ballot?: Ballot | undefined;
+    }
   /** Asks the replica to propose a new configuration. Exactly one `settled` effect with the same `token` reports the result. */
   | { readonly kind: 'change'; readonly token: number; readonly configuration: Configuration }
   /** Requests a linearizable read. Exactly one `settled` effect with the same `token` reports the result. */

@@ -41,6 +41,14 @@ describe('a replica', () => {
       expect(group.replica(1)).toMatchObject({ role: 'follower', needsTicks: false });
     });
 
+    it('rejects a proposal that was made during its previous leadership', () => {
+      const group = new Group(3).elect(1);
+      group.receive(1, 2, { kind: 'take-over', ballot: ballot('2.2') });
+      expect(group.replica(1).role).toBe('candidate');
+      const { settled } = group.step(1, { kind: 'propose', token: 99, value: value('x'), ballot: ballot('1.1') });
+      expect(settled).toEqual([{ token: 99, outcome: 'not-leader' }]);
+    });
+
     it('campaigns above every ballot that it has seen, and logs its ballot before the prepare', () => {
       const group = new Group(3);
       group.receive(1, 2, { kind: 'nack', ballot: ballot('1.1'), promised: ballot('8.2') });

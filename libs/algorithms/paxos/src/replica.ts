@@ -122,7 +122,7 @@ export class Replica {
         if (this.acceptsMessage(input.from, input.message)) this.receive(input.from, input.message);
         break;
       case 'propose':
-        if (this.current.kind === 'follower') this.outbox.settle({ token: input.token, outcome: 'not-leader' });
+        if (!this.mayPropose(input.ballot)) this.outbox.settle({ token: input.token, outcome: 'not-leader' });
         else {
           invariant(changeIn(input.value) === undefined, 'changes-come-as-changes');
           this.requests.propose(input.token, input.value);
@@ -244,6 +244,10 @@ export class Replica {
   private acceptsMessage(from: ReplicaId, message: Message): boolean {
     if (this.membership.acceptsFrom(from)) return true;
     return message.kind === 'take-over' && compareBallots(message.ballot, this.promised) === 0;
+  }
+
+  private mayPropose(ballot: Ballot | undefined): boolean {
+    return ballot === undefined ? this.current.kind !== 'follower' : this.leadershipIn(ballot) !== undefined;
   }
 
   private receive(from: ReplicaId, message: Message): void {

@@ -356,7 +356,9 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
       () => `${batch.bytes}`,
     );
     this.proposals.set(this.nextToken, batch);
-    this.inputs.push({ kind: 'propose', token: this.nextToken++, value: batch.commands });
+    // Earlier inputs of this turn may depose the leader and start its next campaign. The commands must not carry over into that term.
+    const ballot = this.replica.role === 'leader' ? this.replica.leaderBallot : undefined;
+    this.inputs.push({ kind: 'propose', token: this.nextToken++, value: batch.commands, ballot });
     this.batch = { commands: [], proposers: [], bytes: 0 };
   }
 
