@@ -1,4 +1,4 @@
-import { Routing, ShardRouter, SnapshotReader, TimestampClient } from '@synod/client';
+import { DirectClient, Routing, ShardRouter, TimestampClient } from '@synod/client';
 import { type Coordination, type FoundedCluster, Registration, type ShardPlacement } from '@synod/metadata';
 import {
   type Cancel,
@@ -80,7 +80,7 @@ export class StorageNode {
   readonly routing: Routing;
   readonly timestamps: TimestampClient;
   readonly router: ShardRouter;
-  readonly reader: SnapshotReader;
+  readonly direct: DirectClient;
   private readonly registration: Registration;
   private readonly hosts = new Map<ShardId, ShardHost>();
   private readonly local: LocalFirstRouter;
@@ -95,7 +95,7 @@ export class StorageNode {
     this.routing = new Routing({ ...ports, coordination });
     this.timestamps = new TimestampClient(ports, () => this.oracleAddresses());
     this.router = new ShardRouter(ports, this.routing);
-    this.reader = new SnapshotReader(this.routing, this.router);
+    this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
     this.local = new LocalFirstRouter(this.hosts, this.router);
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
@@ -231,11 +231,9 @@ export class StorageNode {
   }
 
   private addShard(shard: ShardId, bootstrap: GroupBootstrap, preferred: boolean): void {
-    const { store, ports, shardOptions } = this.options;
+    const { ports, shardOptions } = this.options;
     const host = new ShardHost({
       shard,
-      prefix: prefixOf(shard),
-      store,
       ports,
       timestamps: this.timestamps,
       router: this.local,

@@ -1,5 +1,5 @@
 import { MemoryCluster } from '@synod/client/testing';
-import { SnapshotReader } from '@synod/client';
+import type { storageV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import { storageService } from './service';
 import { onePhaseOf } from './testing/requests';
@@ -8,8 +8,8 @@ const context = { remainingMs: 5_000 } as CallContext;
 
 async function served() {
   const cluster = new MemoryCluster();
-  const { routing, router, timestamps } = cluster.client();
-  const desk = { nodeId: 's1', routing, router, reader: new SnapshotReader(routing, router), timestamps };
+  const { routing, router, timestamps, direct } = cluster.client();
+  const desk = { nodeId: 's1', routing, router, direct, timestamps };
   const statuses = () => [
     {
       shard: 3,
@@ -26,8 +26,9 @@ async function served() {
       } as const,
     },
   ];
-  const { Get, Scan, Status } = storageService({ ...desk, statuses });
-  if (Get === undefined || Scan === undefined || Status === undefined) throw new Error('a call is not served');
+  const { Get, Mutate, Scan, Status } = storageService({ ...desk, statuses });
+  if (Get === undefined || Mutate === undefined || Scan === undefined || Status === undefined)
+    throw new Error('a call is not served');
   await cluster.time.until(routing.ready());
   for (const key of ['a/1', 'a/2', 'a/3', 'b']) {
     const shard = routing.shardOf(Buffer.from(key));
@@ -47,7 +48,8 @@ async function served() {
         context,
       ),
     );
-  return { until, scan, get: (key: string) => until(Get({ key: Buffer.from(key) }, context)), status: Status };
+  const mutate = (mutations: storageV1.Mutation__Output[]) => until(Mutate({ mutations }, context));
+  return { until, scan, mutate, get: (key: string) => until(Get({ key: Buffer.from(key) }, context)), status: Status };
 }
 
 it('reads a key wherever it lives, with the version as a string', async () => {
@@ -87,5 +89,26 @@ it('shows the replicas of this node', async () => {
         memberNodeIds: ['s1'],
       },
     ],
+  });
+});
+
+describe('Mutate', () => {
+  const put = (key: string) => ({ key: Buffer.from(key), change: 'put', put: Buffer.from('new') }) as const;
+
+  it('forwards each mutation to its shard, and returns the new versions', async () => {
+    const { mutate, get } = await served();
+    const { results } = await mutate([put('a/1'), { key: Buffer.from('b'), change: 'delete' }]);
+    const [a, b] = [await get('a/1'), await get('b')];
+    expect([a.value?.toString(), b.value]).toEqual(['new', undefined]);
+    expect(results).toMatchObject([a, b].map(({ version }) => ({ written: true, version })));
+  });
+
+  it.each([
+    [put(''), 'mutations[1].key is empty'],
+    [{ key: Buffer.from('k') }, 'mutations[1] needs one of put'],
+  ])('changes nothing if one mutation is malformed', async (malformed, message) => {
+    const { mutate, get } = await served();
+    await expect(mutate([put('b'), malformed])).rejects.toThrow(message);
+    expect((await get('b')).value?.toString()).toBe('of b');
   });
 });

@@ -1,16 +1,23 @@
-import { type Routing, scanShards, type ShardRouter, type SnapshotReader } from '@synod/client';
-import { checkKey, checkTimestamp, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
+import { type DirectClient, type Mutated, type Routing, scanShards, type ShardRouter } from '@synod/client';
+import {
+  checkKey,
+  checkMutations,
+  checkTimestamp,
+  mutationFromWire,
+  SCAN_ROWS_MAX,
+  type storageV1,
+} from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
 import { prefixEnd, successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 
 /** The parts of a storage node that `storageService` uses. */
-export interface ThinClientDesk {
+export interface ServedNode {
   readonly nodeId: string;
   readonly routing: Routing;
   readonly router: ShardRouter;
-  readonly reader: SnapshotReader;
+  readonly direct: DirectClient;
   readonly timestamps: { next(): Promise<Timestamp> };
   statuses(): readonly { readonly shard: ShardId; readonly status: GroupStatus }[];
 }
@@ -20,35 +27,50 @@ const SCAN_ROWS_DEFAULT = 1_000;
 const TIMEOUT_US_MAX = 10_000_000;
 
 /** Serves unary gRPC calls for simple clients such as grpcurl. Every node accepts calls for all keys. Other clients use a stream instead. */
-export function storageService(desk: ThinClientDesk): ServiceHandlers<'synod.storage.v1.Storage'> {
+export function storageService(node: ServedNode): ServiceHandlers<'synod.storage.v1.Storage'> {
   return {
     Get: async ({ key }, { remainingMs }) => {
       checkKey(key, 'key');
-      const [found] = await desk.reader.read([key], await desk.timestamps.next(), timeoutUs(remainingMs));
-      const version = (found?.version ?? 0n).toString();
-      return found?.value === undefined ? { version } : { value: found.value, version };
+      const { value, version } = await node.direct.get(key, timeoutUs(remainingMs));
+      return value === undefined ? { version: version.toString() } : { value, version: version.toString() };
+    },
+    Mutate: async (request, { remainingMs }) => {
+      const mutations = request.mutations.map(mutationFromWire);
+      checkMutations(mutations);
+      const running = mutations.map((mutation) => node.direct.mutate(mutation, timeoutUs(remainingMs)));
+      return { results: (await Promise.allSettled(running)).map(mutationResult) };
     },
     Scan: async ({ prefix, limit, after, readTs: asked }, { remainingMs }) => {
       const rowsMax = limit === 0 ? SCAN_ROWS_DEFAULT : limit;
       if (rowsMax > SCAN_ROWS_MAX)
         throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
-      const { shardCount } = await desk.routing.ready();
-      const readTs = asked === '0' ? await desk.timestamps.next() : BigInt(asked);
+      const { shardCount } = await node.routing.ready();
+      const readTs = asked === '0' ? await node.timestamps.next() : BigInt(asked);
       checkTimestamp(readTs, 'read_ts');
       const range = {
         start: after.length === 0 ? prefix : successor(after),
         end: prefixEnd(prefix) ?? Buffer.alloc(0),
       };
       const options = { limit: rowsMax, readTs, timeoutUs: timeoutUs(remainingMs) };
-      const { rows, more } = await scanShards(desk.router, shardCount, range, options);
+      const { rows, more } = await scanShards(node.router, shardCount, range, options);
       const shown = rows.map(({ key, value, version }) => ({ key, value, version: version.toString() }));
       return { rows: shown, more, readTs: readTs.toString() };
     },
     Status: () => ({
-      nodeId: desk.nodeId,
-      replicas: desk.statuses().map(({ shard, status }) => replicaStatus(shard, status)),
+      nodeId: node.nodeId,
+      replicas: node.statuses().map(({ shard, status }) => replicaStatus(shard, status)),
     }),
   };
+}
+
+function mutationResult(settled: PromiseSettledResult<Mutated>): storageV1.MutationResult {
+  if (settled.status === 'fulfilled') {
+    const { outcome, ts, number } = settled.value;
+    return outcome === 'written' ? { written: true, version: ts.toString(), number } : { written: false };
+  }
+  const error: unknown = settled.reason;
+  if (!(error instanceof SynodError)) throw error;
+  return { written: false, error: { kind: error.kind, message: error.message } };
 }
 
 function replicaStatus(shard: ShardId, status: GroupStatus): storageV1.ReplicaStatus {

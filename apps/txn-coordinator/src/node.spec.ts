@@ -98,7 +98,7 @@ async function balances({ cluster, client }: ReturnType<typeof bench>): Promise<
 describe('commit', () => {
   it('takes one round when the anchor shard holds every key', async () => {
     const { cluster, client, asked } = bench();
-    await cluster.time.until(client.kv.put(firstKey, 'v'));
+    await cluster.time.until(client.transaction(async (txn) => txn.put(firstKey, 'v')));
     expect(asked.map(({ kind }) => kind)).toContain('commit-one-phase');
     expect(asked.map(({ kind }) => kind)).not.toContain('prepare');
     await cluster.time.advance(1_000_000);
@@ -442,7 +442,7 @@ describe('a thin client', () => {
   it('is told of a conflict, with nothing written', async () => {
     const { cluster, thin, name, client } = await begun();
     await cluster.time.until(thin.get(name, key));
-    await cluster.time.until(client.kv.put(firstKey, 'theirs'));
+    await cluster.time.until(client.transaction(async (txn) => txn.put(firstKey, 'theirs')));
     thin.put(name, key, Buffer.from('mine'));
     await expect(cluster.time.until(thin.commit(name))).rejects.toMatchObject({ kind: 'conflict' });
     expect(String(await cluster.time.until(client.kv.get(firstKey)))).toBe('theirs');

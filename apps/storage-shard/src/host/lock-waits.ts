@@ -1,39 +1,45 @@
 import { SynodError, type Timers } from '@synod/runtime';
-import { isOlder, type Key, type TxnAttempt } from '@synod/two-phase-commit';
+import { isOlder, type Key, type Lock, type TxnAttempt } from '@synod/two-phase-commit';
+import type { LockTable } from '../state/lock-table';
+import type { Leadership } from './leadership';
+import type { Recovery } from './recovery';
 
 interface Waiter {
   readonly key: Key;
-  /** Transaction attempt that waits for the key; undefined if the waiting request is a read. */
+  /** Transaction attempt that waits for the key; undefined for a read or a mutation. */
   readonly attempt: TxnAttempt | undefined;
-  readonly settle: (how: 'woken' | 'timeout') => void;
+  readonly settle: () => void;
   readonly fail: (error: SynodError) => void;
 }
 
-/**
- * Queue of the requests that wait until the latch or lock on a key is released. A woken request must check the key again, because another
- * request may have locked it.
- */
-export class KeyWaiters {
+/** Maximum pause before a blocked request checks its key again. */
+const LOOK_AGAIN_US = 50_000;
+
+/** Queues of requests that wait for locked keys. A woken request must check its key again, because the key may still be locked. */
+export class LockWaits {
   private readonly waiting = new Map<Key, Set<Waiter>>();
   private count = 0;
 
   constructor(
+    private readonly locks: LockTable,
+    private readonly leadership: Leadership,
+    private readonly recovery: Recovery,
     private readonly timers: Timers,
     private readonly waitersMax: number,
   ) {}
 
   /**
-   * Waits until the latch or lock on a key is released.
-   * @returns `woken`, or `timeout` after `timeoutUs`
-   * @throws {SynodError} `overloaded` if too many requests are waiting; any error that is passed to `fail` during the wait
+   * Waits briefly for a lock to be released. Starts recovery if the lock is old, because its coordinator may have died.
+   * @throws {SynodError} `overloaded` if too many requests are waiting; `not-leader`
    */
-  wait(key: Key, attempt: TxnAttempt | undefined, timeoutUs: number): Promise<'woken' | 'timeout'> {
-    if (this.count >= this.waitersMax) {
-      return Promise.reject(
-        new SynodError('overloaded', `${this.waitersMax} requests wait for keys of this shard; back off`),
-      );
-    }
+  wait(key: Key, lock: Lock, attempt: TxnAttempt | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
+      this.leadership.current();
+      if (this.locks.prepared(lock.txn)?.lock !== lock) return resolve();
+      if (this.count >= this.waitersMax) {
+        throw new SynodError('overloaded', `${this.waitersMax} requests wait for keys of this shard; back off`);
+      }
+      void this.recovery.settle(lock);
       const leave = (): void => {
         cancel();
         this.remove(waiter);
@@ -41,24 +47,24 @@ export class KeyWaiters {
       const waiter: Waiter = {
         key,
         attempt,
-        settle: (how) => {
+        settle: () => {
           leave();
-          resolve(how);
+          resolve();
         },
         fail: (error) => {
           leave();
           reject(error);
         },
       };
-      const cancel = this.timers.after(timeoutUs, () => waiter.settle('timeout'));
+      const cancel = this.timers.after(LOOK_AGAIN_US, waiter.settle);
       this.add(waiter);
     });
   }
 
-  /** Wakes the requests that wait for these keys. For each key, reads are woken first, then transactions by age, oldest first. */
+  /** Wakes the requests that wait for these keys. For each key, reads and mutations come first, then transactions by age, oldest first. */
   wake(keys: Iterable<Key>): void {
     for (const key of keys) {
-      for (const waiter of [...(this.waiting.get(key) ?? [])].sort(oldestFirst)) waiter.settle('woken');
+      for (const waiter of [...(this.waiting.get(key) ?? [])].sort(oldestFirst)) waiter.settle();
     }
   }
 

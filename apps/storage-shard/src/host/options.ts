@@ -13,6 +13,8 @@ export interface ShardHostOptions {
   readonly sweepAfterUs: number;
   /** Age of a lock after which the coordinator is presumed dead. Must be longer than a normal commit takes. */
   readonly expireAfterUs: number;
+  /** Time after which the shard may forget an idle session. Must be much longer than a client keeps repeating a request. */
+  readonly sessionRetentionMs: number;
   /** Maximum number of writes in progress. Further writes fail with `overloaded`. */
   readonly writesInflightMax: number;
   /** Maximum number of requests that wait for keys. Further requests fail with `overloaded`. */
@@ -27,6 +29,7 @@ export const DEFAULT_SHARD_OPTIONS: ShardHostOptions = {
   askAfterUs: 20_000,
   sweepAfterUs: 1_000_000,
   expireAfterUs: 5_000_000,
+  sessionRetentionMs: 600_000,
   writesInflightMax: 1_024,
   waitersMax: 2_048,
   sweepMax: 128,

@@ -4,10 +4,10 @@ import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 /** The leader of a shard uses this interface to get timestamps from the timestamp oracle. */
 export interface TimestampSource {
   /**
-   * Returns a timestamp that is higher than all timestamps issued before this call.
+   * Reserves `count` consecutive timestamps and returns the first. They are higher than all timestamps issued before this call.
    * @throws {SynodError} `unavailable` or `outcome-unknown` if no timestamp arrived
    */
-  next(): Promise<Timestamp>;
+  next(count: number): Promise<Timestamp>;
 }
 
 /** The leader of a shard uses this interface to send a request to the leader of any shard. The receiver may be on this node or on another node. */

@@ -1,59 +1,66 @@
-import { type StorageRequest, type StorageResponse, TRANSACTION_BYTES_MAX } from '@synod/messages';
+import { type NewestValue, type StorageRequest, type StorageResponse, TRANSACTION_BYTES_MAX } from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { ScanPage } from '@synod/store';
 import { type Key, type Lock, type Timestamp, txnName } from '@synod/two-phase-commit';
 import { keyText, printableKey } from '../state/key-text';
-import type { ShardRows } from '../state/shard-rows';
-import type { KeyWaiters } from './key-waiters';
-import type { Latches } from './latches';
+import type { ShardStateMachine } from '../state/shard-state-machine';
 import type { Leadership } from './leadership';
+import type { LockWaits } from './lock-waits';
 import type { ShardHostOptions } from './options';
-import type { Recovery } from './recovery';
+import type { Sequencer } from './sequencer';
 
-type Read = StorageRequest & { kind: 'read' };
-type Scan = StorageRequest & { kind: 'scan' };
+type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 
-/** Unfinished write that blocks a read. `lock` is undefined until the write is prepared. */
-interface Blocker {
-  readonly key: Key;
-  readonly lock: Lock | undefined;
-}
-
-/** Maximum pause before a blocked read is tried again. */
-const LOOK_AGAIN_MAX_US = 250_000;
+/** Size at which the response to a `get` ends, in bytes. The client asks again for the remaining keys. */
+const GET_BYTES_MAX = 1 << 20;
 
 /**
- * Serves reads at a given timestamp on the shard's leader. A read waits while an unfinished write may still commit at or below the read's
- * timestamp.
+ * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: a read waits for every write that requested its timestamp before
+ * the read arrived. A read never waits for later writes, so writers cannot starve it.
  */
 export class ShardReads {
   constructor(
-    private readonly rows: ShardRows,
+    private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
-    private readonly latches: Latches,
-    private readonly waiters: KeyWaiters,
-    private readonly recovery: Recovery,
+    private readonly sequencer: Sequencer,
+    private readonly waits: LockWaits,
     private readonly options: ShardHostOptions,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {}
+
+  /** Reads the newest value of each key, without asking the oracle. Each key is a separate linearizable read. */
+  async get({ keys, wait }: Request<'get'>): Promise<StorageResponse> {
+    const names = keys.map(keyText);
+    await this.catchUp((latched) => names.some((name) => latched.has(name)));
+    const { highestTs } = this.state;
+    if (wait) await this.waitForIntents(names, highestTs);
+    const values: NewestValue[] = [];
+    let bytes = 0;
+    for (const key of keys) {
+      const locked = this.intentAtOrBelow(names[values.length] as Key, highestTs) !== undefined;
+      const found = locked ? undefined : this.state.rows.newest(key);
+      values.push(locked ? 'locked' : (found ?? NEVER_WRITTEN));
+      bytes += found?.value?.length ?? 0;
+      if (bytes >= GET_BYTES_MAX) break;
+    }
+    return { kind: 'got', values };
+  }
 
   /**
    * Reads several keys at one timestamp.
    * @throws {SynodError} `not-leader`; `unavailable` if a conflicting transaction stayed undecided for too long
    */
-  async read({ keys, readTs }: Read): Promise<StorageResponse> {
-    await this.unblocked(() => this.keyBlockers(keys, readTs));
+  async read({ keys, readTs }: Request<'read'>): Promise<StorageResponse> {
+    const names = keys.map(keyText);
+    await this.catchUp((latched) => names.some((key) => latched.has(key)));
+    await this.waitForIntents(names, readTs);
     let bytes = 0;
     const values = keys.map((key) => {
-      const found = this.rows.readAt(key, readTs);
-      bytes += found?.value?.length ?? 0;
-      return { value: found?.value, version: found?.version ?? 0n };
+      const found = this.state.rows.readAt(key, readTs) ?? NEVER_WRITTEN;
+      bytes += found.value?.length ?? 0;
+      if (bytes <= TRANSACTION_BYTES_MAX) return found;
+      throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
     });
-    if (bytes > TRANSACTION_BYTES_MAX)
-      throw new SynodError(
-        'invalid-argument',
-        `keys hold ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX} are read at once`,
-      );
     return { kind: 'read', values };
   }
 
@@ -61,83 +68,71 @@ export class ShardReads {
    * Returns up to `limit` existing keys from the beginning of a range, with their values. If the response has `more: true`, the caller
    * continues with a scan that starts after the last returned key. An empty `end` means no upper limit.
    */
-  async scan({ start, end, limit, readTs }: Scan): Promise<StorageResponse> {
+  async scan({ start, end, limit, readTs }: Request<'scan'>): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
-    let from = start;
-    for (;;) {
-      const page = await this.unblockedPage(from, stop, limit, readTs);
+    for (let from = start; ;) {
+      const page = await this.page(from, stop, limit, readTs);
       const more = page.resume !== undefined;
       if (page.resume === undefined || page.entries.length > 0) return { kind: 'scan', rows: page.entries, more };
       from = page.resume;
     }
   }
 
-  private async unblockedPage(
-    start: Buffer,
-    end: Buffer | undefined,
-    limit: number,
-    readTs: Timestamp,
-  ): Promise<ScanPage> {
-    let page: ScanPage = { entries: [], resume: undefined };
-    await this.unblocked(() => {
-      page = this.rows.page(start, end, readTs, limit);
-      // Only writes to keys of this page can block the page.
-      return this.rangeBlockers(start, page.resume ?? end, readTs);
-    });
-    return page;
+  private async page(start: Buffer, end: Buffer | undefined, limit: number, readTs: Timestamp): Promise<ScanPage> {
+    await this.catchUp((latched) => keysIn(latched, start, end).length > 0);
+    for (;;) {
+      const page = this.state.rows.page(start, end, readTs, limit);
+      // Intents beyond this page do not block it.
+      const locked = keysIn(this.state.locks.keysWithIntents(), start, page.resume ?? end);
+      if (locked.every((key) => this.intentAtOrBelow(key, readTs) === undefined)) return page;
+      await this.waitForIntents(locked, readTs);
+    }
   }
 
   /**
-   * Waits until no write blocks the read, and this replica has confirmed that it leads. The caller must read the store immediately, without
-   * another `await`.
+   * Waits until this replica has applied all earlier writes to the keys of a read, including the writes of other leaders.
+   * @param overlaps reports whether the read needs one of the latched keys
    */
-  private async unblocked(blockers: () => readonly Blocker[]): Promise<void> {
-    const giveUpUs = this.ports.clock.monotonicUs() + this.options.readWaitUs;
-    let lookAgainUs = this.options.askAfterUs;
-    for (;;) {
-      await this.leadership.barrier();
-      const blocking = blockers();
-      if (blocking.length === 0) return;
-      const [first] = blocking as readonly [Blocker];
-      if (this.ports.clock.monotonicUs() >= giveUpUs) throw inDoubtTooLong(first);
-      this.ports.probes.sometimes(first.lock === undefined ? 'read-met-latch' : 'read-met-intent');
-      const locks = new Map(blocking.flatMap(({ lock }) => (lock === undefined ? [] : [[txnName(lock.txn), lock]])));
-      const settled = await Promise.all([...locks.values()].map((lock) => this.recovery.settle(lock)));
-      if (settled.includes(true)) continue;
-      this.leadership.current();
-      await this.waiters.wait(first.key, undefined, lookAgainUs);
-      lookAgainUs = Math.min(lookAgainUs * 2, LOOK_AGAIN_MAX_US);
+  private async catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean): Promise<void> {
+    const { latch } = this.sequencer;
+    if (latch !== undefined && overlaps(latch.keys)) {
+      this.ports.probes.sometimes('read-met-latch');
+      await latch.released;
+    }
+    await this.leadership.barrier();
+  }
+
+  /** Waits for the transactions that write one of these keys and may commit at or below `readTs`. */
+  private async waitForIntents(keys: readonly Key[], readTs: Timestamp): Promise<void> {
+    const { clock, probes } = this.ports;
+    const giveUpUs = clock.monotonicUs() + this.options.readWaitUs;
+    for (const key of keys) {
+      for (let lock = this.intentAtOrBelow(key, readTs); lock !== undefined; lock = this.intentAtOrBelow(key, readTs)) {
+        if (clock.monotonicUs() >= giveUpUs) throw inDoubtTooLong(key, lock);
+        probes.sometimes('read-met-intent');
+        await this.waits.wait(key, lock, undefined);
+      }
     }
   }
 
-  private keyBlockers(keys: readonly Buffer[], readTs: Timestamp): Blocker[] {
-    const blockers: Blocker[] = [];
-    for (const bytes of keys) {
-      const key = keyText(bytes);
-      const lock = this.rows.intent(key);
-      if (this.latches.blocksRead(key)) blockers.push({ key, lock: undefined });
-      if (lock !== undefined && mayCommitBelow(lock, readTs)) blockers.push({ key, lock });
-    }
-    return blockers;
-  }
-
-  private rangeBlockers(start: Buffer, end: Buffer | undefined, readTs: Timestamp): Blocker[] {
-    const blockers: Blocker[] = [];
-    const latched = this.latches.blocksScan(keyText(start), end === undefined ? undefined : keyText(end));
-    if (latched !== undefined) blockers.push({ key: latched, lock: undefined });
-    for (const { key, lock } of this.rows.intentsIn(start, end)) {
-      if (mayCommitBelow(lock, readTs)) blockers.push({ key, lock });
-    }
-    return blockers;
+  private intentAtOrBelow(key: Key, readTs: Timestamp): Lock | undefined {
+    const lock = this.state.locks.intent(key);
+    return lock !== undefined && mayCommitBelow(lock, readTs) ? lock : undefined;
   }
 }
+
+const NEVER_WRITTEN = { value: undefined, version: 0n } as const;
 
 /** Reports whether the lock's transaction may commit at or below `readTs`. */
 function mayCommitBelow(lock: Lock, readTs: Timestamp): boolean {
   return lock.prepTs <= readTs;
 }
 
-function inDoubtTooLong({ key, lock }: Blocker): SynodError {
-  const who = lock === undefined ? 'a transaction that is being prepared' : `transaction ${txnName(lock.txn)}`;
-  return new SynodError('unavailable', `key ${printableKey(key)} waits for ${who}; try again`);
+function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Key[] {
+  const [from, to] = [keyText(start), end === undefined ? undefined : keyText(end)];
+  return [...keys].filter((key) => key >= from && (to === undefined || key < to));
+}
+
+function inDoubtTooLong(key: Key, { txn }: Lock): SynodError {
+  return new SynodError('unavailable', `key ${printableKey(key)} waits for transaction ${txnName(txn)}; try again`);
 }

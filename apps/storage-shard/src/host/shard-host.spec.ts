@@ -12,6 +12,7 @@ import {
   scanOf,
 } from '../testing/requests';
 import { ShardBench } from '../testing/shard-bench';
+import { watch } from '../testing/watch';
 
 const SECOND_US = 1_000_000;
 
@@ -19,20 +20,6 @@ const SECOND_US = 1_000_000;
 function texts(response: StorageResponse): (string | undefined)[] {
   if (response.kind !== 'read') throw new Error(response.kind);
   return response.values.map(({ value }) => value?.toString());
-}
-
-/** Returns an object that shows whether a promise has settled, and with which result. */
-function watch<T>(promise: Promise<T>): { done: boolean; value: T | undefined; error: unknown } {
-  const seen: { done: boolean; value: T | undefined; error: unknown } = {
-    done: false,
-    value: undefined,
-    error: undefined,
-  };
-  promise.then(
-    (value) => Object.assign(seen, { done: true, value }),
-    (error: unknown) => Object.assign(seen, { done: true, error }),
-  );
-  return seen;
 }
 
 describe('one phase', () => {
@@ -297,21 +284,13 @@ describe('conflicts', () => {
     expect(older.value).toMatchObject({ kind: 'conflict' });
   });
 
-  it('waits for latches as for locks', async () => {
+  it('of two prepares in one log entry, the younger dies at the lock of the older', async () => {
     const bench = new ShardBench(1);
-    bench.oracleHeld = true;
-    const first = bench.send(onePhaseOf(0, { txn: 'young', priority: 2n, writes: { '0/a': 'y' } }));
-    await bench.time.settle();
-    const older = watch(bench.send(onePhaseOf(0, { txn: 'old', priority: 1n, writes: { '0/a': 'x' } })));
-    const younger = watch(bench.send(onePhaseOf(0, { txn: 'younger', priority: 3n, writes: { '0/a': 'z' } })));
-    await bench.time.settle();
-    expect(younger.value).toMatchObject({ kind: 'conflict' });
-    expect(older.done).toBe(false);
-    bench.releaseOracle();
-    await bench.time.until(first);
-    await bench.time.advance(1_000);
-    expect(older.value).toMatchObject({ kind: 'record', record: { state: 'committed' } });
-    expect(texts(await bench.ask(readOf(0, ['0/a'], bench.now())))).toEqual(['x']);
+    const older = bench.send(prepareOf(0, { txn: 'old', priority: 1n, writes: { '0/a': 'x' } }));
+    const younger = bench.send(prepareOf(0, { txn: 'young', priority: 2n, writes: { '0/a': 'y' } }));
+    const answers = await bench.time.until(Promise.all([older, younger]));
+    expect(answers.map(({ kind }) => kind)).toEqual(['prepared', 'conflict']);
+    expect(bench.group(0).instance).toBe(1);
   });
 
   it('gives up an earlier attempt of the same transaction when the next one comes', async () => {

@@ -1,8 +1,10 @@
 import { unreachable } from '@synod/invariant';
 import {
   checkAttemptNumber,
+  checkBatchLength,
   checkHandle,
   checkKey,
+  checkMutations,
   checkTimestamp,
   checkTransaction,
   SCAN_ROWS_MAX,
@@ -10,27 +12,24 @@ import {
   type StorageResponse,
   TRANSACTION_KEYS_MAX,
 } from '@synod/messages';
-import type { Group, NodeId, StateMachine } from '@synod/groups';
-import { type Clock, type Log, type Probes, type StoreReader, SynodError, type Timers } from '@synod/runtime';
+import type { Group, NodeId } from '@synod/groups';
+import { type Clock, type Log, type Probes, SynodError, type Timers } from '@synod/runtime';
 import type { Decision, ShardId, TxnHandle } from '@synod/two-phase-commit';
 import { printableKey, keyText } from '../state/key-text';
-import { ShardRows } from '../state/shard-rows';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
 import { InDoubt } from './in-doubt';
-import { KeyWaiters } from './key-waiters';
-import { Latches } from './latches';
 import { Leadership } from './leadership';
+import { LockWaits } from './lock-waits';
+import { ShardMutations } from './mutations';
 import { DEFAULT_SHARD_OPTIONS, type ShardHostOptions } from './options';
 import type { ShardRouter, TimestampSource } from './ports';
+import { ShardPrepares } from './prepares';
 import { ShardReads } from './reads';
 import { Recovery } from './recovery';
-import { ShardWrites } from './writes';
+import { Sequencer } from './sequencer';
 
 export interface ShardHostParts {
   readonly shard: ShardId;
-  /** Prefix of all keys of the shard in the node's store. */
-  readonly prefix: Buffer;
-  readonly store: StoreReader;
   readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log; readonly probes: Probes };
   readonly timestamps: TimestampSource;
   readonly router: ShardRouter;
@@ -43,36 +42,32 @@ export interface ShardHostParts {
 
 /** Replica of one shard on this node. Only the leader handles requests. */
 export class ShardHost {
-  readonly stateMachine: StateMachine<ShardResult>;
+  readonly stateMachine: ShardStateMachine;
   private readonly options: ShardHostOptions;
-  private readonly rows: ShardRows;
   private readonly leadership: Leadership;
-  private readonly latches = new Latches();
-  private readonly waiters: KeyWaiters;
+  private readonly sequencer: Sequencer;
   private readonly inDoubt: InDoubt;
   private readonly recovery: Recovery;
+  private readonly waits: LockWaits;
   private readonly reads: ShardReads;
-  private readonly writes: ShardWrites;
+  private readonly mutations: ShardMutations;
+  private readonly prepares: ShardPrepares;
+  private writesInflight = 0;
 
   constructor(private readonly parts: ShardHostParts) {
-    const { shard, prefix, store, ports, router, timestamps, addressOf } = parts;
+    const { shard, ports, router, timestamps, addressOf } = parts;
     this.options = { ...DEFAULT_SHARD_OPTIONS, ...parts.options };
-    this.rows = new ShardRows(store, prefix);
-    // After a snapshot was loaded, only `rows` must change: the snapshot has a new key prefix. Latches and waiting requests exist only on
-    // the leader, and a leader never loads a snapshot.
-    this.stateMachine = new ShardStateMachine(
-      shard,
-      prefix,
-      (event) => this.locksChanged(event),
-      (moved) => this.rows.moveTo(moved),
-    );
+    this.stateMachine = new ShardStateMachine(shard, (event) => this.locksChanged(event));
     this.leadership = new Leadership(`shard ${shard}`, addressOf);
-    this.waiters = new KeyWaiters(ports.timers, this.options.waitersMax);
     this.inDoubt = new InDoubt(ports.clock);
-    const { rows, leadership, latches, waiters, inDoubt, options } = this;
+    const { stateMachine: state, leadership, inDoubt, options } = this;
+    this.sequencer = new Sequencer(leadership, timestamps, ports);
     this.recovery = new Recovery(leadership, inDoubt, router, options, ports);
-    this.reads = new ShardReads(rows, leadership, latches, waiters, this.recovery, options, ports);
-    this.writes = new ShardWrites(rows, leadership, latches, waiters, this.recovery, timestamps, options, ports);
+    this.waits = new LockWaits(state.locks, leadership, this.recovery, ports.timers, options.waitersMax);
+    const { sequencer, recovery, waits } = this;
+    this.reads = new ShardReads(state, leadership, sequencer, waits, options, ports);
+    this.mutations = new ShardMutations(state.locks, sequencer, waits, options, ports);
+    this.prepares = new ShardPrepares(state, sequencer, waits, recovery, options, ports);
   }
 
   get leads(): boolean {
@@ -92,10 +87,10 @@ export class ShardHost {
   leadershipChanged(leads: boolean): void {
     this.leadership.changed(leads);
     // Everything that belongs to the old leadership is invalid now. Waiting requests fail, because another leader may already serve.
-    this.latches.clear();
+    this.sequencer.releaseLatch();
     this.inDoubt.clear();
-    if (leads) for (const { lock } of this.rows.allPrepared()) this.inDoubt.add(lock);
-    else this.waiters.fail(this.leadership.notLeader());
+    if (leads) for (const { lock } of this.stateMachine.locks.all()) this.inDoubt.add(lock);
+    else this.waits.fail(this.leadership.notLeader());
   }
 
   /**
@@ -104,10 +99,19 @@ export class ShardHost {
    */
   async handle(request: StorageRequest): Promise<StorageResponse> {
     switch (request.kind) {
+      case 'get':
+        checkBatchLength(request.keys, 'keys');
+        this.checkKeys(request.keys);
+        return this.reads.get(request);
+      case 'mutate':
+        checkTimestamp(request.session, 'session');
+        checkMutations(request.mutations);
+        request.mutations.forEach(({ key }, index) => this.checkOwn(key, 'mutations', index));
+        return this.admit(() => this.mutations.mutate(request));
       case 'read':
         if (request.keys.length > TRANSACTION_KEYS_MAX)
           throw new SynodError('invalid-argument', `keys are ${request.keys.length}: at most ${TRANSACTION_KEYS_MAX}`);
-        request.keys.forEach((key, index) => this.checkOwn(key, `keys[${index}]`));
+        this.checkKeys(request.keys);
         checkTimestamp(request.readTs, 'readTs');
         return this.reads.read(request);
       case 'scan':
@@ -118,10 +122,10 @@ export class ShardHost {
       case 'prepare':
       case 'commit-one-phase':
         checkTransaction(request);
-        request.reads.forEach(({ key }, index) => this.checkOwn(key, `reads[${index}].key`));
-        request.writes.forEach(({ key }, index) => this.checkOwn(key, `writes[${index}].key`));
+        request.reads.forEach(({ key }, index) => this.checkOwn(key, 'reads', index));
+        request.writes.forEach(({ key }, index) => this.checkOwn(key, 'writes', index));
         if (request.kind === 'commit-one-phase') this.checkAnchor(request.attempt.txn.anchor);
-        return this.writes.write(request);
+        return this.admit(() => this.prepares.prepare(request));
       case 'decide':
         return this.decide(request);
       case 'status':
@@ -146,6 +150,20 @@ export class ShardHost {
     }
   }
 
+  /** Runs a write if this replica leads and has room for it. */
+  private async admit(write: () => Promise<StorageResponse>): Promise<StorageResponse> {
+    this.leadership.current();
+    if (this.writesInflight >= this.options.writesInflightMax) {
+      throw new SynodError('overloaded', `${this.writesInflight} writes to this shard are in progress; back off`);
+    }
+    this.writesInflight++;
+    try {
+      return await write();
+    } finally {
+      this.writesInflight--;
+    }
+  }
+
   private async decide({ txn, proposal, participants }: StorageRequest & { kind: 'decide' }): Promise<StorageResponse> {
     checkHandle(txn);
     this.checkAnchor(txn.anchor);
@@ -160,7 +178,7 @@ export class ShardHost {
     checkHandle(txn);
     this.checkAnchor(txn.anchor);
     await this.leadership.barrier();
-    return { kind: 'record', record: this.rows.decision(txn) };
+    return { kind: 'record', record: this.stateMachine.rows.decision(txn) };
   }
 
   private async resolve({ txn, outcome }: StorageRequest & { kind: 'resolve' }): Promise<StorageResponse> {
@@ -174,9 +192,9 @@ export class ShardHost {
 
   /** Reports whether the transaction has already ended at this shard with this outcome. If so, the decision needs no new log entry. */
   private alreadyEnded(txn: TxnHandle, outcome: Decision): boolean {
-    const state = this.rows.participation(txn);
+    const state = this.stateMachine.rows.participation(txn);
     if (state.phase === 'prepared') return false;
-    const known = state.phase === 'working' ? this.rows.decision(txn) : { ...state, state: state.phase };
+    const known = state.phase === 'working' ? this.stateMachine.rows.decision(txn) : { ...state, state: state.phase };
     return known.state === outcome.state && known.attempt >= outcome.attempt;
   }
 
@@ -188,20 +206,27 @@ export class ShardHost {
         return;
       case 'released':
         this.inDoubt.remove(event.txn);
-        this.waiters.wake(event.keys);
+        this.waits.wake(event.keys);
         return;
       default:
         unreachable(event);
     }
   }
 
-  private checkOwn(key: Buffer, field: string): void {
-    checkKey(key, field);
+  /** Checks that this shard is responsible for a key. */
+  private checkOwn(key: Buffer, list: string, index: number): void {
     if (this.parts.owns(key)) return;
     throw new SynodError(
       'wrong-shard',
-      `${field} ${printableKey(keyText(key))} does not belong to shard ${this.parts.shard}`,
+      `${list}[${index}] ${printableKey(keyText(key))} does not belong to shard ${this.parts.shard}`,
     );
+  }
+
+  private checkKeys(keys: readonly Buffer[]): void {
+    keys.forEach((key, index) => {
+      checkKey(key, `keys[${index}]`);
+      this.checkOwn(key, 'keys', index);
+    });
   }
 
   private checkAnchor(anchor: ShardId): void {

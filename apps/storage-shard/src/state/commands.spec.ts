@@ -69,7 +69,7 @@ describe('commands', () => {
       txn,
       outcome: { state: 'committed', attempt: 2, commitTs: 258n },
     });
-    expect(resolve.toString('hex')).toBe('04000102030405060708090a0b0c0d0e0f000701000000020000000000000102');
+    expect(resolve.toString('hex')).toBe('08000102030405060708090a0b0c0d0e0f000701000000020000000000000102');
     const prepare = encodeCommand({
       kind: 'prepare',
       prepTs: 5n,
@@ -84,11 +84,14 @@ describe('commands', () => {
     });
     expect(prepare.toString('hex')).toBe(
       [
-        '01' + '0000000000000005',
+        '05' + '0000000000000005',
         '000102030405060708090a0b0c0d0e0f' + '0007' + '00000001' + '0000000000000003',
         '00000001' + '0001' + '72' + '0000000000000002',
         '00000002' + '0001' + '77' + '01' + '00000001' + '78' + '0001' + '64' + '00',
       ].join(''),
     );
+    // Release 0.1 wrote the same fields behind other first bytes.
+    expect(decodeCommand(Buffer.from(resolve).fill(4, 0, 1))).toEqual(decodeCommand(resolve));
+    expect(decodeCommand(Buffer.from(prepare).fill(1, 0, 1))).toEqual(decodeCommand(prepare));
   });
 });

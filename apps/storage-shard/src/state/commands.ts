@@ -1,4 +1,5 @@
 import { unreachable } from '@synod/invariant';
+import type { Mutation, MutationBatch } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { Decision, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
 import { keyBytes, keyText } from './key-text';
@@ -19,6 +20,13 @@ import {
 
 /** Command in the log of a shard. */
 export type ShardCommand =
+  | {
+      readonly kind: 'mutate';
+      readonly batch: MutationBatch;
+      readonly firstTs: Timestamp;
+      /** Expiry threshold for idle sessions. The leader puts it into the log, so that replicas need no clock. */
+      readonly sessionFloor: Timestamp;
+    }
   | { readonly kind: 'prepare'; readonly work: Work<Value>; readonly prepTs: Timestamp }
   | { readonly kind: 'commit-one-phase'; readonly work: Work<Value>; readonly commitTs: Timestamp }
   | {
@@ -30,14 +38,35 @@ export type ShardCommand =
   | { readonly kind: 'resolve'; readonly txn: TxnHandle; readonly outcome: Decision };
 
 /** First byte of each encoded command. A number must never get a new meaning. */
-const KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const satisfies Record<
+const KIND = { prepare: 5, 'commit-one-phase': 6, decide: 7, resolve: 8, mutate: 9 } as const satisfies Record<
   ShardCommand['kind'],
   number
 >;
+/** First bytes that release 0.1 used for the same commands. */
+const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
+const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
+/** Offset of the mutations in an encoded `mutate` command. They follow the kind, three timestamps and the sequence number. */
+const MUTATIONS_OFFSET = 1 + 3 * 8 + 4;
+
+/** Reports whether release 0.1 wrote this command. That release did not log commands in timestamp order, so replay must not demand it. */
+export function isUnordered(command: Uint8Array): boolean {
+  return (command[0] ?? 0) <= UNORDERED_KIND.resolve;
+}
+
+/** Returns the part of an encoded `mutate` command that contains the mutations. */
+export function encodedMutationsOf(command: Uint8Array): Uint8Array {
+  return command.subarray(MUTATIONS_OFFSET);
+}
 
 export function encodeCommand(command: ShardCommand): Buffer {
   const to = new ByteWriter().byte(KIND[command.kind]);
   switch (command.kind) {
+    case 'mutate': {
+      const { session, sequence, mutations } = command.batch;
+      to.int64(command.firstTs).int64(command.sessionFloor).int64(session).uint32(sequence).varint(mutations.length);
+      for (const mutation of mutations) writeMutation(to, mutation);
+      break;
+    }
     case 'prepare':
       writeWork(to.int64(command.prepTs), command.work);
       break;
@@ -73,20 +102,62 @@ export function decodeCommand(bytes: Uint8Array): ShardCommand {
 function readCommand(from: ByteReader): ShardCommand {
   const kind = from.byte();
   switch (kind) {
+    case KIND.mutate: {
+      const [firstTs, sessionFloor, session, sequence] = [from.int64(), from.int64(), from.int64(), from.uint32()];
+      const mutations: Mutation[] = [];
+      for (let left = from.varint(); left > 0; left--) mutations.push(readMutation(from));
+      return { kind: 'mutate', batch: { session, sequence, mutations }, firstTs, sessionFloor };
+    }
+    case UNORDERED_KIND.prepare:
     case KIND.prepare: {
       const prepTs = from.int64();
       return { kind: 'prepare', work: readWork(from), prepTs };
     }
+    case UNORDERED_KIND['commit-one-phase']:
     case KIND['commit-one-phase']: {
       const commitTs = from.int64();
       return { kind: 'commit-one-phase', work: readWork(from), commitTs };
     }
+    case UNORDERED_KIND.decide:
     case KIND.decide:
       return { kind: 'decide', txn: readHandle(from), proposal: readDecision(from), participants: readShards(from) };
+    case UNORDERED_KIND.resolve:
     case KIND.resolve:
       return { kind: 'resolve', txn: readHandle(from), outcome: readDecision(from) };
     default:
       throw laterRelease('shard command', kind);
+  }
+}
+
+function writeMutation(to: ByteWriter, mutation: Mutation): void {
+  to.byte(MUTATION_KIND[mutation.kind]).blob(mutation.key);
+  switch (mutation.kind) {
+    case 'put':
+      return writeValue(to, mutation.value);
+    case 'compare-and-set':
+      writeValue(to, mutation.expected);
+      return writeValue(to, mutation.value);
+    case 'increment':
+      return void to.int64(BigInt(mutation.by));
+    case 'append':
+      return void to.blob(mutation.value);
+  }
+}
+
+function readMutation(from: ByteReader): Mutation {
+  const kind = from.byte();
+  const key = from.blob();
+  switch (kind) {
+    case MUTATION_KIND.put:
+      return { kind: 'put', key, value: readValue(from) };
+    case MUTATION_KIND['compare-and-set']:
+      return { kind: 'compare-and-set', key, expected: readValue(from), value: readValue(from) };
+    case MUTATION_KIND.increment:
+      return { kind: 'increment', key, by: Number(from.int64()) };
+    case MUTATION_KIND.append:
+      return { kind: 'append', key, value: from.blob() };
+    default:
+      throw laterRelease('mutation', kind);
   }
 }
 

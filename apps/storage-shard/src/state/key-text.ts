@@ -1,8 +1,8 @@
 import type { Key } from '@synod/two-phase-commit';
 
 /** Converts a key into a string with one character for each byte. The strings have the same order as the keys. */
-export function keyText(key: Uint8Array): Key {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
+export function keyText(key: Buffer): Key {
+  return key.toString('latin1');
 }
 
 export function keyBytes(text: Key): Buffer {

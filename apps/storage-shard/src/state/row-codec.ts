@@ -1,9 +1,27 @@
+import { MUTATION_OUTCOMES } from '@synod/messages';
 import { ByteReader, ByteWriter, SynodError } from '@synod/runtime';
-import type { Decision, Lock, ParticipantState, ShardId, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import type {
+  Decision,
+  Lock,
+  ParticipantState,
+  ShardId,
+  Timestamp,
+  TxnAttempt,
+  TxnHandle,
+} from '@synod/two-phase-commit';
 import { keyBytes, keyText } from './key-text';
+import type { Session } from './sessions';
 
 /** Size of a transaction id: 128 bits. */
 const TXN_ID_BYTES = 16;
+/** Flag in a stored mutation result. If set, a number follows. */
+const HAS_NUMBER = 0x80;
+
+/** Timestamps of a shard that only ever rise. */
+export interface Watermarks {
+  readonly highestTs: Timestamp;
+  readonly sessionFloor: Timestamp;
+}
 
 /** Value that a transaction writes; undefined deletes the key. */
 export type Value = Buffer | undefined;
@@ -16,13 +34,6 @@ export interface StoredDecision {
 
 export function writeHandle(to: ByteWriter, txn: TxnHandle): void {
   to.raw(Buffer.from(txn.id, 'hex')).uint16(txn.anchor);
-}
-
-/** Encodes the id and the anchor shard of a transaction as a part of a row key. */
-export function handleBytes(txn: TxnHandle): Buffer {
-  const to = new ByteWriter();
-  writeHandle(to, txn);
-  return to.finish();
 }
 
 export function readHandle(from: ByteReader): TxnHandle {
@@ -100,18 +111,37 @@ export function decodeIntent(row: Uint8Array): { lock: Lock; value: Value } {
   return intent;
 }
 
-/** Encodes all shared locks on one key as one value. */
-export function encodeSharedLocks(locks: readonly Lock[]): Buffer {
-  const to = new ByteWriter().uint32(locks.length);
-  for (const lock of locks) writeLock(to, lock);
+export function encodeSession({ id, sequence, checksum, firstTs, results }: Session): Buffer {
+  const to = new ByteWriter().int64(id).uint32(sequence).uint32(checksum).int64(firstTs).varint(results.length);
+  for (const { outcome, number } of results) {
+    to.byte(MUTATION_OUTCOMES.indexOf(outcome) | (number === 0 ? 0 : HAS_NUMBER));
+    if (number !== 0) to.int64(BigInt(number));
+  }
   return to.finish();
 }
 
-export function decodeSharedLocks(row: Uint8Array): Lock[] {
-  const from = new ByteReader(row, 'row of shared locks');
-  const locks = Array.from({ length: from.uint32() }, () => readLock(from));
+export function decodeSession(row: Uint8Array): Session {
+  const from = new ByteReader(row, 'session');
+  const [id, sequence, checksum, firstTs] = [from.int64(), from.uint32(), from.uint32(), from.int64()];
+  const results = Array.from({ length: from.varint() }, () => {
+    const tag = from.byte();
+    const outcome = MUTATION_OUTCOMES[tag & ~HAS_NUMBER];
+    if (outcome === undefined) throw laterRelease('mutation outcome', tag);
+    return { outcome, number: (tag & HAS_NUMBER) === 0 ? 0 : Number(from.int64()) };
+  });
   from.end();
-  return locks;
+  return { id, sequence, checksum, firstTs, results };
+}
+
+export function encodeWatermarks({ highestTs, sessionFloor }: Watermarks): Buffer {
+  return new ByteWriter().int64(highestTs).int64(sessionFloor).finish();
+}
+
+export function decodeWatermarks(row: Uint8Array): Watermarks {
+  const from = new ByteReader(row, 'watermarks of a shard');
+  const watermarks = { highestTs: from.int64(), sessionFloor: from.int64() };
+  from.end();
+  return watermarks;
 }
 
 export function encodePrepared(state: ParticipantState & { phase: 'prepared' }): Buffer {

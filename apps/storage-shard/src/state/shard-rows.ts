@@ -1,34 +1,38 @@
 import { invariant } from '@synod/invariant';
-import { newestVersion, putVersion, readAt, scanPage, type ScanPage, type Version } from '@synod/store';
-import { prefixEnd, type StoreReader, type StoreTransaction } from '@synod/runtime';
+import { newestVersion, putVersion, readAt, scanPage, type ScanPage, TIMESTAMP_MAX, type Version } from '@synod/store';
+import { ByteWriter, type KeyRange, type StoreReader, type StoreTransaction } from '@synod/runtime';
 import {
   type DecisionRecord,
   type Key,
   type Lock,
   type ParticipantState,
-  sameTxn,
   type ShardView,
   type Timestamp,
   type TxnHandle,
   UNDECIDED,
   WORKING,
 } from '@synod/two-phase-commit';
-import { keyBytes, keyText } from './key-text';
+import { keyBytes } from './key-text';
+import type { LockTable, Prepared } from './lock-table';
 import {
   decodeDecision,
   decodeIntent,
   decodePrepared,
-  decodeSharedLocks,
+  decodeSession,
   decodeStoredDecision,
+  decodeWatermarks,
   encodeDecision,
   encodeIntent,
   encodePrepared,
-  encodeSharedLocks,
+  encodeSession,
   encodeStoredDecision,
-  handleBytes,
+  encodeWatermarks,
   type StoredDecision,
   type Value,
+  type Watermarks,
+  writeHandle,
 } from './row-codec';
+import type { Session } from './sessions';
 
 /**
  * Kinds of rows of a shard. The key of each row starts with the shard's prefix. The next byte is the number of the row's kind. These
@@ -38,38 +42,64 @@ import {
  * | --- | --- | --- |
  * | 1 | encoded user key, inverted commit timestamp (newest first) | committed value, or a deletion |
  * | 2 | user key | intent: lock with an uncommitted value |
- * | 3 | user key | all shared locks on the key |
+ * | 3 | user key | shared locks of release 0.1; ignored |
  * | 4 | transaction id, anchor shard | locked keys and attempt of a prepared transaction |
  * | 5 | transaction id, anchor shard | outcome of a finished transaction, to reject late requests |
  * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
+ * | 7 | session id | latest batch of the session, with its results |
+ * | 8 | nothing | watermarks |
  */
-const ROWS = { versions: 1, intents: 2, sharedLocks: 3, prepared: 4, ended: 5, decisions: 6 } as const;
+const ROWS = { versions: 1, intents: 2, prepared: 4, ended: 5, decisions: 6, sessions: 7, watermarks: 8 } as const;
 
 /** Approximate maximum size of a scan page, so that the page fits into one message. */
 const PAGE_BYTES_MAX = 1 << 20;
 
-/** Replicated state of one shard, stored as rows in the node's store. */
-export class ShardRows implements ShardView {
-  private versions: Buffer;
+/** Builds the store keys for the rows of one shard. */
+export class RowKeys {
+  readonly versions: Buffer;
+  readonly watermarks: Buffer;
 
   /** @param prefix prefix of all keys of the shard in the store */
-  constructor(
-    protected readonly reader: StoreReader,
-    protected prefix: Buffer,
-  ) {
-    this.versions = this.row(ROWS.versions);
+  constructor(private readonly prefix: Buffer) {
+    this.versions = this.start(ROWS.versions).finish();
+    this.watermarks = this.start(ROWS.watermarks).finish();
   }
 
-  /** Sets the key prefix of the shard's rows. The prefix changes when a snapshot replaces these rows. */
-  moveTo(prefix: Buffer): void {
-    this.prefix = prefix;
-    this.versions = this.row(ROWS.versions);
+  intent(key: Key): Buffer {
+    return this.start(ROWS.intents).raw(keyBytes(key)).finish();
   }
+
+  session(id: Timestamp): Buffer {
+    return this.start(ROWS.sessions).int64(id).finish();
+  }
+
+  txn(kind: number, txn: TxnHandle): Buffer {
+    const to = this.start(kind);
+    writeHandle(to, txn);
+    return to.finish();
+  }
+
+  all(kind: number): KeyRange {
+    return { start: this.start(kind).finish(), end: this.start(kind + 1).finish() };
+  }
+
+  private start(kind: number): ByteWriter {
+    return new ByteWriter().raw(this.prefix).byte(kind);
+  }
+}
+
+/** Replicated state of one shard, stored as rows in the node's store. Locks are looked up in memory. */
+export class ShardRows implements ShardView {
+  constructor(
+    private readonly reader: StoreReader,
+    protected readonly keys: RowKeys,
+    private readonly locks: LockTable,
+  ) {}
 
   participation(txn: TxnHandle): ParticipantState {
-    const prepared = this.reader.get(this.txnRow(ROWS.prepared, txn));
-    if (prepared !== undefined) return decodePrepared(prepared);
-    const ended = this.reader.get(this.txnRow(ROWS.ended, txn));
+    const prepared = this.locks.prepared(txn);
+    if (prepared !== undefined) return prepared;
+    const ended = this.reader.get(this.keys.txn(ROWS.ended, txn));
     if (ended === undefined) return WORKING;
     const decision = decodeDecision(ended);
     return decision.state === 'committed'
@@ -82,26 +112,30 @@ export class ShardRows implements ShardView {
   }
 
   storedDecision(txn: TxnHandle): StoredDecision | undefined {
-    const row = this.reader.get(this.txnRow(ROWS.decisions, txn));
+    const row = this.reader.get(this.keys.txn(ROWS.decisions, txn));
     return row === undefined ? undefined : decodeStoredDecision(row);
   }
 
   newestVersion(key: Key): Timestamp {
-    return newestVersion(this.reader, this.versions, keyBytes(key)) ?? 0n;
+    return newestVersion(this.reader, this.keys.versions, keyBytes(key)) ?? 0n;
   }
 
   intent(key: Key): Lock | undefined {
-    return this.intentRow(key)?.lock;
+    return this.locks.intent(key);
   }
 
   sharedLocks(key: Key): readonly Lock[] {
-    const row = this.reader.get(this.keyRow(ROWS.sharedLocks, key));
-    return row === undefined ? [] : decodeSharedLocks(row);
+    return this.locks.sharedLocks(key);
+  }
+
+  /** Returns the newest committed version of a key. The version may be a deletion. */
+  newest(key: Uint8Array): Version | undefined {
+    return this.readAt(key, TIMESTAMP_MAX);
   }
 
   /** Returns the newest committed version of a key at or below `ts`. The version may be a deletion. */
   readAt(key: Uint8Array, ts: Timestamp): Version | undefined {
-    return readAt(this.reader, this.versions, key, ts);
+    return readAt(this.reader, this.keys.versions, key, ts);
   }
 
   /**
@@ -109,46 +143,28 @@ export class ShardRows implements ShardView {
    * @param end undefined for no upper limit
    */
   page(start: Uint8Array, end: Uint8Array | undefined, ts: Timestamp, limit: number): ScanPage {
-    return scanPage(this.reader, { prefix: this.versions, start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX });
+    return scanPage(this.reader, {
+      prefix: this.keys.versions,
+      start,
+      end,
+      timestamp: ts,
+      limit,
+      bytesMax: PAGE_BYTES_MAX,
+    });
   }
 
-  /** Yields the intents (locks with uncommitted values) on keys in `[start, end)`, in byte order. Without `end`, the range has no upper limit. */
-  *intentsIn(start: Uint8Array, end: Uint8Array | undefined): Iterable<{ key: Key; lock: Lock }> {
-    const prefix = this.row(ROWS.intents);
-    const range = {
-      start: Buffer.concat([prefix, start]),
-      end: end === undefined ? this.rowRange(ROWS.intents).end : Buffer.concat([prefix, end]),
-    };
-    for (const entry of this.reader.range(range)) {
-      yield { key: keyText(entry.key.subarray(prefix.length)), lock: decodeIntent(entry.value).lock };
-    }
+  /** Reads all transactions that are prepared at this shard and not finished. */
+  allPrepared(): Prepared[] {
+    return Array.from(this.reader.range(this.keys.all(ROWS.prepared)), ({ value }) => decodePrepared(value));
   }
 
-  /** Yields all transactions that are prepared at this shard and not finished. */
-  *allPrepared(): Iterable<ParticipantState & { phase: 'prepared' }> {
-    for (const entry of this.reader.range(this.rowRange(ROWS.prepared))) yield decodePrepared(entry.value);
+  allSessions(): Session[] {
+    return Array.from(this.reader.range(this.keys.all(ROWS.sessions)), ({ value }) => decodeSession(value));
   }
 
-  protected intentRow(key: Key): { lock: Lock; value: Value } | undefined {
-    const row = this.reader.get(this.keyRow(ROWS.intents, key));
-    return row === undefined ? undefined : decodeIntent(row);
-  }
-
-  protected row(kind: number): Buffer {
-    return Buffer.concat([this.prefix, Buffer.of(kind)]);
-  }
-
-  protected keyRow(kind: number, key: Key): Buffer {
-    return Buffer.concat([this.prefix, Buffer.of(kind), keyBytes(key)]);
-  }
-
-  protected txnRow(kind: number, txn: TxnHandle): Buffer {
-    return Buffer.concat([this.prefix, Buffer.of(kind), handleBytes(txn)]);
-  }
-
-  private rowRange(kind: number): { start: Buffer; end: Buffer } {
-    const start = this.row(kind);
-    return { start, end: prefixEnd(start) ?? Buffer.of(0xff) };
+  watermarks(): Watermarks {
+    const row = this.reader.get(this.keys.watermarks);
+    return row === undefined ? { highestTs: 0n, sessionFloor: 0n } : decodeWatermarks(row);
   }
 }
 
@@ -156,45 +172,47 @@ export class ShardRows implements ShardView {
 export class ShardRowsWriter extends ShardRows {
   constructor(
     private readonly transaction: StoreTransaction,
-    prefix: Buffer,
+    keys: RowKeys,
+    locks: LockTable,
   ) {
-    super(transaction, prefix);
+    super(transaction, keys, locks);
   }
 
   putIntent(key: Key, lock: Lock, value: Value): void {
-    this.transaction.put(this.keyRow(ROWS.intents, key), encodeIntent(lock, value));
+    this.transaction.put(this.keys.intent(key), encodeIntent(lock, value));
   }
 
   dropIntent(key: Key): void {
-    this.transaction.remove(this.keyRow(ROWS.intents, key));
+    this.transaction.remove(this.keys.intent(key));
   }
 
-  putSharedLock(key: Key, lock: Lock): void {
-    this.transaction.put(this.keyRow(ROWS.sharedLocks, key), encodeSharedLocks([...this.sharedLocks(key), lock]));
+  putSession(session: Session): void {
+    this.transaction.put(this.keys.session(session.id), encodeSession(session));
   }
 
-  dropSharedLock(key: Key, txn: TxnHandle): void {
-    const rest = this.sharedLocks(key).filter((lock) => !sameTxn(lock.txn, txn));
-    const row = this.keyRow(ROWS.sharedLocks, key);
-    if (rest.length === 0) this.transaction.remove(row);
-    else this.transaction.put(row, encodeSharedLocks(rest));
+  dropSession(id: Timestamp): void {
+    this.transaction.remove(this.keys.session(id));
+  }
+
+  putWatermarks(watermarks: Watermarks): void {
+    this.transaction.put(this.keys.watermarks, encodeWatermarks(watermarks));
   }
 
   /** Makes the uncommitted value of a key visible from `commitTs` on. */
   commitIntent(key: Key, commitTs: Timestamp): void {
-    const intent = this.intentRow(key);
+    const intent = this.transaction.get(this.keys.intent(key));
     invariant(intent !== undefined, 'prepared-keeps-its-intents');
     this.dropIntent(key);
-    this.putVersion(key, commitTs, intent.value);
+    this.putVersion(keyBytes(key), commitTs, decodeIntent(intent).value);
   }
 
-  putVersion(key: Key, commitTs: Timestamp, value: Value): void {
-    putVersion(this.transaction, this.row(ROWS.versions), keyBytes(key), commitTs, value);
+  putVersion(key: Uint8Array, commitTs: Timestamp, value: Value): void {
+    putVersion(this.transaction, this.keys.versions, key, commitTs, value);
   }
 
   putParticipation(txn: TxnHandle, state: ParticipantState): void {
-    const prepared = this.txnRow(ROWS.prepared, txn);
-    const ended = this.txnRow(ROWS.ended, txn);
+    const prepared = this.keys.txn(ROWS.prepared, txn);
+    const ended = this.keys.txn(ROWS.ended, txn);
     switch (state.phase) {
       case 'working':
         this.transaction.remove(prepared);
@@ -218,6 +236,6 @@ export class ShardRowsWriter extends ShardRows {
   }
 
   putDecision(txn: TxnHandle, stored: StoredDecision): void {
-    this.transaction.put(this.txnRow(ROWS.decisions, txn), encodeStoredDecision(stored));
+    this.transaction.put(this.keys.txn(ROWS.decisions, txn), encodeStoredDecision(stored));
   }
 }

@@ -5,20 +5,22 @@ import { NaiveShard } from '../testing/naive-shard';
 import { aborted, committed, handleOf } from '../testing/requests';
 import { encodeCommand, type ShardCommand } from './commands';
 import type { Value } from './row-codec';
-import { ShardRows } from './shard-rows';
+import type { ShardRows } from './shard-rows';
 import { ShardStateMachine, type LockEvent, type ShardResult } from './shard-state-machine';
 
 /** Replica of one shard for tests. Records all its lock events. */
 class Replica {
-  readonly store = new MemoryStore();
   readonly events: LockEvent[] = [];
   readonly rows: ShardRows;
-  private readonly machine: ShardStateMachine;
+  readonly machine: ShardStateMachine;
 
-  constructor(shard: number) {
-    const prefix = Buffer.of(2, 0, shard);
-    this.machine = new ShardStateMachine(shard, prefix, (event) => this.events.push(event));
-    this.rows = new ShardRows(this.store, prefix);
+  constructor(
+    shard: number,
+    readonly store = new MemoryStore(),
+  ) {
+    this.machine = new ShardStateMachine(shard, (event) => this.events.push(event));
+    this.machine.load(Buffer.of(2, 0, shard), store);
+    this.rows = this.machine.rows;
   }
 
   apply(command: ShardCommand): ShardResult {
@@ -93,21 +95,33 @@ describe('the state of a shard', () => {
     expect(shard.rows.page(Buffer.alloc(0), Buffer.from('z'), 8n, 9).entries).toEqual([]);
   });
 
+  it('replays the commands of release 0.1, whose timestamps are not in order', () => {
+    const { store, machine, rows } = new Replica(0);
+    for (const [key, commitTs] of Object.entries({ a: 9n, b: 5n })) {
+      const command = encodeCommand({
+        kind: 'commit-one-phase',
+        work: work(handleOf(key, 0), {}, { [key]: 'x' }),
+        commitTs,
+      });
+      store.transaction((transaction) => machine.apply(transaction, command.fill(2, 0, 1)));
+    }
+    expect([rows.newestVersion('a'), rows.newestVersion('b')]).toEqual([9n, 5n]);
+  });
+
   it('keeps shards apart in one store', () => {
     const store = new MemoryStore();
     const key = Buffer.from('a');
     for (const shard of [1, 2]) {
-      const machine = new ShardStateMachine(shard, Buffer.of(2, 0, shard), () => undefined);
       const command = {
         kind: 'commit-one-phase',
         work: work(handleOf('t', shard), {}, { a: `of ${shard}` }),
         commitTs: 5n,
       } as const;
-      store.transaction((transaction) => machine.apply(transaction, encodeCommand(command)));
+      new Replica(shard, store).apply(command);
     }
-    expect(new ShardRows(store, Buffer.of(2, 0, 1)).readAt(key, 9n)?.value?.toString()).toBe('of 1');
-    expect(new ShardRows(store, Buffer.of(2, 0, 2)).readAt(key, 9n)?.value?.toString()).toBe('of 2');
-    const page = new ShardRows(store, Buffer.of(2, 0, 1)).page(Buffer.alloc(0), undefined, 9n, 9);
+    expect(new Replica(1, store).rows.readAt(key, 9n)?.value?.toString()).toBe('of 1');
+    expect(new Replica(2, store).rows.readAt(key, 9n)?.value?.toString()).toBe('of 2');
+    const page = new Replica(1, store).rows.page(Buffer.alloc(0), undefined, 9n, 9);
     expect(page.entries).toHaveLength(1);
   });
 });
@@ -269,9 +283,11 @@ it('answers and changes as its naive twin does, under random schedules with late
       run.finish();
       run.compare();
       expect(run.twins.every((twin) => twin.quiet)).toBe(true);
-      for (const replica of run.replicas) {
+      for (const [shard, replica] of run.replicas.entries()) {
         expect([...replica.rows.allPrepared()]).toEqual([]);
-        expect([...replica.rows.intentsIn(Buffer.alloc(0), undefined)]).toEqual([]);
+        expect([...replica.store.range({ start: Buffer.of(2, 0, shard, 2), end: Buffer.of(2, 0, shard, 3) })]).toEqual(
+          [],
+        );
       }
     }),
     { numRuns: 150 },

@@ -1,6 +1,7 @@
 import { unreachable } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
-import type { StoreTransaction } from '@synod/runtime';
+import type { BatchResult } from '@synod/messages';
+import { crc32, type StoreReader, type StoreTransaction } from '@synod/runtime';
 import {
   type Change,
   commitOnePhase,
@@ -8,22 +9,32 @@ import {
   type Decision,
   type Key,
   type Lock,
+  type ParticipantState,
   prepare,
   type PrepareOutcome,
   resolve,
   type ShardId,
+  type Timestamp,
   type TxnHandle,
 } from '@synod/two-phase-commit';
-import { decodeCommand, type ShardCommand } from './commands';
+import { decodeCommand, encodedMutationsOf, isUnordered, type ShardCommand } from './commands';
+import { keyBytes } from './key-text';
+import { LockTable } from './lock-table';
+import { mutate } from './mutate';
 import type { Value } from './row-codec';
-import { ShardRowsWriter } from './shard-rows';
+import { type SessionRefusal, Sessions } from './sessions';
+import { RowKeys, ShardRows, ShardRowsWriter } from './shard-rows';
 
 /** Result of applying a command. The proposer of the command receives it. */
 export type ShardResult =
   | PrepareOutcome
   /** Result of a `decide` command: the decision that the shard has stored. */
   | { readonly kind: 'record'; readonly record: Decision }
-  | { readonly kind: 'resolved' };
+  | { readonly kind: 'resolved' }
+  | ({ readonly kind: 'mutated' } & BatchResult)
+  | { readonly kind: 'session-refused'; readonly refusal: SessionRefusal }
+  /** The command had no effect, because the shard has already applied a higher timestamp. */
+  | { readonly kind: 'stale-timestamp'; readonly highestTs: Timestamp };
 
 /** Change of the locks at this shard. */
 export type LockEvent =
@@ -33,38 +44,49 @@ export type LockEvent =
   | { readonly kind: 'released'; readonly txn: TxnHandle; readonly keys: readonly Key[] };
 
 /**
- * Replicated state machine of a shard. Applies the rules of @synod/two-phase-commit to the shard's rows. Results depend only on the log,
- * not on the leader or the time, so every replica computes the same results.
+ * Replicated state machine of a shard. Applies mutations and the steps of two-phase commit to the shard's rows. Results depend only on the
+ * log, so every replica computes the same results.
  */
 export class ShardStateMachine implements StateMachine<ShardResult> {
+  readonly locks = new LockTable();
+  private sessions = new Sessions();
+  private highest: Timestamp = 0n;
   private events: LockEvent[] = [];
+  private keys!: RowKeys;
+  private rows_!: ShardRows;
 
   constructor(
     private readonly shard: ShardId,
-    private prefix: Buffer,
     /** Called for each change of locks, in log order, after the change is in the store. */
     private readonly locksChanged: (event: LockEvent) => void,
-    /** Called after a snapshot has replaced the state. `prefix` is the key prefix of the new state. */
-    private readonly loaded: (prefix: Buffer) => void = () => undefined,
   ) {}
 
-  load(prefix: Buffer): void {
-    this.prefix = prefix;
-    this.loaded(prefix);
+  /** Read access to the applied state. Available after `load`. */
+  get rows(): ShardRows {
+    return this.rows_;
   }
 
-  apply(transaction: StoreTransaction, command: Uint8Array): ShardResult {
-    return this.run(new ShardRowsWriter(transaction, this.prefix), decodeCommand(command));
+  /** Highest timestamp applied, including commit timestamps. Invariant `shard-timestamps-increase`: every later write has a higher one. */
+  get highestTs(): Timestamp {
+    return this.highest;
   }
 
-  committed(): void {
-    const events = this.events;
-    this.events = [];
-    for (const event of events) this.locksChanged(event);
+  load(prefix: Buffer, store: StoreReader): void {
+    this.keys = new RowKeys(prefix);
+    this.rows_ = new ShardRows(store, this.keys, this.locks);
+    const { highestTs, sessionFloor } = this.rows.watermarks();
+    this.highest = highestTs;
+    this.locks.load(this.rows.allPrepared());
+    this.sessions = new Sessions(this.rows.allSessions(), sessionFloor);
   }
 
-  private run(rows: ShardRowsWriter, command: ShardCommand): ShardResult {
+  apply(transaction: StoreTransaction, bytes: Uint8Array): ShardResult {
+    const rows = new ShardRowsWriter(transaction, this.keys, this.locks);
+    const command = decodeCommand(bytes);
+    if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highest };
     switch (command.kind) {
+      case 'mutate':
+        return this.mutate(rows, command, crc32(encodedMutationsOf(bytes)));
       case 'prepare': {
         const { outcome, changes } = prepare(rows, command.work, command.prepTs);
         this.change(rows, changes, []);
@@ -84,48 +106,104 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       case 'resolve':
         this.change(rows, resolve<Value>(rows, command.txn, command.outcome), []);
         return { kind: 'resolved' };
-      default:
-        return unreachable(command);
     }
   }
 
-  /** Writes the changes of a command to the shard's rows. No other method changes rows. */
+  finish(transaction: StoreTransaction): void {
+    if (this.highest === 0n) return;
+    const watermarks = { highestTs: this.highest, sessionFloor: this.sessions.floor };
+    new ShardRowsWriter(transaction, this.keys, this.locks).putWatermarks(watermarks);
+  }
+
+  committed(): void {
+    const events = this.events;
+    this.events = [];
+    for (const event of events) this.locksChanged(event);
+  }
+
+  /**
+   * Raises the highest applied timestamp for a command.
+   * @returns false if the command's timestamp is too low. This is no assertion, which would stop every replica at every restart.
+   */
+  private advanceTo(command: ShardCommand): boolean {
+    switch (command.kind) {
+      case 'mutate':
+        return this.advance(command.firstTs, command.batch.mutations.length);
+      case 'prepare':
+        return this.advance(command.prepTs, 1);
+      case 'commit-one-phase':
+        return this.advance(command.commitTs, 1);
+      case 'decide':
+      case 'resolve': {
+        // A commit may lie below the highest timestamp: its locks have kept other writes away from its keys.
+        const decision = command.kind === 'decide' ? command.proposal : command.outcome;
+        const holdsLocks = this.locks.prepared(command.txn) !== undefined;
+        if (holdsLocks && decision.state === 'committed') this.advance(decision.commitTs, 1);
+        return true;
+      }
+    }
+  }
+
+  private advance(firstTs: Timestamp, count: number): boolean {
+    if (firstTs <= this.highest) return false;
+    this.highest = firstTs + BigInt(count - 1);
+    return true;
+  }
+
+  private mutate(rows: ShardRowsWriter, command: ShardCommand & { kind: 'mutate' }, checksum: number): ShardResult {
+    const { firstTs, sessionFloor, batch } = command;
+    const { session: id, sequence, mutations } = batch;
+    for (const expired of this.sessions.collect(sessionFloor)) rows.dropSession(expired);
+    let session = this.sessions.admit(id, sequence, checksum, mutations.length);
+    if (session === 'new') {
+      session = { id, sequence, checksum, firstTs, results: mutate(rows, this.locks, mutations, firstTs) };
+      this.sessions.record(session);
+      rows.putSession(session);
+    }
+    if (typeof session === 'string') return { kind: 'session-refused', refusal: session };
+    return { kind: 'mutated', firstTs: session.firstTs, results: session.results };
+  }
+
+  /** Writes the changes that a step of two-phase commit has produced. */
   private change(rows: ShardRowsWriter, changes: readonly Change<Value>[], participants: readonly ShardId[]): void {
     for (const change of changes) {
       switch (change.kind) {
-        case 'participation': {
-          const before = rows.participation(change.txn);
+        case 'participation':
           rows.putParticipation(change.txn, change.state);
-          if (change.state.phase === 'prepared') this.events.push({ kind: 'prepared', lock: change.state.lock });
-          else if (before.phase === 'prepared') {
-            this.events.push({ kind: 'released', txn: change.txn, keys: [...before.exclusive, ...before.shared] });
-          }
+          this.updateLocks(change.txn, change.state);
           break;
-        }
         case 'decision':
           rows.putDecision(change.txn, { record: change.record, participants });
           break;
         case 'put-intent':
           rows.putIntent(change.key, change.lock, change.value);
           break;
-        case 'put-shared-lock':
-          rows.putSharedLock(change.key, change.lock);
-          break;
         case 'drop-intent':
           rows.dropIntent(change.key);
           break;
+        case 'put-shared-lock':
         case 'drop-shared-lock':
-          rows.dropSharedLock(change.key, change.txn);
-          break;
+          break; // The row of the prepared transaction lists its shared locks.
         case 'commit-intent':
           rows.commitIntent(change.key, change.commitTs);
           break;
         case 'put-version':
-          rows.putVersion(change.key, change.commitTs, change.value);
+          rows.putVersion(keyBytes(change.key), change.commitTs, change.value);
           break;
         default:
           unreachable(change);
       }
+    }
+  }
+
+  private updateLocks(txn: TxnHandle, state: ParticipantState): void {
+    const before = this.locks.prepared(txn);
+    if (state.phase === 'prepared') {
+      this.locks.add(state);
+      this.events.push({ kind: 'prepared', lock: state.lock });
+    } else if (before !== undefined) {
+      this.locks.remove(before);
+      this.events.push({ kind: 'released', txn, keys: [...before.exclusive, ...before.shared] });
     }
   }
 }

@@ -22,7 +22,8 @@ export class MemoryGroup<R> {
   private leader: NodeId | undefined;
   private pending: Pending<R>[] = [];
   private scheduled = false;
-  private instance = 0;
+  /** Number of log entries chosen so far. */
+  instance = 0;
   /** While true, all proposals stay pending. */
   holding = false;
   /** While true, read barriers do not resolve. */
@@ -98,9 +99,11 @@ export class MemoryGroup<R> {
     this.timers.after(0, () => {
       this.scheduled = false;
       if (this.holding) return;
-      for (const { commands, settle } of this.pending.splice(0)) {
-        const result = this.choose(commands);
-        settle({ kind: 'applied', instance: this.instance, result });
+      const pending = this.pending.splice(0);
+      if (pending.length === 0) return;
+      const results = [...this.choose(pending.flatMap(({ commands }) => commands))];
+      for (const { commands, settle } of pending) {
+        settle({ kind: 'applied', instance: this.instance, result: results.splice(0, commands.length) });
       }
     });
   }
@@ -113,9 +116,11 @@ export class MemoryGroup<R> {
     this.log.push(...commands);
     const instance = ++this.instance;
     const results = this.replicas.map(({ store, stateMachine }) => {
-      const own = store.transaction((transaction) =>
-        commands.map((command, index) => stateMachine.apply(transaction, command, { instance, index })),
-      );
+      const own = store.transaction((transaction) => {
+        const applied = commands.map((command, index) => stateMachine.apply(transaction, command, { instance, index }));
+        stateMachine.finish?.(transaction);
+        return applied;
+      });
       stateMachine.committed?.(store);
       return own;
     });

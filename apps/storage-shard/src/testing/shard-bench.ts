@@ -5,6 +5,7 @@ import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { ShardHost } from '../host/shard-host';
 import type { ShardHostOptions } from '../host/options';
+import { prefixOf } from '../shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
 import { MemoryGroup } from './memory-group';
 
@@ -24,7 +25,8 @@ export class ShardBench {
   readonly shards: readonly BenchShard[];
   /** Names of the rare situations that the test has reached. */
   readonly reached = new Set<string>();
-  private clock: Timestamp = 0n;
+  /** Last timestamp that the oracle has issued. Tests may change it. */
+  clock: Timestamp = 0n;
   /** While true, the timestamp oracle does not answer. */
   oracleHeld = false;
   private heldOracle: (() => void)[] = [];
@@ -38,9 +40,11 @@ export class ShardBench {
     for (const { group } of this.shards) group.appoint('s1');
   }
 
-  /** Returns a new timestamp, higher than all earlier ones. */
-  now(): Timestamp {
-    return ++this.clock;
+  /** Issues `count` new timestamps and returns the first. */
+  now(count = 1): Timestamp {
+    const first = this.clock + 1n;
+    this.clock += BigInt(count);
+    return first;
   }
 
   /** Returns the replica of the shard on node `s1`, the first leader. */
@@ -68,6 +72,14 @@ export class ShardBench {
     return (hosts.find((host) => host.leads) ?? hosts[0]).handle(request);
   }
 
+  /** Makes `s2` the leader of a shard, after `s2` has rebuilt its memory from its store as it would after a restart. */
+  failOver(shard: ShardId): void {
+    const { group, hosts, stores } = this.shards[shard] as BenchShard;
+    group.depose();
+    hosts[1].stateMachine.load(prefixOf(shard), stores[1]);
+    group.appoint('s2');
+  }
+
   releaseOracle(): void {
     this.oracleHeld = false;
     for (const release of this.heldOracle.splice(0)) release();
@@ -76,24 +88,22 @@ export class ShardBench {
   private shard(shard: ShardId, options: Partial<ShardHostOptions>): BenchShard {
     const group = new MemoryGroup<ShardResult>(`shard-${shard}`, this.time);
     const stores = [new MemoryStore(), new MemoryStore()] as const;
-    const prefix = Buffer.of(2, 0, shard);
     const host = (nodeId: string, store: MemoryStore): ShardHost => {
       const made = new ShardHost({
         shard,
-        prefix,
-        store,
         ports: {
           clock: this.time,
           timers: this.time,
           log: silentLog,
           probes: { sometimes: (state) => (this.reached.add(state), noProbes.sometimes(state)) },
         },
-        timestamps: { next: () => this.timestamp() },
+        timestamps: { next: (count) => this.timestamp(count) },
         router: { request: (to, request) => this.route(to, request) },
         owns: (key) => key.toString('latin1').startsWith(`${shard}/`),
         addressOf: (node) => `${node}:2500`,
         options,
       });
+      made.stateMachine.load(prefixOf(shard), store);
       const joined = group.join({
         nodeId,
         store,
@@ -106,15 +116,15 @@ export class ShardBench {
     return { group, stores, hosts: [host('s1', stores[0]), host('s2', stores[1])] };
   }
 
-  private async timestamp(): Promise<Timestamp> {
+  private async timestamp(count: number): Promise<Timestamp> {
     if (this.oracleHeld) {
       // The oracle issues the timestamp now and delays its answer. Other requests may receive higher timestamps in the meantime.
-      const issued = this.now();
+      const issued = this.now(count);
       await new Promise<void>((resolve) => this.heldOracle.push(resolve));
       return issued;
     }
     await new Promise<void>((resolve) => this.time.after(100, resolve));
-    return this.now();
+    return this.now(count);
   }
 
   private async route(shard: ShardId, request: StorageRequest): Promise<StorageResponse> {

@@ -106,7 +106,7 @@ describe('on prepare, a participant', () => {
   it('throws if the timestamp was taken before the locks', () => {
     const shard = new MemoryShard(ANCHOR);
     shard.commitOnePhase(work('u', { writes: { a: 'x' } }), 20n);
-    expect(() => shard.prepare(work('t', { writes: { a: 'y' } }), 15n)).toThrow(InvariantViolation);
+    expect(() => shard.prepare(work('t', { reads: { a: 20n }, writes: { a: 'y' } }), 15n)).toThrow(InvariantViolation);
   });
 });
 

@@ -95,7 +95,7 @@ function refused(refusal: Refusal): PrepareOutcome {
 export function prepare<V>(view: ShardView, work: Work<V>, prepTs: Timestamp): Transition<PrepareOutcome, V> {
   const found = validate(view, work);
   if (found !== undefined) return { outcome: found, changes: [] };
-  assertAfterLocks(view, work, prepTs);
+  assertAfterLocks(work, prepTs);
   const { exclusive, shared } = lockSet(work);
   const lock: Lock = { ...work.attempt, prepTs };
   const changes: Change<V>[] = [
@@ -117,7 +117,7 @@ export function commitOnePhase<V>(view: ShardView, work: Work<V>, commitTs: Time
     return { outcome: refused({ kind: 'stale-attempt', attempt: work.attempt.attempt }), changes: [] };
   }
   if (found !== undefined) return { outcome: found, changes: [] };
-  assertAfterLocks(view, work, commitTs);
+  assertAfterLocks(work, commitTs);
   const { txn, attempt } = work.attempt;
   const record = compareAndSet(view.decision(txn), { state: 'committed', attempt, commitTs });
   const changes: Change<V>[] = [{ kind: 'decision', txn, record }];
@@ -132,15 +132,10 @@ function lockSet<V>(work: Work<V>): { exclusive: Key[]; shared: Key[] } {
   return { exclusive: [...exclusive], shared: [...shared] };
 }
 
-/** Checks that `ts` is higher than every version of the transaction's keys (invariant `prep-ts-after-locks`). */
-function assertAfterLocks<V>(view: ShardView, work: Work<V>, ts: Timestamp): void {
-  for (const { key } of [...work.writes, ...work.reads]) {
-    const newest = view.newestVersion(key);
-    invariant(
-      newest < ts,
-      'prep-ts-after-locks',
-      () => `${txnName(work.attempt.txn)} took ${ts}, its key has version ${newest}`,
-    );
+/** Checks that `ts` is higher than every version that the transaction has read (invariant `prep-ts-after-locks`). */
+function assertAfterLocks<V>({ attempt, reads }: Work<V>, ts: Timestamp): void {
+  for (const { version } of reads) {
+    invariant(version < ts, 'prep-ts-after-locks', () => `${txnName(attempt.txn)} took ${ts} after reading ${version}`);
   }
 }
 

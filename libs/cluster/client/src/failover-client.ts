@@ -65,7 +65,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     let lost: SynodError | undefined;
     let last: SynodError | undefined;
     for (;;) {
-      if (this.closed) throw new SynodError('unavailable', 'the client is closed');
+      if (this.closed) throw lost ?? new SynodError('unavailable', 'the client is closed');
       const leftUs = deadlineUs - this.ports.clock.monotonicUs();
       if (leftUs <= 0) throw lost ?? gaveUp(target, options.timeoutUs, last);
       const address = this.choose(target, tried);
@@ -87,7 +87,8 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
         last = error;
         this.learn(target, address, error);
         if (error.kind === 'overloaded') await backoff.pause(leftUs);
-        else if (!mayResend(error, options)) throw error;
+        // A rejection applies to one copy of the request only. An earlier copy may have taken effect.
+        else if (!mayResend(error, options)) throw lost ?? error;
         if (error.kind === 'outcome-unknown') lost = error;
       }
     }

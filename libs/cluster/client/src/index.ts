@@ -14,6 +14,7 @@ export type { ClientPorts } from './ports';
 export { Routing } from './routing';
 export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './shard-router';
 export { TimestampClient } from './timestamp-client';
+export { DirectClient, type Mutated } from './direct-client';
 export { SnapshotReader, type VersionedValue } from './snapshot-reader';
 export { BufferedTransaction } from './transaction';
 export { KeyValueClient } from './key-value-client';

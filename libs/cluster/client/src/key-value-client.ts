@@ -1,13 +1,13 @@
-import { type Row, SCAN_ROWS_MAX } from '@synod/messages';
+import { checkInteger, type Mutation, type Row, SCAN_ROWS_MAX } from '@synod/messages';
 import { prefixEnd, successor, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
-import { keyBytes, type Bytes } from './limits';
+import type { DirectClient, Mutated } from './direct-client';
+import { keyBytes, valueBytes, type Bytes } from './limits';
 import type { Routing } from './routing';
 import { scanShards, type ScanRange } from './scan';
 import type { ShardRouter } from './shard-router';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from './timestamp-client';
-import type { TransactionClient } from './transaction-client';
 
 export interface ScanOptions {
   /** Prefix of the keys to return; by default all keys. Cannot be combined with `start` and `end`. */
@@ -35,10 +35,11 @@ export interface ScanPage {
 }
 
 const READ_TIMEOUT_US = 10_000_000;
+const WRITE_TIMEOUT_US = 30_000_000;
 const SCAN_TIMEOUT_US = 30_000_000;
 const SCAN_LIMIT_DEFAULT = 1_000;
 
-/** Reads and writes keys of the sharded store. Each call is linearizable and runs as a separate transaction. */
+/** Reads and writes keys of the sharded store. Each call is linearizable. A write that fails with `outcome-unknown` may have taken effect. */
 export class KeyValueClient {
   constructor(
     private readonly parts: {
@@ -46,13 +47,13 @@ export class KeyValueClient {
       readonly router: ShardRouter;
       readonly reader: SnapshotReader;
       readonly timestamps: TimestampClient;
-      readonly transactions: TransactionClient;
+      readonly direct: DirectClient;
     },
   ) {}
 
   /** Returns the value of a key; undefined if the key does not exist. */
   async get(key: Bytes): Promise<Buffer | undefined> {
-    return (await this.getMany([key]))[0];
+    return (await this.parts.direct.get(keyBytes(key), READ_TIMEOUT_US)).value;
   }
 
   /** Returns the values of several keys, in the order of `keys`. All values are from the same moment. */
@@ -63,20 +64,34 @@ export class KeyValueClient {
     return found.map(({ value }) => value);
   }
 
-  /**
-   * Writes a value.
-   * @throws {OutcomeUnknownError} if the cluster could not report whether the write took effect; it is safe to write again
-   */
   async put(key: Bytes, value: Bytes): Promise<void> {
-    await this.parts.transactions.run(async (transaction) => transaction.put(key, value));
+    await this.mutate({ kind: 'put', key: keyBytes(key), value: valueBytes(value) });
+  }
+
+  /** Deletes a key. Does nothing if the key does not exist. */
+  async delete(key: Bytes): Promise<void> {
+    await this.mutate({ kind: 'put', key: keyBytes(key), value: undefined });
   }
 
   /**
-   * Deletes a key. Does nothing if the key does not exist.
-   * @throws {OutcomeUnknownError} if the cluster could not report whether the deletion took effect; it is safe to delete again
+   * Writes a key only if it has the expected value. In both arguments, undefined stands for a key that does not exist.
+   * @returns whether the key was written
    */
-  async delete(key: Bytes): Promise<void> {
-    await this.parts.transactions.run(async (transaction) => transaction.delete(key));
+  async compareAndSet(key: Bytes, expected: Bytes | undefined, value: Bytes | undefined): Promise<boolean> {
+    const [before, after] = [expected, value].map((bytes) => (bytes === undefined ? undefined : valueBytes(bytes)));
+    const result = await this.mutate({ kind: 'compare-and-set', key: keyBytes(key), expected: before, value: after });
+    return result.outcome === 'written';
+  }
+
+  /** Adds to an integer that is stored as decimal text, and returns the sum. A missing key counts as 0. */
+  async increment(key: Bytes, by: number): Promise<number> {
+    checkInteger(by, 'the increment');
+    return (await this.mutate({ kind: 'increment', key: keyBytes(key), by })).number;
+  }
+
+  /** Adds bytes to the end of a value, and returns the new length. A missing key counts as empty. */
+  async append(key: Bytes, value: Bytes): Promise<number> {
+    return (await this.mutate({ kind: 'append', key: keyBytes(key), value: valueBytes(value) })).number;
   }
 
   /** Returns one page of rows from a key range. All rows are from the same moment. */
@@ -103,6 +118,10 @@ export class KeyValueClient {
       const next = { ...range, after: last.key, readTs: page.readTs };
       page = await this.scan(pageRows === undefined ? next : { ...next, limit: pageRows });
     }
+  }
+
+  private mutate(mutation: Mutation): Promise<Mutated> {
+    return this.parts.direct.mutate(mutation, WRITE_TIMEOUT_US);
   }
 }
 

@@ -57,10 +57,12 @@ export class ShardRouter {
 
 function onlyReads(request: StorageRequest): boolean {
   switch (request.kind) {
+    case 'get':
     case 'read':
     case 'scan':
     case 'status':
       return true;
+    case 'mutate':
     case 'prepare':
     case 'commit-one-phase':
     case 'decide':

@@ -2,6 +2,7 @@ import type { ClusterRecord, Coordination, NodeRegistration } from '@synod/metad
 import { SynodError } from '@synod/runtime';
 import type { ShardId, TxnHandle } from '@synod/two-phase-commit';
 import { Committer, type AttemptOutcome } from './committer';
+import { DirectClient } from './direct-client';
 import { KeyValueClient } from './key-value-client';
 import type { ClientPorts } from './ports';
 import { Routing } from './routing';
@@ -35,6 +36,7 @@ export class SynodClient<C extends Coordination = Coordination> {
   readonly routing: Routing;
   readonly router: ShardRouter;
   readonly timestamps: TimestampClient;
+  readonly direct: DirectClient;
   private readonly committer: Committer;
   private readonly transactions: TransactionClient;
 
@@ -55,7 +57,8 @@ export class SynodClient<C extends Coordination = Coordination> {
     const reader = new SnapshotReader(this.routing, this.router);
     const { routing, router, timestamps, committer } = this;
     this.transactions = new TransactionClient(ports, { routing, reader, timestamps, committer });
-    this.kv = new KeyValueClient({ routing, router, reader, timestamps, transactions: this.transactions });
+    this.direct = new DirectClient(ports, routing, router, timestamps);
+    this.kv = new KeyValueClient({ routing, router, reader, timestamps, direct: this.direct });
   }
 
   /** Runs `work` as a strictly serializable transaction, and returns the result of `work`. See `TransactionClient.run`. */

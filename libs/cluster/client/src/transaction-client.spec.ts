@@ -46,7 +46,7 @@ const add = (client: SynodClient, key: string, amount: number): Promise<number> 
 describe('transaction', () => {
   it('reads its own writes, and nobody sees them before it commits', async () => {
     const { cluster, client } = bench();
-    await cluster.time.until(client.kv.put('a', 'old'));
+    await cluster.time.until(client.transaction(async (txn) => txn.put('a', 'old')));
     const seen = client.transaction(async (transaction) => {
       transaction.put('a', 'new');
       transaction.delete('b');
@@ -70,7 +70,9 @@ describe('transaction', () => {
 
   it('reads one moment, whatever commits meanwhile', async () => {
     const { cluster, client } = bench();
-    await cluster.time.until(Promise.all([client.kv.put('a', '1'), client.kv.put('b', '1')]));
+    await cluster.time.until(
+      Promise.all([client.transaction(async (txn) => txn.put('a', '1')), client.kv.put('b', '1')]),
+    );
     const read = client.transaction(async (transaction) => {
       const a = await transaction.get('a');
       await client.transaction(async (other) => {
@@ -142,7 +144,7 @@ describe('transaction', () => {
     ['a value that is too large', 'k', Buffer.alloc((1 << 20) + 1), /1048577 bytes/],
   ])('refuses %s before anything is sent', async (_what, key, value, message) => {
     const { cluster, client, sent } = bench();
-    const put = cluster.time.until(client.kv.put(key, value));
+    const put = cluster.time.until(client.transaction(async (txn) => txn.put(key, value)));
     await expect(put).rejects.toMatchObject({
       kind: 'invalid-argument',
       message: expect.stringMatching(message) as string,
@@ -182,7 +184,7 @@ describe('a lost commit', () => {
 
   it('is asked about at another coordinator when its own died', async () => {
     const { cluster, client, sent, road } = bench();
-    await cluster.time.until(client.kv.put('warm', 'up'));
+    await cluster.time.until(client.transaction(async (txn) => txn.put('warm', 'up')));
     const first = sent[0]!.server;
     road.down = () => {
       cluster.network.kill(first);

@@ -33,7 +33,7 @@ export { RangeMirror } from './range-mirror';
 export { NodeDirectory, Registration } from './registry';
 export { PlacementView, type FoundedCluster } from './placement';
 export { initialPlacements, Planner, PLANNER_DEFAULTS, type PlannerOptions, type PlannerStatus } from './planner';
-export { TimestampOracle, type OracleOptions, type TimestampRange } from './oracle';
+export { LOGICAL_BITS, TimestampOracle, type OracleOptions, type TimestampRange } from './oracle';
 
 // Client for the etcd v3 API, which Synod's consensus members and etcd serve.
 export { EtcdCoordination, type EtcdOptions, type EtcdPorts } from './etcd-client';

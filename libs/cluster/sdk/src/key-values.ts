@@ -32,6 +32,27 @@ export class StoredKeyValues implements KeyValues {
     return bounded(options, 'outcome-unknown', () => this.client.kv.delete(key));
   }
 
+  insert(key: Bytes, value: Bytes, options?: CallOptions): Promise<boolean> {
+    return this.compareAndSet(key, undefined, value, options);
+  }
+
+  compareAndSet(
+    key: Bytes,
+    expected: Bytes | undefined,
+    value: Bytes | undefined,
+    options: CallOptions = {},
+  ): Promise<boolean> {
+    return bounded(options, 'outcome-unknown', () => this.client.kv.compareAndSet(key, expected, value));
+  }
+
+  increment(key: Bytes, by = 1, options: CallOptions = {}): Promise<number> {
+    return bounded(options, 'outcome-unknown', () => this.client.kv.increment(key, by));
+  }
+
+  append(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<number> {
+    return bounded(options, 'outcome-unknown', () => this.client.kv.append(key, value));
+  }
+
   async *entries(range: KeyRange = {}, options: CallOptions = {}): AsyncGenerator<KeyValue> {
     const rows = this.client.kv.rows(range);
     for (;;) {

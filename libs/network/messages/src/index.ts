@@ -16,12 +16,26 @@ export {
 export { fileDescriptors, type FileDescriptor } from './file-descriptors';
 export { required } from './required';
 export { wireInt64 } from './wire-int64';
+// Changes of single keys.
+export {
+  type BatchResult,
+  type Mutation,
+  MUTATION_OUTCOMES,
+  type MutationBatch,
+  mutationBytes,
+  type MutationResult,
+} from './mutation';
+export { mutationFromWire } from './mutation-codec';
 // Types and limits of transactions.
 export type { ReadVersion, Write } from './transaction';
 export {
+  BATCH_OPERATIONS_MAX,
   checkAttemptNumber,
+  checkBatchLength,
   checkHandle,
+  checkInteger,
   checkKey,
+  checkMutations,
   checkTimestamp,
   checkTransaction,
   checkValue,
@@ -32,7 +46,7 @@ export {
   VALUE_BYTES_MAX,
 } from './limits';
 // Requests that services send to each other, and their codecs.
-export type { Row, StorageRequest, StorageResponse } from './storage';
+export type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
 export type { TimestampRequest, TimestampResponse } from './oracle';
 export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
 export { storageProtocol, type StorageProtocol } from './storage-codec';

@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import { type Mutation, mutationBytes } from './mutation';
 import type { ReadVersion, Write } from './transaction';
 
 // Limits of the sharded store. A shard rejects larger requests. Clients and coordinators check the limits before they send a request, to
@@ -14,6 +15,8 @@ export const TRANSACTION_BYTES_MAX = 8 << 20;
 export const TRANSACTION_KEYS_MAX = 10_000;
 /** Maximum number of rows that one scan may request. */
 export const SCAN_ROWS_MAX = 10_000;
+/** Maximum number of gets or mutations in one request. */
+export const BATCH_OPERATIONS_MAX = 1_024;
 
 const TXN_ID = /^[0-9a-f]{32}$/;
 /** Highest shard number. In the store, a shard number has two bytes. */
@@ -34,6 +37,44 @@ export function checkValue(value: Uint8Array, field: string): void {
 
 export function checkTimestamp(ts: bigint, field: string): void {
   if (ts < 0n || ts > TIMESTAMP_MAX) throw invalid(`${field} is ${ts}: not a timestamp`);
+}
+
+/** Checks that a number is an integer that JavaScript represents exactly. */
+export function checkInteger(number: number, field: string): void {
+  if (Number.isSafeInteger(number)) return;
+  throw invalid(`${field} is ${number}: it must be an integer within ±${Number.MAX_SAFE_INTEGER}`);
+}
+
+/** Checks the number of operations in a batch. */
+export function checkBatchLength({ length }: readonly unknown[], field: string): void {
+  if (length >= 1 && length <= BATCH_OPERATIONS_MAX) return;
+  throw invalid(`${field} has ${length} entries: a batch has 1 to ${BATCH_OPERATIONS_MAX}`);
+}
+
+/**
+ * Checks the keys, values and total size of a batch of mutations.
+ * @throws {SynodError} `invalid-argument`; the message contains the name of the field
+ */
+export function checkMutations(mutations: readonly Mutation[]): void {
+  checkBatchLength(mutations, 'mutations');
+  let bytes = 0;
+  mutations.forEach((mutation, index) => {
+    try {
+      checkMutation(mutation);
+    } catch (error) {
+      throw invalid(`mutations[${index}].${(error as SynodError).message}`);
+    }
+    bytes += mutationBytes(mutation);
+  });
+  if (bytes > TRANSACTION_BYTES_MAX)
+    throw invalid(`mutations have ${bytes} bytes: a batch has at most ${TRANSACTION_BYTES_MAX}`);
+}
+
+function checkMutation(mutation: Mutation): void {
+  checkKey(mutation.key, 'key');
+  if (mutation.kind === 'increment') return checkInteger(mutation.by, 'increment');
+  if (mutation.value !== undefined) checkValue(mutation.value, 'value');
+  if (mutation.kind === 'compare-and-set' && mutation.expected !== undefined) checkValue(mutation.expected, 'expected');
 }
 
 export function checkHandle({ id, anchor }: TxnHandle): void {

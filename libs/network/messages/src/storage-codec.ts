@@ -3,7 +3,9 @@ import { required } from './required';
 import type { storageV1 } from './gen/types';
 import { unreachable } from '@synod/invariant';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
-import type { Row, StorageRequest, StorageResponse } from './storage';
+import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
+import { wireInt64 } from './wire-int64';
+import type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
 import {
   attemptFromWire,
   attemptToWire,
@@ -40,6 +42,15 @@ export function storageProtocol(): StorageProtocol {
 
 function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Request {
   switch (body.kind) {
+    case 'get':
+      return { id, get: { shard: body.shard, keys: [...body.keys], wait: body.wait } };
+    case 'mutate': {
+      const { shard, session, sequence, mutations, wait } = body;
+      return {
+        id,
+        mutate: { shard, session: wireInt64(session), sequence, mutations: mutations.map(mutationToWire), wait },
+      };
+    }
     case 'read':
       return { id, read: { shard: body.shard, keys: [...body.keys], readTs: body.readTs.toString() } };
     case 'scan': {
@@ -67,6 +78,21 @@ function requestFromWire(message: storageV1.Request__Output): Numbered<StorageRe
 
 function requestBodyFromWire(message: storageV1.Request__Output): StorageRequest {
   switch (message.body) {
+    case 'get': {
+      const { shard, keys, wait } = required(message.get, 'get');
+      return { kind: 'get', shard, keys, wait };
+    }
+    case 'mutate': {
+      const { shard, session, sequence, mutations, wait } = required(message.mutate, 'mutate');
+      return {
+        kind: 'mutate',
+        shard,
+        session: BigInt(session),
+        sequence,
+        mutations: mutations.map(mutationFromWire),
+        wait,
+      };
+    }
     case 'read': {
       const { shard, keys, readTs } = required(message.read, 'read');
       return { kind: 'read', shard, keys, readTs: BigInt(readTs) };
@@ -126,13 +152,12 @@ function workFromWire({ shard, attempt, reads, writes }: storageV1.PrepareReques
 
 function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>): storageV1.Response {
   switch (body.kind) {
-    case 'read': {
-      const values = body.values.map(({ value, version }) => ({
-        version: version.toString(),
-        ...(value === undefined ? {} : { value }),
-      }));
-      return { id, read: { values } };
-    }
+    case 'got':
+      return { id, got: { values: body.values.map(valueToWire) } };
+    case 'mutated':
+      return { id, mutated: { firstTs: wireInt64(body.firstTs), results: body.results.map(resultToWire) } };
+    case 'read':
+      return { id, read: { values: body.values.map(valueToWire) } };
     case 'scan':
       return { id, scan: { rows: body.rows.map(rowToWire), more: body.more } };
     case 'prepared':
@@ -154,13 +179,18 @@ function responseFromWire(message: storageV1.Response__Output): Numbered<Storage
 
 function responseBodyFromWire(message: storageV1.Response__Output): StorageResponse {
   switch (message.body) {
-    case 'read': {
-      const values = required(message.read, 'read').values.map(({ value, version, _value }) => ({
-        value: _value === undefined ? undefined : value,
-        version: BigInt(version),
-      }));
-      return { kind: 'read', values };
+    case 'got': {
+      const values = required(message.got, 'got').values.map((value) =>
+        value.locked ? 'locked' : valueFromWire(value),
+      );
+      return { kind: 'got', values };
     }
+    case 'mutated': {
+      const { firstTs, results } = required(message.mutated, 'mutated');
+      return { kind: 'mutated', firstTs: BigInt(firstTs), results: results.map(resultFromWire) };
+    }
+    case 'read':
+      return { kind: 'read', values: required(message.read, 'read').values.map(valueFromWire) };
     case 'scan': {
       const { rows, more } = required(message.scan, 'scan');
       return { kind: 'scan', rows: rows.map(rowFromWire), more };
@@ -180,6 +210,16 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     default:
       return unreachable(message.body);
   }
+}
+
+function valueToWire(found: NewestValue): storageV1.ReadValue {
+  if (found === 'locked') return { locked: true };
+  const version = wireInt64(found.version);
+  return found.value === undefined ? { version } : { value: found.value, version };
+}
+
+function valueFromWire({ value, version }: storageV1.ReadValue__Output): Exclude<NewestValue, 'locked'> {
+  return { value, version: BigInt(version) };
 }
 
 function rowToWire({ key, value, version }: Row): storageV1.Row {

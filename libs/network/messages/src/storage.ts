@@ -1,9 +1,14 @@
 import type { RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, ShardId, Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import type { BatchResult, MutationBatch } from './mutation';
 import type { ReadVersion, Write } from './transaction';
 
 /** Request to the leader of a shard. Other nodes answer with the error `not-leader`. */
 export type StorageRequest =
+  /** Reads the newest value of each key. With `wait`, the shard first waits for transactions that have locked the keys. */
+  | { readonly kind: 'get'; readonly shard: ShardId; readonly keys: readonly Buffer[]; readonly wait: boolean }
+  /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
+  | ({ readonly kind: 'mutate'; readonly shard: ShardId; readonly wait: boolean } & MutationBatch)
   /** Reads the values of the keys at the timestamp `readTs`. The shard first waits for transactions that may still change these values. */
   | { readonly kind: 'read'; readonly shard: ShardId; readonly keys: readonly Buffer[]; readonly readTs: Timestamp }
   /** Reads the keys in `[start, end)` that exist at the timestamp `readTs`, in byte order. Returns at most `limit` rows and about 1 MiB. */
@@ -54,7 +59,13 @@ export interface Row {
   readonly version: Timestamp;
 }
 
+/** Newest value of a key with its version, or `locked` if an undecided transaction wants to write the key. */
+export type NewestValue = { readonly value: Buffer | undefined; readonly version: Timestamp } | 'locked';
+
 export type StorageResponse =
+  /** Answer to a `get`, in the order of the keys. If the values are large, the list covers only the first keys. */
+  | { readonly kind: 'got'; readonly values: readonly NewestValue[] }
+  | ({ readonly kind: 'mutated' } & BatchResult)
   /**
    * Values and versions of the requested keys, in the order of the request. `value` is undefined if the key does not exist. `version` has
    * the same meaning as in `ReadVersion`.

@@ -140,7 +140,8 @@ export class MemoryShard<V> implements ShardView {
     }
   }
 
-  private write(key: Key, commitTs: Timestamp, value: V): void {
+  /** Adds a version directly, outside any transaction. */
+  write(key: Key, commitTs: Timestamp, value: V): void {
     this.history.set(key, [{ commitTs, value }, ...this.versions(key)]);
   }
 }

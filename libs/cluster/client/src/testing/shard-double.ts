@@ -26,6 +26,10 @@ export class ShardDouble {
   handle(request: StorageRequest): StorageResponse {
     const { state } = this;
     switch (request.kind) {
+      case 'get':
+        return { kind: 'got', values: request.keys.map((key) => this.at(key.toString('latin1'), this.nextTs())) };
+      case 'mutate':
+        return this.put(request);
       case 'read':
         return { kind: 'read', values: request.keys.map((key) => this.at(key.toString('latin1'), request.readTs)) };
       case 'scan':
@@ -44,6 +48,17 @@ export class ShardDouble {
       default:
         return unreachable(request);
     }
+  }
+
+  /** Runs puts, without sessions or locks. Tests of anything more use real shards. */
+  private put({ mutations }: Asked<'mutate'>): StorageResponse {
+    const firstTs = this.nextTs() + 1n;
+    const results = mutations.map((mutation) => {
+      if (mutation.kind !== 'put') throw new SynodError('unimplemented', `the double cannot ${mutation.kind}`);
+      this.state.write(mutation.key.toString('latin1'), this.nextTs(), mutation.value);
+      return { outcome: 'written', number: 0 } as const;
+    });
+    return { kind: 'mutated', firstTs, results };
   }
 
   private scan({ start, end, limit, readTs }: Asked<'scan'>): StorageResponse {

@@ -23,6 +23,9 @@ export interface KeyRange {
 /**
  * Keys and values of the sharded store. Each call is linearizable: it sees every write that had finished before the call.
  *
+ * Concurrent calls are batched automatically, so `Promise.all` is the fast way to write many keys. Each call has its own outcome. The client
+ * retries after a network failure or a change of leader, and a write never takes effect twice.
+ *
  * A key has 1 to 1,024 bytes, and a value at most 1 MiB.
  * @example
  * ```ts
@@ -50,6 +53,34 @@ export interface KeyValues {
   putJson(key: Bytes, value: unknown, options?: CallOptions): Promise<void>;
   /** Deletes a key. Does nothing if the key does not exist. */
   delete(key: Bytes, options?: CallOptions): Promise<void>;
+  /**
+   * Stores a value only if the key does not exist.
+   * @returns whether the value was stored
+   */
+  insert(key: Bytes, value: Bytes, options?: CallOptions): Promise<boolean>;
+  /**
+   * Replaces a value only if it equals `expected`.
+   * @param expected undefined if the key must not exist
+   * @param value undefined to delete the key
+   * @returns whether the value was replaced
+   */
+  compareAndSet(
+    key: Bytes,
+    expected: Bytes | undefined,
+    value: Bytes | undefined,
+    options?: CallOptions,
+  ): Promise<boolean>;
+  /**
+   * Adds to a counter and returns the sum. The counter is stored as decimal text. A missing key counts as 0.
+   * @param by integer to add, 1 by default; may be negative
+   * @throws {SynodError} `failed-precondition` if the stored value or the sum is not a safe integer
+   */
+  increment(key: Bytes, by?: number, options?: CallOptions): Promise<number>;
+  /**
+   * Adds bytes to the end of a value and returns the new length in bytes. A missing key counts as empty.
+   * @throws {SynodError} `failed-precondition` if the value would exceed 1 MiB
+   */
+  append(key: Bytes, value: Bytes, options?: CallOptions): Promise<number>;
   /** Yields all keys of a range in byte order, with their values. All values are from the moment at which the loop began. */
   entries(range?: KeyRange, options?: CallOptions): AsyncIterable<KeyValue>;
 }

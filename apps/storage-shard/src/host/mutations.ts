@@ -1,0 +1,86 @@
+import { mutationBytes, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { LOGICAL_BITS } from '@synod/metadata';
+import { type Clock, type Probes, SynodError } from '@synod/runtime';
+import type { Key, Timestamp } from '@synod/two-phase-commit';
+import type { ShardCommand } from '../state/commands';
+import { keyText } from '../state/key-text';
+import type { LockTable } from '../state/lock-table';
+import type { SessionRefusal } from '../state/sessions';
+import type { LockWaits } from './lock-waits';
+import type { ShardHostOptions } from './options';
+import type { Sequencer } from './sequencer';
+
+type Mutate = StorageRequest & { kind: 'mutate' };
+
+/** Handles batches of mutations on the shard's leader. The state machine decides every outcome, including whether a batch is a repeat. */
+export class ShardMutations {
+  /** Lifetime of an idle session, as a difference of timestamps. */
+  private readonly retention: Timestamp;
+
+  constructor(
+    private readonly locks: LockTable,
+    private readonly sequencer: Sequencer,
+    private readonly waits: LockWaits,
+    private readonly options: ShardHostOptions,
+    private readonly ports: { readonly clock: Clock; readonly probes: Probes },
+  ) {
+    this.retention = BigInt(options.sessionRetentionMs) << LOGICAL_BITS;
+  }
+
+  /**
+   * Runs a batch of mutations.
+   * @throws {SynodError} `outcome-unknown` if the batch may take effect; `failed-precondition` if its session has expired
+   */
+  async mutate(request: Mutate): Promise<StorageResponse> {
+    const { mutations } = request;
+    const keys = mutations.map(({ key }) => keyText(key));
+    if (request.wait) await this.waitForLocks(keys);
+    const result = await this.sequencer.submit({
+      keys,
+      timestampCount: mutations.length,
+      bytes: mutations.reduce((sum, mutation) => sum + mutationBytes(mutation), 0),
+      stamp: (firstTs) => this.commandOf(request, firstTs),
+    });
+    if (result.kind === 'mutated') return result;
+    if (result.kind !== 'session-refused') throw new Error(`a mutate was answered as ${result.kind}`);
+    this.ports.probes.sometimes(`session-${result.refusal}`);
+    throw errorOf(result.refusal, request);
+  }
+
+  private commandOf(batch: Mutate, firstTs: Timestamp): ShardCommand {
+    // A session from the future would still look new after the shard has forgotten it.
+    if (batch.session >= firstTs) {
+      throw new SynodError('invalid-argument', `session is ${batch.session}: the oracle has only reached ${firstTs}`);
+    }
+    return { kind: 'mutate', batch, firstTs, sessionFloor: firstTs - this.retention };
+  }
+
+  /** Waits a limited time for transactions to release these keys. A mutation holds no locks, so its wait cannot cause a deadlock. */
+  private async waitForLocks(keys: readonly Key[]): Promise<void> {
+    const { clock, probes } = this.ports;
+    const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
+    for (const key of keys) {
+      for (let lock = this.locks.blocksWrite(key); lock !== undefined; lock = this.locks.blocksWrite(key)) {
+        if (clock.monotonicUs() >= giveUpUs) return;
+        probes.sometimes('mutation-waited');
+        await this.waits.wait(key, lock, undefined);
+      }
+    }
+  }
+}
+
+function errorOf(refusal: SessionRefusal, { shard, session, sequence }: Mutate): SynodError {
+  switch (refusal) {
+    case 'expired':
+      return new SynodError('failed-precondition', `session ${session} has expired at shard ${shard}; open a new one`);
+    case 'superseded':
+      return new SynodError('outcome-unknown', `sequence is ${sequence}: session ${session} has sent a later batch`);
+    case 'other-content':
+      return new SynodError(
+        'invalid-argument',
+        `sequence is ${sequence}: session ${session} has already used this number for other mutations`,
+      );
+    case 'table-full':
+      return new SynodError('overloaded', `shard ${shard} has too many sessions; back off, and reuse connections`);
+  }
+}

@@ -1,0 +1,141 @@
+import { type Probes, SynodError, type Timers } from '@synod/runtime';
+import type { Key, Timestamp } from '@synod/two-phase-commit';
+import type { ShardCommand } from '../state/commands';
+import type { ShardResult } from '../state/shard-state-machine';
+import type { Leadership, Term } from './leadership';
+import type { TimestampSource } from './ports';
+
+/** Write that needs timestamps before it can enter the log. */
+export interface UnstampedWrite {
+  /** Keys that the write may change. */
+  readonly keys: readonly Key[];
+  readonly timestampCount: number;
+  /** Total size of the keys and values. */
+  readonly bytes: number;
+  /** Builds the command for the log, given the first of its timestamps. */
+  stamp(firstTs: Timestamp): ShardCommand;
+}
+
+/** Marker on the keys of a batch in flight. Reads of these keys wait for the batch. */
+export interface Latch {
+  readonly keys: ReadonlySet<Key>;
+  /** Resolves when the batch is applied, has failed, or has lost its leader (invariant `latch-until-applied`). */
+  readonly released: Promise<void>;
+}
+
+interface Queued {
+  readonly write: UnstampedWrite;
+  readonly resolve: (result: ShardResult) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** A batch takes no further writes once it has reached one of these limits. */
+const BATCH_BYTES_MAX = 1 << 20;
+const BATCH_TIMESTAMPS_MAX = 4_096;
+/** Number of times that a write is stamped before the leader blames the oracle for timestamps that are too low. */
+const STAMPS_MAX = 3;
+
+/**
+ * Gives the writes of a shard their timestamps and proposes them, one batch at a time. A batch shares one request to the oracle and one log
+ * entry. Writes that arrive meanwhile form the next batch, so log order equals timestamp order.
+ */
+export class Sequencer {
+  private readonly queue: Queued[] = [];
+  private busy = false;
+  private held: (Latch & { readonly release: () => void }) | undefined;
+
+  constructor(
+    private readonly leadership: Leadership,
+    private readonly timestamps: TimestampSource,
+    private readonly ports: { readonly timers: Timers; readonly probes: Probes },
+  ) {}
+
+  /** Latch of the batch in flight, if any. Queued writes need no latch, because they have not requested their timestamps yet. */
+  get latch(): Latch | undefined {
+    return this.held;
+  }
+
+  /**
+   * Stamps and proposes a write, and returns the result of applying it.
+   * @throws {SynodError} `outcome-unknown` if the write may take effect; with any other kind it had no effect
+   */
+  async submit(write: UnstampedWrite): Promise<ShardResult> {
+    for (let stamps = 1; ; stamps++) {
+      const result = await new Promise<ShardResult>((resolve, reject) => {
+        this.queue.push({ write, resolve, reject });
+        this.runSoon();
+      });
+      if (result.kind !== 'stale-timestamp') return result;
+      this.ports.probes.sometimes('write-stamped-again');
+      if (stamps === STAMPS_MAX) throw oracleBehind(result.highestTs);
+    }
+  }
+
+  /** Wakes the reads that wait for the batch in flight. */
+  releaseLatch(): void {
+    this.held?.release();
+    this.held = undefined;
+  }
+
+  private runSoon(): void {
+    if (this.busy || this.queue.length === 0) return;
+    this.busy = true;
+    this.ports.timers.after(0, () => void this.run(this.takeBatch()));
+  }
+
+  private takeBatch(): Queued[] {
+    let [bytes, timestamps] = [0, 0];
+    const last = this.queue.findIndex(({ write }) => {
+      bytes += write.bytes;
+      timestamps += write.timestampCount;
+      return bytes >= BATCH_BYTES_MAX || timestamps >= BATCH_TIMESTAMPS_MAX;
+    });
+    return this.queue.splice(0, last < 0 ? this.queue.length : last + 1);
+  }
+
+  private async run(batch: readonly Queued[]): Promise<void> {
+    try {
+      const term = this.leadership.current();
+      // Invariant `prep-ts-after-locks`: latch first. A read that finds no latch then has a lower timestamp than the batch.
+      this.acquireLatch(batch);
+      let ts = await this.timestamps.next(batch.reduce((sum, { write }) => sum + write.timestampCount, 0));
+      const proposals: Promise<void>[] = [];
+      for (const queued of batch) {
+        proposals.push(this.propose(queued, ts, term));
+        ts += BigInt(queued.write.timestampCount);
+      }
+      await Promise.all(proposals);
+    } catch (error) {
+      for (const { reject } of batch) reject(error);
+    }
+    this.releaseLatch();
+    this.busy = false;
+    this.runSoon();
+  }
+
+  private acquireLatch(batch: readonly Queued[]): void {
+    const keys = new Set<Key>();
+    for (const { write } of batch) for (const key of write.keys) keys.add(key);
+    let release!: () => void;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    this.held = { keys, released, release };
+  }
+
+  private async propose({ write, resolve, reject }: Queued, ts: Timestamp, term: Term): Promise<void> {
+    try {
+      // Invariant `proposed-in-its-term`: if another replica has led meanwhile, it may have served reads above this timestamp.
+      this.leadership.assertStill(term);
+      resolve(await this.leadership.propose(write.stamp(ts)));
+    } catch (error) {
+      reject(error);
+    }
+  }
+}
+
+function oracleBehind(highestTs: Timestamp): SynodError {
+  return new SynodError(
+    'unavailable',
+    `the oracle issues timestamps below ${highestTs}, which this shard has already used; ` +
+      'if this lasts, check the clocks of the consensus members and whether their data comes from a backup',
+  );
+}

@@ -1,0 +1,71 @@
+import { type Key, type Lock, type ParticipantState, type TxnHandle, txnName } from '@synod/two-phase-commit';
+
+/** State of a transaction that has voted yes at this shard and holds its locks. */
+export type Prepared = ParticipantState & { phase: 'prepared' };
+
+const NO_LOCKS: readonly Lock[] = [];
+
+/**
+ * In-memory index of the locks that prepared transactions hold. Every replica updates the index while it applies a command, so the next
+ * command sees the change (invariant `apply-depends-on-the-log`).
+ */
+export class LockTable {
+  private readonly transactions = new Map<string, Prepared>();
+  private readonly intents = new Map<Key, Lock>();
+  private readonly shared = new Map<Key, readonly Lock[]>();
+
+  /** Replaces all locks with those of the given transactions. */
+  load(all: Iterable<Prepared>): void {
+    this.transactions.clear();
+    this.intents.clear();
+    this.shared.clear();
+    for (const prepared of all) this.add(prepared);
+  }
+
+  get isEmpty(): boolean {
+    return this.transactions.size === 0;
+  }
+
+  all(): Iterable<Prepared> {
+    return this.transactions.values();
+  }
+
+  prepared(txn: TxnHandle): Prepared | undefined {
+    return this.transactions.get(txnName(txn));
+  }
+
+  intent(key: Key): Lock | undefined {
+    return this.intents.get(key);
+  }
+
+  sharedLocks(key: Key): readonly Lock[] {
+    return this.shared.get(key) ?? NO_LOCKS;
+  }
+
+  /** Returns a lock that forbids writing the key, if there is one. */
+  blocksWrite(key: Key): Lock | undefined {
+    return this.intents.get(key) ?? this.sharedLocks(key)[0];
+  }
+
+  /** Returns the keys that prepared transactions want to write. */
+  keysWithIntents(): Iterable<Key> {
+    return this.intents.keys();
+  }
+
+  add(prepared: Prepared): void {
+    const { lock, exclusive, shared } = prepared;
+    this.transactions.set(txnName(lock.txn), prepared);
+    for (const key of exclusive) this.intents.set(key, lock);
+    for (const key of shared) this.shared.set(key, [...this.sharedLocks(key), lock]);
+  }
+
+  remove({ lock, exclusive, shared }: Prepared): void {
+    this.transactions.delete(txnName(lock.txn));
+    for (const key of exclusive) this.intents.delete(key);
+    for (const key of shared) {
+      const others = this.sharedLocks(key).filter((other) => other !== lock);
+      if (others.length === 0) this.shared.delete(key);
+      else this.shared.set(key, others);
+    }
+  }
+}

@@ -1,0 +1,80 @@
+import { type Mutation, type MutationResult, VALUE_BYTES_MAX } from '@synod/messages';
+import type { Key, Timestamp } from '@synod/two-phase-commit';
+import { keyText } from './key-text';
+import type { LockTable } from './lock-table';
+import type { Value } from './row-codec';
+import type { ShardRowsWriter } from './shard-rows';
+
+/** Number of bytes that a batch may read before it stops. Without a limit, many small appends to a large value would write gigabytes. */
+const READ_BYTES_MAX = 4 << 20;
+const INTEGER = /^(0|-?[1-9]\d*)$/;
+const WRITTEN: MutationResult = { outcome: 'written', number: 0 };
+
+/** Result of a mutation, and the value of the key afterwards. */
+interface Evaluated {
+  readonly result: MutationResult;
+  readonly value: Value;
+}
+
+/**
+ * Runs mutations in order, each at its own timestamp. A mutation sees the writes before it. A put reads nothing from the store.
+ * @returns one result for each mutation that ran, at least one
+ */
+export function mutate(
+  rows: ShardRowsWriter,
+  locks: LockTable,
+  mutations: readonly Mutation[],
+  firstTs: Timestamp,
+): MutationResult[] {
+  const results: MutationResult[] = [];
+  // Values that this batch has read and updated. Many increments of one key need only one read.
+  const current = new Map<Key, Value>();
+  let readBytes = 0;
+  const run = (mutation: Mutation): Evaluated => {
+    if (!locks.isEmpty && locks.blocksWrite(keyText(mutation.key)) !== undefined) return refused('locked', undefined);
+    if (mutation.kind === 'put') {
+      if (current.size > 0) current.delete(keyText(mutation.key));
+      return { result: WRITTEN, value: mutation.value };
+    }
+    const key = keyText(mutation.key);
+    const before = current.has(key) ? current.get(key) : rows.newest(mutation.key)?.value;
+    const evaluated = evaluate(mutation, before);
+    readBytes += before?.length ?? 0;
+    current.set(key, evaluated.value);
+    return evaluated;
+  };
+  for (const mutation of mutations) {
+    const { result, value } = run(mutation);
+    if (result.outcome === 'written') rows.putVersion(mutation.key, firstTs + BigInt(results.length), value);
+    results.push(result);
+    if (readBytes >= READ_BYTES_MAX) break;
+  }
+  return results;
+}
+
+function evaluate(mutation: Exclude<Mutation, { kind: 'put' }>, before: Value): Evaluated {
+  switch (mutation.kind) {
+    case 'compare-and-set': {
+      const { expected, value } = mutation;
+      const matches = expected === undefined ? before === undefined : before?.equals(expected) === true;
+      return matches ? { result: WRITTEN, value } : refused('mismatch', before);
+    }
+    case 'increment': {
+      const text = before?.toString('latin1') ?? '0';
+      if (!INTEGER.test(text)) return refused('not-an-integer', before);
+      const number = Number(text) + mutation.by;
+      if (!Number.isSafeInteger(Number(text)) || !Number.isSafeInteger(number)) return refused('too-large', before);
+      return { result: { outcome: 'written', number }, value: Buffer.from(String(number), 'latin1') };
+    }
+    case 'append': {
+      const number = (before?.length ?? 0) + mutation.value.length;
+      if (number > VALUE_BYTES_MAX) return refused('too-large', before);
+      const value = before === undefined ? mutation.value : Buffer.concat([before, mutation.value]);
+      return { result: { outcome: 'written', number }, value };
+    }
+  }
+}
+
+function refused(outcome: MutationResult['outcome'], value: Value): Evaluated {
+  return { result: { outcome, number: 0 }, value };
+}

@@ -1,0 +1,92 @@
+import { invariant } from '@synod/invariant';
+import type { BatchResult } from '@synod/messages';
+import type { Timestamp } from '@synod/two-phase-commit';
+
+/** Latest batch of a client session, with its results. */
+export interface Session extends BatchResult {
+  readonly id: Timestamp;
+  readonly sequence: number;
+  /** Checksum of the batch's mutations. Reveals a client that uses one sequence number for two different batches. */
+  readonly checksum: number;
+}
+
+/** Reason why a shard neither runs a batch nor returns stored results for it. */
+export type SessionRefusal = 'expired' | 'superseded' | 'other-content' | 'table-full';
+
+/** Estimated memory for a session, and for each of its results. Changing these numbers changes the results of applying a log. */
+const SESSION_BYTES = 256;
+const RESULT_BYTES = 48;
+const TABLE_BYTES_MAX = 32 << 20;
+/** Maximum number of sessions that one command removes. */
+const COLLECTED_MAX = 16;
+
+/**
+ * Table of client sessions, which makes it safe to repeat a batch of mutations. Invariant `one-effect-per-sequence`: a batch runs at most
+ * once, and every repeat receives the stored results.
+ * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.3.
+ */
+export class Sessions {
+  /** Sessions by id, least recently used first. */
+  private readonly sessions = new Map<Timestamp, Session>();
+  private bytes = 0;
+
+  constructor(
+    stored: readonly Session[] = [],
+    /** Expiry threshold. The shard may forget any session that was last used before this timestamp. */
+    private floor_: Timestamp = 0n,
+  ) {
+    for (const session of stored.toSorted((a, b) => Number(a.firstTs - b.firstTs))) this.record(session);
+  }
+
+  get floor(): Timestamp {
+    return this.floor_;
+  }
+
+  /**
+   * Decides how to handle a batch.
+   * @param count number of mutations in the batch
+   * @returns `new` if the batch must run; the stored session if the batch is a repeat; otherwise a refusal
+   */
+  admit(id: Timestamp, sequence: number, checksum: number, count: number): 'new' | Session | SessionRefusal {
+    const known = this.sessions.get(id);
+    // Invariant `old-and-unknown-is-rejected`: the shard may have run this batch and then forgotten the session.
+    if (known === undefined && id < this.floor_) return 'expired';
+    if (known !== undefined && sequence < known.sequence) return 'superseded';
+    if (known?.sequence === sequence) return known.checksum === checksum ? known : 'other-content';
+    const freed = known === undefined ? 0 : bytesOf(known.results.length);
+    return this.bytes - freed + bytesOf(count) > TABLE_BYTES_MAX ? 'table-full' : 'new';
+  }
+
+  /** Remembers the results of a batch in place of the session's previous results. */
+  record(session: Session): void {
+    const previous = this.sessions.get(session.id);
+    invariant(previous === undefined || previous.sequence < session.sequence, 'one-effect-per-sequence');
+    if (previous !== undefined) this.remove(previous);
+    this.sessions.set(session.id, session);
+    this.bytes += bytesOf(session.results.length);
+  }
+
+  /**
+   * Raises the expiry threshold, and removes a few expired sessions.
+   * @returns the ids of the removed sessions
+   */
+  collect(floor: Timestamp): Timestamp[] {
+    if (floor > this.floor_) this.floor_ = floor;
+    const collected: Timestamp[] = [];
+    for (const session of this.sessions.values()) {
+      if (session.firstTs >= this.floor_ || collected.length === COLLECTED_MAX) break;
+      this.remove(session);
+      collected.push(session.id);
+    }
+    return collected;
+  }
+
+  private remove({ id, results }: Session): void {
+    this.sessions.delete(id);
+    this.bytes -= bytesOf(results.length);
+  }
+}
+
+function bytesOf(resultCount: number): number {
+  return SESSION_BYTES + resultCount * RESULT_BYTES;
+}

@@ -1,0 +1,13 @@
+/** Returns an object that shows whether a promise has settled, and with which result. */
+export function watch<T>(promise: Promise<T>): { done: boolean; value: T | undefined; error: unknown } {
+  const seen: { done: boolean; value: T | undefined; error: unknown } = {
+    done: false,
+    value: undefined,
+    error: undefined,
+  };
+  promise.then(
+    (value) => Object.assign(seen, { done: true, value }),
+    (error: unknown) => Object.assign(seen, { done: true, error }),
+  );
+  return seen;
+}

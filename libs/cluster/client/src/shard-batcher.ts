@@ -1,0 +1,135 @@
+import { BATCH_OPERATIONS_MAX } from '@synod/messages';
+import { type Clock, SynodError, type Timers } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { Routing } from './routing';
+
+/** Operations that travel to a shard in one request. */
+export interface Batch<Op> {
+  readonly shard: ShardId;
+  readonly operations: readonly Op[];
+  /** Whether the shard should wait for locked keys instead of answering `locked` immediately. */
+  readonly wait: boolean;
+  readonly timeoutUs: number;
+}
+
+/** Sends a batch and returns its results in order. If there are fewer results than operations, the remaining operations did not run. */
+export type SendBatch<Op, Result> = (batch: Batch<Op>) => Promise<readonly (Result | 'locked')[]>;
+
+interface Call<Op, Result> {
+  readonly key: Buffer;
+  readonly operation: Op;
+  readonly bytes: number;
+  readonly deadlineUs: number;
+  readonly resolve: (result: Result) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Name of a queue: the number of a shard, or a locked key as text. */
+type QueueName = ShardId | string;
+
+/** Size at which a batch is closed, in bytes. */
+const BATCH_BYTES = 512 << 10;
+/** Maximum memory for unanswered calls, in bytes. Further calls fail with `overloaded`. */
+const PENDING_BYTES_MAX = 256 << 20;
+/** Estimated memory for a call apart from its key and values, in bytes. */
+const CALL_BYTES = 256;
+
+/**
+ * Collects single-key operations into batches. Each shard has a queue with one batch in flight, so batches grow with the load. A key that a
+ * transaction has locked gets a separate queue, so it does not delay the shard's other keys.
+ */
+export class ShardBatcher<Op, Result> {
+  private readonly queues = new Map<QueueName, Call<Op, Result>[]>();
+  private pendingBytes = 0;
+
+  constructor(
+    private readonly ports: { readonly clock: Clock; readonly timers: Timers },
+    private readonly routing: Routing,
+    private readonly send: SendBatch<Op, Result>,
+  ) {}
+
+  /**
+   * Runs an operation as part of the next batch for its shard.
+   * @param size total size of the operation's key and values, in bytes
+   * @param timeoutUs time limit for sending the operation. Once sent, it shares the latest deadline in its batch.
+   */
+  run(key: Buffer, operation: Op, size: number, timeoutUs: number): Promise<Result> {
+    const { routing } = this;
+    if (routing.cluster === undefined) return routing.ready().then(() => this.run(key, operation, size, timeoutUs));
+    return new Promise((resolve, reject) => {
+      const bytes = size + CALL_BYTES;
+      if (this.pendingBytes + bytes > PENDING_BYTES_MAX) throw tooManyCalls();
+      const shard = routing.shardOf(key);
+      const deadlineUs = this.ports.clock.monotonicUs() + timeoutUs;
+      this.pendingBytes += bytes;
+      this.enqueue(shard, shard, { key, operation, bytes, deadlineUs, resolve, reject });
+    });
+  }
+
+  private enqueue(name: QueueName, shard: ShardId, call: Call<Op, Result>): void {
+    const queue = this.queues.get(name);
+    if (queue === undefined) void this.drain(name, shard, [call]);
+    else queue.push(call);
+  }
+
+  private async drain(name: QueueName, shard: ShardId, queue: Call<Op, Result>[]): Promise<void> {
+    this.queues.set(name, queue);
+    while (queue.length > 0) {
+      // Let the other calls of this event-loop turn join the batch.
+      await new Promise<void>((resolve) => this.ports.timers.after(0, resolve));
+      queue.unshift(...(await this.exchange(shard, takeBatch(queue), name !== shard)));
+    }
+    this.queues.delete(name);
+  }
+
+  /**
+   * Sends one batch and answers its callers.
+   * @returns the calls that the shard left for a later batch
+   */
+  private async exchange(shard: ShardId, taken: Call<Op, Result>[], wait: boolean): Promise<Call<Op, Result>[]> {
+    const nowUs = this.ports.clock.monotonicUs();
+    const calls = taken.filter(({ deadlineUs }) => deadlineUs > nowUs);
+    for (const call of taken) if (call.deadlineUs <= nowUs) this.end(call).reject(timedOut(shard, call.key, wait));
+    if (calls.length === 0) return [];
+    const timeoutUs = calls.reduce((latest, { deadlineUs }) => Math.max(latest, deadlineUs), 0) - nowUs;
+    try {
+      const results = await this.send({ shard, operations: calls.map(({ operation }) => operation), wait, timeoutUs });
+      results.forEach((result, index) => {
+        const call = calls[index] as Call<Op, Result>;
+        if (result === 'locked') this.enqueue(call.key.toString('latin1'), shard, call);
+        else this.end(call).resolve(result);
+      });
+      return calls.slice(results.length);
+    } catch (error) {
+      for (const call of calls) this.end(call).reject(error);
+      return [];
+    }
+  }
+
+  private end(call: Call<Op, Result>): Call<Op, Result> {
+    this.pendingBytes -= call.bytes;
+    return call;
+  }
+}
+
+function takeBatch<T extends { readonly bytes: number }>(queue: T[]): T[] {
+  let bytes = 0;
+  const last = queue.findIndex(
+    (call, index) => (bytes += call.bytes) >= BATCH_BYTES || index + 1 === BATCH_OPERATIONS_MAX,
+  );
+  return queue.splice(0, last < 0 ? queue.length : last + 1);
+}
+
+function timedOut(shard: ShardId, key: Buffer, locked: boolean): SynodError {
+  const cause = locked
+    ? `a transaction kept ${JSON.stringify(key.toString())} locked`
+    : `shard ${shard} was busy or down`;
+  return new SynodError('unavailable', `${cause} until the time limit; the call had no effect, try again`);
+}
+
+function tooManyCalls(): SynodError {
+  return new SynodError(
+    'overloaded',
+    `calls of ${PENDING_BYTES_MAX} bytes are in progress; await some before starting more`,
+  );
+}

@@ -1,0 +1,48 @@
+import type { Timestamp } from '@synod/two-phase-commit';
+
+/** Atomic change of one key, outside any transaction. An undefined value stands for a key that does not exist. */
+export type Mutation =
+  | { readonly kind: 'put'; readonly key: Buffer; readonly value: Buffer | undefined }
+  | {
+      readonly kind: 'compare-and-set';
+      readonly key: Buffer;
+      readonly expected: Buffer | undefined;
+      readonly value: Buffer | undefined;
+    }
+  /** Adds to an integer that is stored as decimal text. A missing key counts as 0. */
+  | { readonly kind: 'increment'; readonly key: Buffer; readonly by: number }
+  | { readonly kind: 'append'; readonly key: Buffer; readonly value: Buffer };
+
+/** All outcomes of a mutation. Shards store an outcome as its index in this list, so the order must never change. */
+export const MUTATION_OUTCOMES = ['written', 'mismatch', 'locked', 'not-an-integer', 'too-large'] as const;
+
+/** Result of a mutation. The key has changed only if the outcome is `written`. */
+export interface MutationResult {
+  readonly outcome: (typeof MUTATION_OUTCOMES)[number];
+  /** New value after an increment, or new length after an append. Otherwise 0. */
+  readonly number: number;
+}
+
+/** Results of a batch of mutations, in the order of the request. */
+export interface BatchResult {
+  /** Timestamp of the first mutation. The other mutations have the timestamps that follow. */
+  readonly firstTs: Timestamp;
+  /** One result for each mutation that ran. A shard may stop early if values are large; the client then sends the rest again. */
+  readonly results: readonly MutationResult[];
+}
+
+/** Mutations for one shard. The session and the sequence number let the shard recognize a repeated request. */
+export interface MutationBatch {
+  /** Session id: a timestamp that the client obtained from the oracle. A session has one batch in flight at a time. */
+  readonly session: Timestamp;
+  /** Position of the batch in its session, starting at 1. */
+  readonly sequence: number;
+  readonly mutations: readonly Mutation[];
+}
+
+/** Returns the total size of a mutation's key and values, in bytes. */
+export function mutationBytes(mutation: Mutation): number {
+  if (mutation.kind === 'increment') return mutation.key.length;
+  const expected = mutation.kind === 'compare-and-set' ? (mutation.expected?.length ?? 0) : 0;
+  return mutation.key.length + expected + (mutation.value?.length ?? 0);
+}
