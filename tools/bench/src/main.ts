@@ -1,22 +1,24 @@
 import { consensusArea } from './consensus/area';
 import { rpcArea } from './rpc/area';
-import { transactionsArea } from './transactions/area';
+import { storeArea } from './store/store-area';
+import { txnArea } from './store/txn-area';
 
 /** Benchmarks by name. Each function runs one benchmark and returns a table of results. */
-const AREAS: Readonly<Record<string, (say: (text: string) => void) => Promise<string>>> = {
+const AREAS: Readonly<Record<string, (say: (text: string) => void, only: RegExp) => Promise<string>>> = {
   rpc: rpcArea,
   consensus: consensusArea,
-  transactions: transactionsArea,
+  store: storeArea,
+  txn: txnArea,
 };
 
 async function main(): Promise<void> {
-  const [name = ''] = process.argv.slice(2);
+  const [name = '', only = ''] = process.argv.slice(2);
   const area = AREAS[name];
   if (area === undefined) {
     process.stderr.write(`error: npm run bench -- AREA, with one of: ${Object.keys(AREAS).join(', ')}\n`);
     process.exit(2);
   }
-  const table = await area((text) => process.stderr.write(`${text}\n`));
+  const table = await area((text) => process.stderr.write(`${text}\n`), new RegExp(only));
   process.stdout.write(`${table}\n`);
   process.exit(0);
 }

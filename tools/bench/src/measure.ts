@@ -75,7 +75,11 @@ export function table(rows: readonly (readonly string[])[]): string {
  * Runs `operation` in `inflight` concurrent loops for the given number of seconds. Rejects on the first failure, because errors would
  * invalidate the measurement.
  */
-export async function closedLoop(inflight: number, seconds: number, operation: () => Promise<void>): Promise<Sample> {
+export async function closedLoop(
+  inflight: number,
+  seconds: number,
+  operation: () => Promise<unknown>,
+): Promise<Sample> {
   const latenciesMs: number[] = [];
   const startedAt = performance.now();
   const endsAt = startedAt + seconds * 1000;
@@ -89,6 +93,11 @@ export async function closedLoop(inflight: number, seconds: number, operation: (
   };
   await Promise.all(Array.from({ length: inflight }, worker));
   return { operations: latenciesMs.length, seconds: (performance.now() - startedAt) / 1000, latenciesMs };
+}
+
+/** Formats a number as an integer with thousands separators. */
+export function whole(value: number): string {
+  return Math.round(value).toLocaleString('en');
 }
 
 function median(values: readonly number[]): number {

@@ -361,7 +361,7 @@ export const SETTINGS = {
     min: 1,
     // A single transaction assigns all shards to nodes, so their number is limited.
     max: 2_048,
-    default: 64,
+    default: 16,
   }),
   foundingStorageNodes: countSetting('number of storage nodes to wait for before placing the shards', {
     min: 1,

@@ -1,4 +1,4 @@
-import { inTurns, ratioTable, table, type Contender, type Figures, type Sample } from '../measure';
+import { inTurns, ratioTable, table, type Contender, type Figures, type Sample, whole } from '../measure';
 import { putCall, rangeCall, type PreparedCall } from './calls';
 import { failoverMs } from './failover';
 import { h2load, H2LOAD_MISSING } from './h2load';
@@ -163,8 +163,4 @@ function loadRow(name: string, figures: readonly Figures[]): string[] {
   const [first, second] = figures;
   if (first === undefined || second === undefined) return [name, ...cells];
   return [name, ...cells, (second.perSecond / first.perSecond).toFixed(2)];
-}
-
-function whole(value: number): string {
-  return Math.round(value).toLocaleString('en');
 }

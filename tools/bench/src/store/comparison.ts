@@ -1,0 +1,83 @@
+import { availableParallelism } from 'node:os';
+import { closedLoop, type Contender, inTurns, type Sample, table, whole } from '../measure';
+import { type System, usageOf } from './system';
+
+const ROUNDS = 3;
+const SECONDS = 3;
+
+/** One system, and the operation that a workload repeats on it. */
+export interface Side {
+  readonly name: string;
+  readonly system: Pick<System, 'processes'>;
+  readonly operation: () => Promise<unknown>;
+}
+
+/** Runs workloads on several systems in turns, and collects a table of their rates and costs. */
+export class Comparison {
+  private readonly rows = [['', '', 'per second', 'ratio', 'p50 ms', 'p99 ms', 'CPU µs', 'bytes written', 'stolen']];
+
+  /** @param only pattern that selects workloads by name */
+  constructor(
+    private readonly say: (text: string) => void,
+    private readonly only: RegExp,
+  ) {}
+
+  /** Measures one workload. Ratios refer to the first side. A side is undefined if its system is not installed. */
+  async run(name: string, inflight: number, sides: readonly (Side | undefined)[]): Promise<void> {
+    if (!this.only.test(name)) return;
+    this.say(name);
+    const meters = sides.filter((side) => side !== undefined).map((side) => new Meter(side, inflight));
+    const figures = await inTurns(meters, { rounds: ROUNDS, seconds: SECONDS, say: this.say });
+    figures.forEach(({ perSecond, p50Ms, p99Ms }, index) => {
+      const meter = meters[index] as Meter;
+      const fractions = [perSecond / (figures[0]?.perSecond ?? NaN), p50Ms, p99Ms].map((value) => value.toFixed(2));
+      this.rows.push([index === 0 ? name : '', meter.name, whole(perSecond), ...fractions, ...meter.costs()]);
+      this.say(`${meter.name}, CPU µs for each operation: ${meter.cpuByRole()}`);
+    });
+  }
+
+  toString(): string {
+    return table(this.rows);
+  }
+}
+
+/** Runs the load on one system, and adds up the resources that it uses after the warm-up. */
+class Meter implements Contender {
+  readonly name: string;
+  private readonly cpuUs = new Map<string, number>();
+  private readonly total = { operations: 0, seconds: 0, writtenBytes: 0, stolenUs: 0 };
+  private runs = 0;
+
+  constructor(
+    private readonly side: Side,
+    private readonly inflight: number,
+  ) {
+    this.name = side.name;
+  }
+
+  async run(seconds: number): Promise<Sample> {
+    const { side, cpuUs, total } = this;
+    const before = usageOf(side.system);
+    const sample = await closedLoop(this.inflight, seconds, side.operation);
+    const after = usageOf(side.system);
+    if (this.runs++ === 0) return sample;
+    for (const [role, us] of after.cpuUs) cpuUs.set(role, (cpuUs.get(role) ?? 0) + us - (before.cpuUs.get(role) ?? 0));
+    total.operations += sample.operations;
+    total.seconds += sample.seconds;
+    total.writtenBytes += after.writtenBytes - before.writtenBytes;
+    total.stolenUs += after.stolenUs - before.stolenUs;
+    return sample;
+  }
+
+  /** Returns three cells: processor time per operation, bytes written per operation, and the share of stolen time. */
+  costs(): string[] {
+    const { operations, seconds, writtenBytes, stolenUs } = this.total;
+    const cpuUs = [...this.cpuUs.values()].reduce((sum, us) => sum + us, 0);
+    const stolen = stolenUs / 1e6 / seconds / availableParallelism();
+    return [whole(cpuUs / operations), whole(writtenBytes / operations), `${whole(100 * stolen)} %`];
+  }
+
+  cpuByRole(): string {
+    return [...this.cpuUs].map(([role, us]) => `${role} ${(us / this.total.operations).toFixed(1)}`).join(', ');
+  }
+}

@@ -1,0 +1,47 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import {
+  addressesOf,
+  DEFAULT_SHAPE,
+  freePorts,
+  listedPorts,
+  planCluster,
+  portCount,
+  Supervisor,
+} from '@synod/launcher';
+import { connect, type Synod } from '@synod/sdk';
+import type { System } from './system';
+
+const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
+const READY_MS = 120_000;
+
+export interface SynodCluster extends System {
+  readonly synod: Synod;
+}
+
+/** Starts the same cluster as `synod up`, without MapReduce, and connects the SDK to it. */
+export async function startSynod(say: (text: string) => void): Promise<SynodCluster> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'synod-bench-'));
+  const plan = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  const programs = path.resolve(__dirname, '../../apps');
+  const supervisor = new Supervisor({
+    plan,
+    folder,
+    programs,
+    restart: false,
+    report: (event) => say(JSON.stringify(event)),
+  });
+  await supervisor.start();
+  await supervisor.ready(READY_MS);
+  const synod = await connect({ endpoints: addressesOf(plan, 'consensus') });
+  return {
+    synod,
+    processes: () => supervisor.running().map(({ service, pid }) => ({ role: service, pid })),
+    remove: async () => {
+      await synod.close();
+      await supervisor.stop();
+      await rm(folder, { recursive: true, force: true });
+    },
+  };
+}

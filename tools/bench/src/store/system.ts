@@ -1,0 +1,51 @@
+import { readdirSync, readFileSync } from 'node:fs';
+
+/** Running database that a benchmark measures. */
+export interface System {
+  /** Returns the server processes, each with the name of its role. */
+  processes(): readonly { readonly role: string; readonly pid: number }[];
+  /** Stops the servers and deletes their data. */
+  remove(): Promise<void>;
+}
+
+/** Resources used so far. All counters are 0 on systems without /proc. */
+export interface Usage {
+  /** Processor time by role, including this process as `client`. */
+  readonly cpuUs: ReadonlyMap<string, number>;
+  readonly writtenBytes: number;
+  /** Processor time that the hypervisor gave to other virtual machines. */
+  readonly stolenUs: number;
+}
+
+/** Length of a clock tick in /proc, in microseconds. */
+const TICK_US = 10_000;
+
+export function usageOf(system: Pick<System, 'processes'>): Usage {
+  const cpuUs = new Map<string, number>();
+  let writtenBytes = 0;
+  for (const { role, pid } of [{ role: 'client', pid: process.pid }, ...system.processes()]) {
+    const [user = 0, kernel = 0] = statOf(pid).slice(11);
+    cpuUs.set(role, (cpuUs.get(role) ?? 0) + TICK_US * (user + kernel));
+    writtenBytes += Number(/^write_bytes: (\d+)/m.exec(readProc(`${pid}/io`))?.[1] ?? 0);
+  }
+  return { cpuUs, writtenBytes, stolenUs: TICK_US * Number(readProc('stat').split(/\s+/)[8] ?? 0) };
+}
+
+/** Returns a process id together with the ids of its children. */
+export function familyOf(pid: number): number[] {
+  const all = process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : [];
+  return [pid, ...all.filter((other) => statOf(other)[1] === pid)];
+}
+
+/** Returns the fields of /proc/PID/stat that follow the program name. */
+function statOf(pid: number): number[] {
+  return readProc(`${pid}/stat`).split(') ')[1]?.split(' ').map(Number) ?? [];
+}
+
+function readProc(file: string): string {
+  try {
+    return readFileSync(`/proc/${file}`, 'utf8');
+  } catch {
+    return ''; // The process has ended, or this is not Linux.
+  }
+}

@@ -1,0 +1,112 @@
+import { shardOf } from '@synod/consistent-hashing';
+import type { Synod } from '@synod/sdk';
+import type { Pool, PoolClient } from 'pg';
+import { closedLoop } from '../measure';
+import { Comparison } from './comparison';
+import { fill, uniform, zipf, type Draw } from './keys';
+import { startPostgres } from './peers';
+import { startSynod } from './synod-cluster';
+
+const ACCOUNTS = 100_000;
+const CLIENTS = [1, 32, 128];
+const WARM_UP_SECONDS = 10;
+
+/**
+ * Compares transactions that read and then update two accounts. Synod keeps three replicas. PostgreSQL keeps one copy, either on one server
+ * or split over two servers that commit with PREPARE TRANSACTION.
+ */
+export async function txnArea(say: (text: string) => void, only: RegExp): Promise<string> {
+  const comparison = new Comparison(say, only);
+  const servers = [await startPostgres(), await startPostgres()].filter((server) => server !== undefined);
+  if (servers.length === 0) say('without PostgreSQL: needs postgres (Debian: postgresql)');
+  const cluster = await startSynod(say);
+  const { synod } = cluster;
+  const [first, second] = servers.map(({ pool }) => pool);
+  const system = { processes: () => servers.flatMap((server) => server.processes()) };
+  const oneShard = (draw: Draw) => [
+    first && { name: 'postgres', system, operation: () => onOneServer(first, neighbours(draw)) },
+    { name: 'synod', system: cluster, operation: () => onSynod(synod, neighbours(draw)) },
+  ];
+  try {
+    const { shards } = await synod.status();
+    const twoShards = (draw: Draw) => [
+      first &&
+        second && { name: '2 × postgres', system, operation: () => onTwoServers([first, second], apart(draw, shards)) },
+      { name: 'synod', system: cluster, operation: () => onSynod(synod, apart(draw, shards)) },
+    ];
+    say('filling and warming up');
+    for (const { pool } of servers) {
+      await pool.query(`CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL);
+        INSERT INTO accounts SELECT generate_series(0, ${ACCOUNTS - 1}), 0; ANALYZE`);
+    }
+    await fill(ACCOUNTS, (id) => synod.kv.put(keyOf(id), '0'));
+    const any = uniform(ACCOUNTS);
+    await closedLoop(32, WARM_UP_SECONDS, () => onSynod(synod, apart(any, shards)));
+    for (const count of CLIENTS) {
+      await comparison.run(`one shard, ${count} in flight`, count, oneShard(any));
+      await comparison.run(`two shards, ${count} in flight`, count, twoShards(any));
+    }
+    await comparison.run('one shard, 32 in flight, Zipf', 32, oneShard(zipf(ACCOUNTS)));
+    return comparison.toString();
+  } finally {
+    await Promise.all([cluster, ...servers].map((running) => running.remove()));
+  }
+}
+
+/** Returns the key of an account. Each even account shares its hash tag, and so its shard, with the next account. */
+function keyOf(id: number): string {
+  return `{${id >> 1}}/${id}`;
+}
+
+/** Draws two accounts on the same shard. */
+function neighbours(draw: Draw): number[] {
+  const even = draw() & ~1;
+  return [even, even + 1];
+}
+
+/** Draws two accounts on different shards. */
+function apart(draw: Draw, shards: number): number[] {
+  const ids = [draw(), draw()];
+  const [a, b] = ids.map((id) => shardOf(Buffer.from(keyOf(id)), shards));
+  return a === b ? apart(draw, shards) : ids;
+}
+
+function onSynod(synod: Synod, ids: readonly number[]): Promise<unknown> {
+  return synod.transaction((tx) =>
+    Promise.all(ids.map(keyOf).map(async (key) => tx.put(key, String(Number(await tx.get(key)) + 1)))),
+  );
+}
+
+async function onOneServer(pool: Pool, ids: readonly number[]): Promise<void> {
+  const client = await pool.connect();
+  await client.query('BEGIN');
+  for (const id of ids) await readModifyWrite(client, id);
+  await client.query('COMMIT');
+  client.release();
+}
+
+let preparedCount = 0;
+
+async function onTwoServers(pools: readonly Pool[], ids: readonly number[]): Promise<void> {
+  const name = `t${preparedCount++}`;
+  const prepare = async (pool: Pool, index: number): Promise<PoolClient> => {
+    const client = await pool.connect();
+    await client.query('BEGIN');
+    await readModifyWrite(client, ids[index] ?? 0);
+    await client.query(`PREPARE TRANSACTION '${name}'`);
+    return client;
+  };
+  const clients = await Promise.all(pools.map(prepare));
+  await Promise.all(clients.map((client) => client.query(`COMMIT PREPARED '${name}'`)));
+  for (const client of clients) client.release();
+}
+
+async function readModifyWrite(client: PoolClient, id: number): Promise<void> {
+  const read = { name: 'read', text: 'SELECT balance FROM accounts WHERE id = $1 FOR UPDATE', values: [id] };
+  const balance = (await client.query<{ balance: number }>(read)).rows[0]?.balance ?? 0;
+  await client.query({
+    name: 'write',
+    text: 'UPDATE accounts SET balance = $2 WHERE id = $1',
+    values: [id, balance + 1],
+  });
+}
