@@ -16,6 +16,7 @@ import {
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import {
   DEFAULT_LOG_LIMITS,
+  type Group,
   type GroupBootstrap,
   type GroupStatus,
   type LogLimits,
@@ -81,6 +82,8 @@ export class StorageNode {
   readonly timestamps: TimestampClient;
   readonly router: ShardRouter;
   readonly direct: DirectClient;
+  /** Paxos group of each shard on this node. */
+  readonly groups = new Map<ShardId, Group<unknown>>();
   private readonly registration: Registration;
   private readonly hosts = new Map<ShardId, ShardHost>();
   private readonly local: LocalFirstRouter;
@@ -141,11 +144,11 @@ export class StorageNode {
 
   /** Returns the status of each replica on this node. */
   statuses(): { readonly shard: ShardId; readonly status: GroupStatus; readonly inDoubtCount: number }[] {
-    return (this.replicas?.statuses() ?? []).flatMap((status) => {
-      const shard = shardOfGroup(status.group);
-      const host = shard === undefined ? undefined : this.hosts.get(shard);
-      return shard === undefined || host === undefined ? [] : [{ shard, status, inDoubtCount: host.inDoubtCount }];
-    });
+    return [...this.groups].map(([shard, group]) => ({
+      shard,
+      status: group.status(),
+      inDoubtCount: this.hosts.get(shard)?.inDoubtCount ?? 0,
+    }));
   }
 
   /** Removes the node's registration, then closes the connections and the log. The store stays open, because it belongs to the caller. */
@@ -249,6 +252,7 @@ export class StorageNode {
       leadershipChanged: (leads) => host.leadershipChanged(leads),
     });
     host.attach(group);
+    this.groups.set(shard, group);
     this.hosts.set(shard, host);
   }
 

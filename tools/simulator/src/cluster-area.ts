@@ -89,9 +89,11 @@ class ClusterArea {
     const [first] = cluster.clients;
     await run.prepare(first?.host);
     this.nemesis.start();
+    cluster.turbulent = new Draws(this.options.seed, 'plan', 'turbulence').chance(1, 2);
     run.startClients(cluster.clients.map(({ host }) => host));
     await this.world.run(this.world.now + WORK_US);
     this.nemesis.heal();
+    cluster.turbulent = false;
     await run.endClients();
     await run.until('cluster-heals', () => cluster.healthy);
     await run.until('no-orphan-intents', () => this.inDoubt() === 0);
@@ -153,6 +155,7 @@ function drawShape(seed: number): ClusterShape {
     clients: 4,
     shards: draws.pick([4, 4, 8]),
     logLimits: drawLogLimits(seed),
+    sessionRetentionMs: draws.pick([500, 600_000]),
   };
 }
 

@@ -6,7 +6,15 @@ import type { ClientHost } from './workload/workload';
 const SECOND_US = 1_000_000;
 /** Maximum time without a successful operation after a process is suspended. */
 const GAP_MAX_US = 2.5 * SECOND_US;
-const SHAPE = { consensus: 3, storage: 3, coordinators: 2, clients: 1, shards: 4, logLimits: DEFAULT_LOG_LIMITS };
+const SHAPE = {
+  consensus: 3,
+  storage: 3,
+  coordinators: 2,
+  clients: 1,
+  shards: 4,
+  sessionRetentionMs: 600_000,
+  logLimits: DEFAULT_LOG_LIMITS,
+};
 const KEY = Buffer.from('k');
 
 const OPERATIONS: Readonly<Record<string, (host: ClientHost, round: number) => Promise<unknown>>> = {

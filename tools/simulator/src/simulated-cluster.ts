@@ -11,6 +11,7 @@ import { StorageNode } from '../../../apps/storage-shard/src/node';
 import { prefixOf, shardOfGroup } from '../../../apps/storage-shard/src/shard-groups';
 import { CoordinatorNode } from '../../../apps/txn-coordinator/src/node';
 import { ReplicaWatcher } from './replica-watcher';
+import { withRequestFaults } from './request-faults';
 import { simulatedChannels, simulatedServer } from './simulated-calls';
 import type { ClientHost } from './workload/workload';
 
@@ -23,6 +24,7 @@ export interface ClusterShape {
   readonly shards: number;
   /** Limits for the log of each node. */
   readonly logLimits: LogLimits;
+  readonly sessionRetentionMs: number;
 }
 
 /** Returns the key prefix under which a group keeps its state. */
@@ -35,6 +37,8 @@ function prefixOfGroup(group: string): Buffer {
 const PORT = 1;
 /** Time between two state digests of a member. */
 const AUDIT_PERIOD_US = 2_000_000;
+/** Maximum pause between two attempts of a storage node to transfer a leadership. */
+const TRANSFER_US_MAX = 400_000;
 const addressOf = (name: string): string => `${name}:${PORT}`;
 const named = (service: string, count: number): string[] =>
   Array.from({ length: count }, (_, index) => `${service}-${index + 1}`);
@@ -49,6 +53,8 @@ export class SimulatedCluster {
   readonly storage: readonly SimNode<StorageNode>[];
   readonly coordinators: readonly SimNode<CoordinatorNode>[];
   readonly clients: readonly SimNode<ClientHost>[];
+  /** While true, requests to shards are delayed, answers are lost, and shards transfer their leadership. */
+  turbulent = false;
   private readonly consensusAddresses: readonly string[];
   /** Cluster id on the disk of each machine. */
   private readonly joined = new Map<string, string>();
@@ -161,9 +167,21 @@ export class SimulatedCluster {
       failed: (error) => this.world.fail(error),
       observer: this.watcher,
       logLimits: this.shape.logLimits,
+      shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs },
     });
     await node.start();
+    this.transferLater(node, ports);
     return node;
+  }
+
+  /** Keeps asking random shards on a node to transfer their leadership. */
+  private transferLater(node: StorageNode, ports: NodePorts): void {
+    const { random, timers } = ports;
+    timers.after(random.below(TRANSFER_US_MAX), () => {
+      const group = node.groups.get(random.below(this.shape.shards));
+      if (this.turbulent) void group?.transferLeadership(`storage-${1 + random.below(this.shape.storage)}`);
+      this.transferLater(node, ports);
+    });
   }
 
   private startCoordinator(name: string, ports: NodePorts): CoordinatorNode {
@@ -179,7 +197,8 @@ export class SimulatedCluster {
 
   private startClient(ports: NodePorts): ClientHost {
     const coordination = this.coordination(ports, 'client');
-    const client = new SynodClient(coordination, () => this.consensusAddresses, ports);
+    const transport = withRequestFaults(ports, () => this.turbulent);
+    const client = new SynodClient(coordination, () => this.consensusAddresses, { ...ports, transport });
     return { client, coordination, timestamps: client.timestamps, random: ports.random, timers: ports.timers };
   }
 

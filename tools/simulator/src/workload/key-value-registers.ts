@@ -1,3 +1,4 @@
+import type { SynodClient } from '@synod/client';
 import {
   asAtomic,
   checkRegisters,
@@ -6,53 +7,33 @@ import {
   type RegisterInput,
   type RegisterOutput,
 } from '@synod/simulation';
-import { endOfFailure, Processes, type ClientHost, type Workload, type WorkloadContext } from './workload';
+import { type ClientHost, inBurst, recordFailure, type Workload, type WorkloadContext } from './workload';
 
-const KEYS = ['kv/a', 'kv/b', 'kv/c', 'kv/d'];
-const OPERATIONS_PER_GENERATION = 120;
+const KEYS = ['kv/a', 'kv/b', 'kv/c'];
+const OPERATIONS_PER_GENERATION = 90;
+const TIMEOUT_US = 25_000_000;
 
-/**
- * Workload that reads and writes single keys of the sharded store, with one transaction per operation. The timestamp order must be a valid
- * linearization.
- */
+/** Value that an operation has read, and the timestamp at which the operation took effect. */
+interface Answer {
+  readonly value: Buffer | undefined;
+  readonly ts: bigint;
+}
+
+/** Reads and writes single keys of the sharded store, directly and in transactions. The answers must be linearizable in timestamp order. */
 export class KeyValueRegisters implements Workload {
   readonly name = 'key-value registers';
-  readonly clients = 3;
+  readonly clients = 2;
   private readonly history: History<RegisterInput, RegisterOutput>;
-  private readonly processes = new Processes();
   private counter = 0;
+  /** Highest timestamp of any finished operation. */
+  private finishedTs = 0n;
 
   constructor(private readonly context: WorkloadContext) {
     this.history = new History(() => context.world.now);
   }
 
-  async step({ client: synod, random }: ClientHost, client: number): Promise<void> {
-    const number = this.counter++;
-    const key = `${KEYS[random.below(KEYS.length)]}/${Math.floor(number / OPERATIONS_PER_GENERATION)}`;
-    const value = `v${number}`;
-    const chance = random.below(8);
-    const input: RegisterInput =
-      chance === 0 ? { f: 'delete', key } : chance < 4 ? { f: 'write', key, value } : { f: 'read', key };
-    const pending = this.history.invoke(this.processes.nameOf(client), input);
-    try {
-      const { value: read, ts } = await synod.execute(async (transaction) => {
-        if (input.f === 'read') return (await transaction.get(key))?.toString();
-        if (input.f === 'write') transaction.put(key, value);
-        else transaction.delete(key);
-        return undefined;
-      });
-      pending.ok(read === undefined ? {} : { value: read }, ts);
-      this.context.tally.acknowledged++;
-    } catch (error) {
-      if (endOfFailure(error) === 'fail') {
-        pending.fail();
-        this.context.tally.failed++;
-      } else {
-        pending.info();
-        this.processes.retire(client);
-        this.context.tally.unknown++;
-      }
-    }
+  step(host: ClientHost): Promise<void> {
+    return inBurst(host, () => this.operate(host));
   }
 
   check() {
@@ -62,4 +43,44 @@ export class KeyValueRegisters implements Workload {
       { name: 'key-value-in-timestamp-order', verdict: checkWitnessOrder(asAtomic(operations)) },
     ];
   }
+
+  private async operate({ client, random }: ClientHost): Promise<void> {
+    const number = this.counter++;
+    const key = `${KEYS[random.below(KEYS.length)]}/${Math.floor(number / OPERATIONS_PER_GENERATION)}`;
+    const chance = random.below(8);
+    const input: RegisterInput =
+      chance === 0 ? { f: 'delete', key } : chance < 4 ? { f: 'write', key, value: `v${number}` } : { f: 'read', key };
+    const pending = this.history.invoke(`p${number}`, input);
+    try {
+      // Deletions use transactions, which can always find out their outcome. The checker cannot place a deletion of unknown outcome.
+      const direct = input.f !== 'delete' && random.below(3) > 0;
+      const { value, ts } = await (direct ? this.directly(client, input) : inTransaction(client, input));
+      pending.ok(value === undefined ? {} : { value: value.toString() }, ts);
+      if (ts > this.finishedTs) this.finishedTs = ts;
+      this.context.tally.acknowledged++;
+    } catch (error) {
+      recordFailure(this.context, pending, error);
+    }
+  }
+
+  private async directly({ direct }: SynodClient, input: RegisterInput): Promise<Answer> {
+    const key = Buffer.from(input.key);
+    if (input.f === 'write') {
+      const { ts } = await direct.mutate({ kind: 'put', key, value: Buffer.from(input.value) }, TIMEOUT_US);
+      return { value: undefined, ts };
+    }
+    // A get has no timestamp of its own. It must be valid at the earliest one that follows both its value and all finished operations.
+    const { finishedTs } = this;
+    const { value, version } = await direct.get(key, TIMEOUT_US);
+    return { value, ts: version > finishedTs ? version : finishedTs };
+  }
+}
+
+function inTransaction(client: SynodClient, input: RegisterInput): Promise<Answer> {
+  return client.execute(async (transaction) => {
+    if (input.f === 'read') return transaction.get(input.key);
+    if (input.f === 'write') transaction.put(input.key, input.value);
+    else transaction.delete(input.key);
+    return undefined;
+  });
 }

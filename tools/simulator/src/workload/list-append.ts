@@ -1,69 +1,140 @@
 import type { Transaction } from '@synod/client';
 import { checkListAppend, History, type ListStep } from '@synod/simulation';
-import { endOfFailure, Processes, type ClientHost, type Workload, type WorkloadContext } from './workload';
+import { type ClientHost, inBurst, pause, recordFailure, type Workload, type WorkloadContext } from './workload';
 
+/** Number of lists in use. The first is written by blind puts only, one at a time. */
 const LIVE_KEYS = 5;
 /** Maximum length of a list. After this number of appends, a new key replaces the old one. */
 const APPENDS_PER_KEY = 40;
 const STEPS_MAX = 4;
+/** Maximum pause between two reads of a slow snapshot. */
+const SLOW_READ_US = 30_000;
 
-type DrawnStep =
-  { readonly f: 'append'; readonly key: string; readonly value: number } | { readonly f: 'read'; readonly key: string };
+type Append = ListStep & { readonly f: 'append' };
+type DrawnStep = Append | { readonly f: 'read'; readonly key: string };
 
 /**
- * Runs transactions that append to lists on different shards and read them. The transactions must be strictly
- * serializable; the checker follows Elle (Kingsbury & Alvaro, VLDB 2020).
+ * Appends to lists on different shards and reads them, with transactions, slow snapshot reads and single-key operations. All of them form
+ * one history, which must be strictly serializable. The checker follows Elle (Kingsbury & Alvaro, VLDB 2020).
  */
 export class ListAppend implements Workload {
   readonly name = 'list append';
-  readonly clients = 4;
+  readonly clients = 3;
   private readonly history: History<readonly DrawnStep[], readonly ListStep[]>;
-  private readonly processes = new Processes();
   private readonly appends = new Map<string, number>();
   private readonly live: string[] = [];
-  private keys = 0;
+  private operations = 0;
+  private putting = false;
 
   constructor(private readonly context: WorkloadContext) {
     this.history = new History(() => context.world.now);
     for (let index = 0; index < LIVE_KEYS; index++) this.live.push(this.newKey());
   }
 
-  async step(host: ClientHost, client: number): Promise<void> {
-    const steps = Array.from({ length: 1 + host.random.below(STEPS_MAX) }, () => this.draw(host));
-    const pending = this.history.invoke(this.processes.nameOf(client), steps);
-    const wanted = steps.filter((step) => step.f === 'append');
-    try {
-      const { value, ts } = await host.client.execute((transaction) => perform(transaction, steps));
-      pending.ok(value, ts);
-      this.context.tally.acknowledged++;
-    } catch (error) {
-      if (endOfFailure(error) === 'fail') {
-        pending.fail(wanted);
-        this.context.tally.failed++;
-      } else {
-        pending.info(wanted);
-        this.processes.retire(client);
-        this.context.tally.unknown++;
-      }
-    }
+  step(host: ClientHost): Promise<void> {
+    return inBurst(host, () => {
+      const kinds = [
+        'transact',
+        'transact',
+        'transact',
+        'readSlowly',
+        'get',
+        'put',
+        'append',
+        'compareAndSet',
+      ] as const;
+      return this[kinds[host.random.below(kinds.length)] ?? 'get'](host);
+    });
   }
 
   /** Reads every list at the end, to find lost appends. */
   async finish(host: ClientHost): Promise<void> {
     const steps = [...this.appends.keys()].map((key) => ({ f: 'read', key }) as const);
     const pending = this.history.invoke('final', steps);
-    const { value, ts } = await host.client.execute((transaction) => perform(transaction, steps));
-    pending.ok(value, ts);
+    pending.ok(await host.client.transaction((transaction) => perform(transaction, steps)));
   }
 
   check() {
     return [{ name: 'strictly-serializable', verdict: checkListAppend(this.history.operations()) }];
   }
 
-  private draw({ random }: ClientHost): DrawnStep {
-    const slot = random.below(LIVE_KEYS);
+  private async transact(host: ClientHost): Promise<void> {
+    const draw = (): DrawnStep => (host.random.below(2) === 0 ? this.drawRead(host) : this.drawAppend(host));
+    const steps = Array.from({ length: 1 + host.random.below(STEPS_MAX) }, draw);
+    await this.record(steps, () => host.client.transaction((transaction) => perform(transaction, steps)));
+  }
+
+  private async readSlowly(host: ClientHost): Promise<void> {
+    const steps = Array.from({ length: STEPS_MAX }, () => this.drawRead(host));
+    const dawdle = (): Promise<void> => pause(host, SLOW_READ_US);
+    await this.record(steps, () => host.client.transaction((transaction) => perform(transaction, steps, dawdle)));
+  }
+
+  private async get(host: ClientHost): Promise<void> {
+    const { key } = this.drawRead(host);
+    await this.record([{ f: 'read', key }], async () => [
+      { f: 'read', key, list: listOf(await host.client.kv.get(key)) },
+    ]);
+  }
+
+  /** Extends a list by overwriting it. Nobody else writes this list, so its content is known without a read. */
+  private async put({ client }: ClientHost): Promise<void> {
+    if (this.putting) return;
+    this.putting = true;
+    const step = this.nextAppend(0);
+    const list = Array.from({ length: step.value }, (_, index) => index + 1);
+    const written = await this.record([step], () => client.kv.put(step.key, textOf(list)).then(() => [step]));
+    if (!written) this.live[0] = this.newKey();
+    this.putting = false;
+  }
+
+  private async append(host: ClientHost): Promise<void> {
+    const step = this.drawAppend(host);
+    await this.record([step], () => host.client.kv.append(step.key, textOf([step.value])).then(() => [step]));
+  }
+
+  private async compareAndSet(host: ClientHost): Promise<void> {
+    const step = this.drawAppend(host);
+    const { key, value } = step;
+    await this.record([step], async () => {
+      const before = await host.client.kv.get(key);
+      const list = listOf(before);
+      const written = await host.client.kv.compareAndSet(key, before, textOf([...list, value]));
+      return written ? [{ f: 'read', key, list }, step] : [{ f: 'read', key, list }];
+    });
+  }
+
+  /**
+   * Runs an operation and adds it to the history.
+   * @returns whether the operation was acknowledged
+   */
+  private async record(steps: readonly DrawnStep[], run: () => Promise<readonly ListStep[]>): Promise<boolean> {
+    const pending = this.history.invoke(`p${this.operations++}`, steps);
+    try {
+      pending.ok(await run());
+      this.context.tally.acknowledged++;
+      return true;
+    } catch (error) {
+      recordFailure(
+        this.context,
+        pending,
+        error,
+        steps.filter((step) => step.f === 'append'),
+      );
+      return false;
+    }
+  }
+
+  private drawRead({ random }: ClientHost): DrawnStep {
+    return { f: 'read', key: this.live[random.below(LIVE_KEYS)] ?? '' };
+  }
+
+  private drawAppend({ random }: ClientHost): Append {
+    return this.nextAppend(1 + random.below(LIVE_KEYS - 1));
+  }
+
+  private nextAppend(slot: number): Append {
     const key = this.live[slot] ?? '';
-    if (random.below(2) === 0) return { f: 'read', key };
     const value = (this.appends.get(key) ?? 0) + 1;
     this.appends.set(key, value);
     if (value === APPENDS_PER_KEY) this.live[slot] = this.newKey();
@@ -71,26 +142,35 @@ export class ListAppend implements Workload {
   }
 
   private newKey(): string {
-    const key = `list/${this.keys++}`;
+    const key = `list/${this.appends.size}`;
     this.appends.set(key, 0);
     return key;
   }
 }
 
 /** Executes the reads and appends of a transaction. */
-async function perform(transaction: Transaction, steps: readonly DrawnStep[]): Promise<ListStep[]> {
+async function perform(
+  transaction: Transaction,
+  steps: readonly DrawnStep[],
+  beforeStep?: () => Promise<void>,
+): Promise<ListStep[]> {
   const done: ListStep[] = [];
   for (const step of steps) {
+    await beforeStep?.();
     const list = listOf(await transaction.get(step.key));
     if (step.f === 'read') done.push({ f: 'read', key: step.key, list });
     else {
-      transaction.put(step.key, JSON.stringify([...list, step.value]));
+      transaction.put(step.key, textOf([...list, step.value]));
       done.push(step);
     }
   }
   return done;
 }
 
+function textOf(list: readonly number[]): string {
+  return list.map((value) => ` ${value}`).join('');
+}
+
 function listOf(bytes: Buffer | undefined): number[] {
-  return bytes === undefined ? [] : (JSON.parse(bytes.toString()) as number[]);
+  return (bytes ?? '').toString().split(' ').slice(1).map(Number);
 }

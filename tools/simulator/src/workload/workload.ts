@@ -1,7 +1,7 @@
 import type { SynodClient } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
 import { type Random, SynodError, type Timers } from '@synod/runtime';
-import type { Verdict, World } from '@synod/simulation';
+import type { Pending, Verdict, World } from '@synod/simulation';
 
 /** Resources of a simulated client that uses only the consensus service. */
 export interface CoordinationClient {
@@ -64,4 +64,28 @@ export class Processes {
 export interface WorkloadContext {
   readonly world: World;
   readonly tally: Tally;
+}
+
+/**
+ * Records a failed operation in its history and in the tally.
+ * @param wanted changes that the operation tried to make
+ */
+export function recordFailure<O>({ tally }: WorkloadContext, pending: Pending<O>, error: unknown, wanted?: O): void {
+  const end = endOfFailure(error);
+  pending[end](wanted);
+  tally[end === 'fail' ? 'failed' : 'unknown']++;
+}
+
+const BURST_OPERATIONS_MAX = 6;
+const BURST_US = 12_000;
+
+/** Runs a few operations at almost the same time, so that they share batches and overtake one another. */
+export async function inBurst(host: CoordinationClient, operation: () => Promise<void>): Promise<void> {
+  const start = (): Promise<void> => (host.random.below(2) === 0 ? operation() : pause(host, BURST_US).then(operation));
+  await Promise.all(Array.from({ length: 1 + host.random.below(BURST_OPERATIONS_MAX) }, start));
+}
+
+/** Waits for a random time of up to `maxUs`. */
+export function pause({ random, timers }: CoordinationClient, maxUs: number): Promise<void> {
+  return new Promise((resolve) => void timers.after(1 + random.below(maxUs), resolve));
 }

@@ -1,0 +1,47 @@
+import { storageProtocol } from '@synod/messages';
+import type { Connection, ConnectionHandler, Numbered, Protocol, Transport } from '@synod/runtime';
+import type { NodePorts } from '@synod/simulation';
+
+/** On average, one request in this many is delayed, and one answer in this many is lost. */
+const FAULT_ONE_IN = 10;
+/** Upper bounds for delays. The longest outlasts a simulated session. */
+const DELAYS_US = [2_000, 20_000, 20_000, 300_000, 3_000_000];
+const TIMED_OUT = { kind: 'error', error: { kind: 'outcome-unknown', message: 'simulated timeout' } };
+
+/**
+ * Wraps a client's transport to delay requests to shards and to lose their answers. In both cases the client sees a timeout and sends the
+ * request again, so the shard receives two copies.
+ * @param active reports whether faults are currently wanted
+ */
+export function withRequestFaults({ transport, random, timers, probes }: NodePorts, active: () => boolean): Transport {
+  const { name } = storageProtocol();
+  const strikes = (): boolean => active() && random.below(FAULT_ONE_IN) === 0;
+  const delayUs = (): number => random.below(DELAYS_US[random.below(DELAYS_US.length)] ?? 1);
+
+  function connect<Up, Down>(
+    protocol: Protocol<Up, Down>,
+    address: string,
+    handler: ConnectionHandler<Down>,
+  ): Connection<Up> {
+    if (protocol.name !== name) return transport.connect(protocol, address, handler);
+    const timeOut = (message: Up | Down): void =>
+      handler.receive({ id: (message as Numbered<unknown>).id, body: TIMED_OUT } as Down);
+    const connection = transport.connect(protocol, address, {
+      closed: (reason, refused) => handler.closed(reason, refused),
+      receive: (answer) => {
+        if (!strikes()) return handler.receive(answer);
+        probes.sometimes('answer-lost');
+        timers.after(delayUs(), () => timeOut(answer));
+      },
+    });
+    const send = (request: Up): boolean => {
+      if (!strikes()) return connection.send(request);
+      probes.sometimes('late-copy-sent');
+      timers.after(0, () => timeOut(request));
+      timers.after(delayUs(), () => connection.send(request));
+      return true;
+    };
+    return { send, close: () => connection.close() };
+  }
+  return { connect, serve: (protocol, accept) => transport.serve(protocol, accept) };
+}
