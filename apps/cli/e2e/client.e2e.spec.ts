@@ -244,15 +244,15 @@ describe('synod status and ring', () => {
     // On a busy machine, a shard may have no leader for a moment. Wait until every shard has one.
     const status = await eventually('every shard to be led', async () => {
       const shown = JSON.parse((await printed(['status', '--json'])).toString()) as Status;
-      return shown.shards.led === 64 && shown;
+      return shown.shards.led === 16 && shown;
     });
     expect(status.nodes.map(({ nodeId, address }) => `${nodeId} ${address}`).sort()).toEqual(
       ready.processes.map(({ id, address }) => `${id} ${address}`).sort(),
     );
-    expect(status.shards).toEqual({ count: 64, led: 64 });
+    expect(status.shards).toEqual({ count: 16, led: 16 });
     const text = await eventually('the same as text', async () => {
       const shown = (await printed(['status'])).toString();
-      return shown.includes('64 of 64 shards have a leader') && shown;
+      return shown.includes('16 of 16 shards have a leader') && shown;
     });
     for (const { id, address } of ready.processes) expect(text).toMatch(new RegExp(` ${id} +${address}( |$)`, 'm'));
 
@@ -267,7 +267,7 @@ describe('synod status and ring', () => {
     });
     expect(ring.slots).toBe(16_384);
     expect(ring.shards.map(({ slots }) => slots)).toEqual(
-      Array.from({ length: 64 }, (_, shard) => ({ first: 256 * shard, end: 256 * (shard + 1) })),
+      Array.from({ length: 16 }, (_, shard) => ({ first: 1_024 * shard, end: 1_024 * (shard + 1) })),
     );
     for (const { replicas, leader } of ring.shards) {
       expect(new Set(replicas).size).toBe(3);
