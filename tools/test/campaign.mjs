@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs';
 
-/** Number of seeds for each of the two simulations, `cluster` and `consensus`. A run of this size is expected to reach every rare state. */
+/** Number of seeds for each simulation area. A run of this size is expected to reach every rare state. */
 const SEEDS = 1_000;
 /** Number of times that all end-to-end tests run on a busy machine. */
 const RUNS_UNDER_LOAD = 5;
@@ -31,7 +31,7 @@ async function besideNodeHttp2() {
 }
 
 const STAGES = {
-  simulation: inSequence(seedsOf('cluster'), seedsOf('consensus')),
+  simulation: inSequence(seedsOf('cluster'), seedsOf('store'), seedsOf('consensus')),
   mutants: () => simulator(['--mutants'], LIMIT),
   e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),
   http2: besideNodeHttp2,

@@ -1,11 +1,12 @@
 import { runClusterSeed } from './cluster-area';
 import { runConsensusSeed } from './consensus/consensus-area';
-import { CLUSTER_STATES, CONSENSUS_STATES } from './rare-states';
+import { CLUSTER_STATES, CONSENSUS_STATES, STORE_STATES } from './rare-states';
+import { clusterScenario, storeScenario } from './scenarios';
 import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
 
-/** Subject of a simulation: the whole cluster, or only the consensus service. */
-export type AreaName = 'cluster' | 'consensus';
+/** Subject of a simulation: the whole cluster, the store under heavy load, or only the consensus service. */
+export type AreaName = 'cluster' | 'store' | 'consensus';
 
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
@@ -20,6 +21,15 @@ interface Area {
 }
 
 export const AREAS: Readonly<Record<AreaName, Area>> = {
-  cluster: { runSeed: runClusterSeed, rareStates: CLUSTER_STATES, rareStatesFromSeeds: 200 },
+  store: {
+    runSeed: (options) => runClusterSeed(storeScenario(options.seed), options),
+    rareStates: STORE_STATES,
+    rareStatesFromSeeds: 200,
+  },
+  cluster: {
+    runSeed: (options) => runClusterSeed(clusterScenario(options.seed), options),
+    rareStates: CLUSTER_STATES,
+    rareStatesFromSeeds: 200,
+  },
   consensus: { runSeed: runConsensusSeed, rareStates: CONSENSUS_STATES, rareStatesFromSeeds: 1000 },
 };

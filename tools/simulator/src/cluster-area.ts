@@ -1,28 +1,21 @@
 import { simulateJob } from '@synod/mapreduce/testing';
-import { drawFaultPlan, Draws, Nemesis, World } from '@synod/simulation';
+import { drawFaultPlan, Nemesis, World } from '@synod/simulation';
 import { Broken } from './broken';
 import { withGroupCuts } from './group-cuts';
-import { drawLogLimits } from './log-limits';
+import type { Scenario } from './scenarios';
 import type { SeedFault, SeedResult } from './seed-result';
 import { runSeed, SeedRun, type SeedOptions } from './seed-run';
 import { checkStates } from './state-check';
 import { SimulatedCluster, type ClusterShape } from './simulated-cluster';
-import { Bank } from './workload/bank';
-import { CoordinationRegisters } from './workload/coordination-registers';
-import { KeyValueRegisters } from './workload/key-value-registers';
-import { ListAppend } from './workload/list-append';
-import { Timestamps } from './workload/timestamps';
 import type { ClientHost, Tally } from './workload/workload';
 
 const SECOND_US = 1_000_000;
-/** Length of the phase in which clients work and faults are injected. */
-const WORK_US = 15 * SECOND_US;
+/** Length of a fault plan. A shorter run executes only the beginning of the plan. */
+const PLAN_US = 15 * SECOND_US;
 /** Time limit for the cluster to recover after all faults have ended. */
 const HEAL_US = 30 * SECOND_US;
 /** Minimum number of acknowledged operations. A run with fewer proves nothing. */
 const ACKNOWLEDGED_MIN = 300;
-/** Maximum pause between two operations of a client. */
-const THINK_US_MAX = 700_000;
 /** Protocols that must tolerate lost, duplicated and reordered messages. */
 export const DATAGRAM_PROTOCOLS = ['/synod.peer.v1.Peer/Exchange'];
 
@@ -30,8 +23,8 @@ export const DATAGRAM_PROTOCOLS = ['/synod.peer.v1.Peer/Exchange'];
  * Simulates one run of the whole cluster. Bootstraps the cluster, runs clients under faults, ends all faults, waits
  * until the cluster has recovered, and runs the checkers. Never rejects.
  */
-export function runClusterSeed(options: SeedOptions): Promise<SeedResult> {
-  return runSeed(() => new ClusterArea(options));
+export function runClusterSeed(scenario: Scenario, options: SeedOptions): Promise<SeedResult> {
+  return runSeed(() => new ClusterArea(scenario, options));
 }
 
 class ClusterArea {
@@ -41,19 +34,22 @@ class ClusterArea {
   private readonly run: SeedRun<ClientHost>;
   private readonly jobStates = new Map<string, number>();
 
-  constructor(private readonly options: SeedOptions) {
+  constructor(
+    private readonly scenario: Scenario,
+    private readonly options: SeedOptions,
+  ) {
     const { seed } = options;
-    const shape = drawShape(seed);
+    const { shape } = scenario;
     const servers = serversOf(shape);
     const clients = Array.from({ length: shape.clients }, (_, index) => `client-${index + 1}`);
     const drawn = drawFaultPlan(seed, {
       servers,
       clients,
-      horizonUs: WORK_US,
+      horizonUs: PLAN_US,
       datagramProtocols: DATAGRAM_PROTOCOLS,
     });
     const services = ['consensus', 'storage'].map((service) => servers.filter((name) => name.startsWith(service)));
-    const plan = drawn.kinds.length === 0 ? drawn : withGroupCuts(drawn, services, WORK_US);
+    const plan = drawn.kinds.length === 0 ? drawn : withGroupCuts(drawn, services, PLAN_US);
     this.world = new World({
       seed,
       shape: plan.shape,
@@ -62,19 +58,12 @@ class ClusterArea {
     this.cluster = new SimulatedCluster(this.world, shape);
     this.nemesis = new Nemesis(this.world, plan, { leader: () => this.cluster.leader() });
     const tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
-    const context = { world: this.world, tally };
     this.run = new SeedRun({
       world: this.world,
       nemesis: this.nemesis,
       tally,
-      workloads: [
-        new CoordinationRegisters(context),
-        new KeyValueRegisters(context),
-        new ListAppend(context),
-        new Bank(context),
-        new Timestamps(context),
-      ],
-      thinkUsMax: THINK_US_MAX,
+      workloads: scenario.workloads({ world: this.world, tally }),
+      thinkUsMax: scenario.thinkUsMax,
       patienceUs: HEAL_US,
       acknowledgedMin: ACKNOWLEDGED_MIN,
       excuse: () => this.checkStates(),
@@ -82,16 +71,16 @@ class ClusterArea {
   }
 
   async go(): Promise<void> {
-    const { run, cluster } = this;
-    this.runJob();
+    const { run, cluster, scenario } = this;
+    if (scenario.runsJob) this.runJob();
     cluster.start();
     await run.until('cluster-bootstrapped', () => cluster.healthy);
     const [first] = cluster.clients;
     await run.prepare(first?.host);
     this.nemesis.start();
-    cluster.turbulent = new Draws(this.options.seed, 'plan', 'turbulence').chance(1, 2);
+    cluster.turbulent = scenario.turbulent;
     run.startClients(cluster.clients.map(({ host }) => host));
-    await this.world.run(this.world.now + WORK_US);
+    await this.world.run(this.world.now + scenario.workUs);
     this.nemesis.heal();
     cluster.turbulent = false;
     await run.endClients();
@@ -143,20 +132,6 @@ class ClusterArea {
     const diverged = this.cluster.diverged();
     if (diverged.length > 0) throw new Broken('invariant', 'replicas-agree', diverged.join(', '));
   }
-}
-
-/** Chooses random settings for the simulated cluster, such as the number of nodes. */
-function drawShape(seed: number): ClusterShape {
-  const draws = new Draws(seed, 'plan', 'cluster');
-  return {
-    consensus: draws.pick([3, 3, 3, 5]),
-    storage: draws.pick([3, 3, 4]),
-    coordinators: 2,
-    clients: 4,
-    shards: draws.pick([4, 4, 8]),
-    logLimits: drawLogLimits(seed),
-    sessionRetentionMs: draws.pick([500, 600_000]),
-  };
 }
 
 function serversOf({ consensus, storage, coordinators }: ClusterShape): string[] {

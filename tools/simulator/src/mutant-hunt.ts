@@ -7,7 +7,7 @@ import { runSeeds } from './seed-pool';
 import type { RunSeed } from './sound-seeds';
 
 /** Maximum number of simulations in which `hunt` looks for one planted bug. */
-const SEEDS_MAX = 500;
+const SEEDS_MAX = 1_000;
 
 export interface Verdict {
   readonly caught: boolean;

@@ -3,7 +3,7 @@ import type { AreaName } from './areas';
 /** Known bug, planted by a source patch while the simulator is bundled. The checks of the simulator must catch every mutant. */
 export interface Mutant {
   readonly name: string;
-  /** Kind of simulation that must find the bug: the whole cluster, or only the consensus service. */
+  /** Kind of simulation that must find the bug. */
   readonly area: AreaName;
   /** Rule that the mutant breaks. */
   readonly breaks: string;
@@ -164,7 +164,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'get-skips-a-latch',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A get waits for a write that has already requested its timestamp.',
     file: 'apps/storage-shard/src/host/reads.ts',
     find: 'names.some((name) => latched.has(name))',
@@ -174,7 +174,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'get-skips-an-intent',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A get waits for an undecided transaction that writes its key.',
     file: 'apps/storage-shard/src/host/reads.ts',
     find: 'const { highestTs } = this.state;',
@@ -184,7 +184,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'timestamps-prefetched',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A batch requests its timestamps after it has latched its keys.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
     find: 'const proposals: Promise<void>[] = [];',
@@ -194,7 +194,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'deadline-frees-a-latch',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A latch lasts until its batch is applied or can never be applied.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
     find: 'this.acquireLatch(batch);',
@@ -204,7 +204,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'batch-shares-a-timestamp',
-    area: 'cluster',
+    area: 'store',
     breaks: 'Each write of a batch has its own timestamp.',
     file: 'apps/storage-shard/src/state/mutate.ts',
     find: 'firstTs + BigInt(results.length)',
@@ -214,7 +214,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'write-proposed-in-a-new-term',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A write is proposed only in the term in which it was stamped.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
     find: 'this.leadership.assertStill(term);',
@@ -224,7 +224,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'low-timestamp-accepted',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A shard rejects a write whose timestamp is below one that it has applied.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'if (firstTs <= this.highest) return false;',
@@ -234,7 +234,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'put-ignores-a-shared-lock',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A mutation does not change a key that a prepared transaction has read.',
     file: 'apps/storage-shard/src/state/lock-table.ts',
     find: ' ?? this.sharedLocks(key)[0]',
@@ -244,7 +244,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'comparison-misses-its-batch',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A mutation sees the earlier mutations of its own batch.',
     file: 'apps/storage-shard/src/state/mutate.ts',
     find: 'current.set(key, evaluated.value);',
@@ -254,7 +254,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lock-table-one-turn-late',
-    area: 'cluster',
+    area: 'store',
     breaks: 'Locks change inside apply, before the next command.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'this.locks.add(state);',
@@ -264,7 +264,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lock-table-not-rebuilt',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A replica rebuilds its locks after a restart or a snapshot.',
     file: 'apps/storage-shard/src/state/lock-table.ts',
     find: 'for (const prepared of all) this.add(prepared);',
@@ -274,7 +274,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'collected-session-taken-for-new',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A shard rejects a session that it may have forgotten.',
     file: 'apps/storage-shard/src/state/sessions.ts',
     find: "if (known === undefined && id < this.floor_) return 'expired';",
@@ -284,7 +284,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'late-copy-applied-again',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A shard rejects a batch that is older than the latest batch of its session.',
     file: 'apps/storage-shard/src/state/sessions.ts',
     find: "return 'superseded';",
@@ -294,7 +294,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refusal-not-stored',
-    area: 'cluster',
+    area: 'store',
     breaks: 'A repeat receives the stored results, even if nothing was written.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
     find: 'this.sessions.record(session);',
@@ -304,7 +304,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'expired-repeat-sent-again',
-    area: 'cluster',
+    area: 'store',
     breaks: 'If a repeated batch finds its session expired, the outcome is unknown.',
     file: 'libs/cluster/client/src/failover-client.ts',
     find: 'throw lost ?? error;',

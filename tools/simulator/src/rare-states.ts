@@ -18,13 +18,6 @@ export const CLUSTER_STATES: readonly string[] = [
   'paxos.snapshot-installed',
   'read-met-latch',
   'read-met-intent',
-  'paxos.took-over',
-  'mutation-waited',
-  'write-stamped-again',
-  'late-copy-sent',
-  'answer-lost',
-  'session-expired',
-  'session-superseded',
   'older-waited',
   'younger-died',
   'outcome-decided-by-asking',
@@ -33,6 +26,17 @@ export const CLUSTER_STATES: readonly string[] = [
   'late-message-of-a-lost-worker',
   'fetch-failed',
   'zombie',
+];
+
+/** Rare states that the simulations of the store must reach. */
+export const STORE_STATES: readonly string[] = [
+  'paxos.took-over',
+  'mutation-waited',
+  'write-stamped-again',
+  'late-copy-sent',
+  'answer-lost',
+  'session-expired',
+  'session-superseded',
 ];
 
 /** Rare states that the simulations of the consensus service must reach. */

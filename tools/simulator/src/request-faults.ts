@@ -1,11 +1,13 @@
-import { storageProtocol } from '@synod/messages';
+import { oracleProtocol, storageProtocol } from '@synod/messages';
 import type { Connection, ConnectionHandler, Numbered, Protocol, Transport } from '@synod/runtime';
 import type { NodePorts } from '@synod/simulation';
 
 /** On average, one request in this many is delayed, and one answer in this many is lost. */
 const FAULT_ONE_IN = 10;
 /** Upper bounds for delays. The longest outlasts a simulated session. */
-const DELAYS_US = [2_000, 20_000, 20_000, 300_000, 3_000_000];
+const DELAYS_US = [2_000, 2_000, 20_000, 20_000, 100_000, 1_000_000];
+/** Maximum delay of a timestamp. Other replicas can take over a shard and hand it back within this time. */
+const TIMESTAMP_DELAY_US = 200_000;
 const TIMED_OUT = { kind: 'error', error: { kind: 'outcome-unknown', message: 'simulated timeout' } };
 
 /**
@@ -44,4 +46,25 @@ export function withRequestFaults({ transport, random, timers, probes }: NodePor
     return { send, close: () => connection.close() };
   }
   return { connect, serve: (protocol, accept) => transport.serve(protocol, accept) };
+}
+
+/**
+ * Wraps a storage node's transport to delay some answers of the oracle. A write then holds an old timestamp while others overtake it.
+ * @param active reports whether faults are currently wanted
+ */
+export function withLateTimestamps({ transport, random, timers }: NodePorts, active: () => boolean): Transport {
+  const { name } = oracleProtocol();
+  return {
+    serve: (protocol, accept) => transport.serve(protocol, accept),
+    connect: (protocol, address, handler) => {
+      if (protocol.name !== name) return transport.connect(protocol, address, handler);
+      return transport.connect(protocol, address, {
+        closed: (reason, refused) => handler.closed(reason, refused),
+        receive: (answer) => {
+          if (!active() || random.below(FAULT_ONE_IN) > 0) return handler.receive(answer);
+          timers.after(random.below(TIMESTAMP_DELAY_US), () => handler.receive(answer));
+        },
+      });
+    },
+  };
 }

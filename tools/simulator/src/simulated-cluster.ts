@@ -11,7 +11,7 @@ import { StorageNode } from '../../../apps/storage-shard/src/node';
 import { prefixOf, shardOfGroup } from '../../../apps/storage-shard/src/shard-groups';
 import { CoordinatorNode } from '../../../apps/txn-coordinator/src/node';
 import { ReplicaWatcher } from './replica-watcher';
-import { withRequestFaults } from './request-faults';
+import { withLateTimestamps, withRequestFaults } from './request-faults';
 import { simulatedChannels, simulatedServer } from './simulated-calls';
 import type { ClientHost } from './workload/workload';
 
@@ -38,7 +38,7 @@ const PORT = 1;
 /** Time between two state digests of a member. */
 const AUDIT_PERIOD_US = 2_000_000;
 /** Maximum pause between two attempts of a storage node to transfer a leadership. */
-const TRANSFER_US_MAX = 400_000;
+const TRANSFER_US_MAX = 150_000;
 const addressOf = (name: string): string => `${name}:${PORT}`;
 const named = (service: string, count: number): string[] =>
   Array.from({ length: count }, (_, index) => `${service}-${index + 1}`);
@@ -161,7 +161,7 @@ export class SimulatedCluster {
       ports,
       store: ports.store,
       peerTransport: ports.transport,
-      clientTransport: ports.transport,
+      clientTransport: withLateTimestamps(ports, () => this.turbulent),
       coordination: this.coordination(ports, 'service'),
       consensus: this.consensusAddresses,
       failed: (error) => this.world.fail(error),

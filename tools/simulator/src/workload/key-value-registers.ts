@@ -22,13 +22,15 @@ interface Answer {
 /** Reads and writes single keys of the sharded store, directly and in transactions. The answers must be linearizable in timestamp order. */
 export class KeyValueRegisters implements Workload {
   readonly name = 'key-value registers';
-  readonly clients = 2;
   private readonly history: History<RegisterInput, RegisterOutput>;
   private counter = 0;
   /** Highest timestamp of any finished operation. */
   private finishedTs = 0n;
 
-  constructor(private readonly context: WorkloadContext) {
+  constructor(
+    private readonly context: WorkloadContext,
+    readonly clients: number,
+  ) {
     this.history = new History(() => context.world.now);
   }
 

@@ -19,14 +19,16 @@ type DrawnStep = Append | { readonly f: 'read'; readonly key: string };
  */
 export class ListAppend implements Workload {
   readonly name = 'list append';
-  readonly clients = 3;
   private readonly history: History<readonly DrawnStep[], readonly ListStep[]>;
   private readonly appends = new Map<string, number>();
   private readonly live: string[] = [];
   private operations = 0;
   private putting = false;
 
-  constructor(private readonly context: WorkloadContext) {
+  constructor(
+    private readonly context: WorkloadContext,
+    readonly clients: number,
+  ) {
     this.history = new History(() => context.world.now);
     for (let index = 0; index < LIVE_KEYS; index++) this.live.push(this.newKey());
   }

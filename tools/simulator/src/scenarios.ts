@@ -1,0 +1,71 @@
+import { Draws } from '@synod/simulation';
+import { drawLogLimits } from './log-limits';
+import type { ClusterShape } from './simulated-cluster';
+import { Bank } from './workload/bank';
+import { CoordinationRegisters } from './workload/coordination-registers';
+import { KeyValueRegisters } from './workload/key-value-registers';
+import { ListAppend } from './workload/list-append';
+import { Timestamps } from './workload/timestamps';
+import type { Workload, WorkloadContext } from './workload/workload';
+
+/** Cluster size and client load for one simulated run. */
+export interface Scenario {
+  readonly shape: ClusterShape;
+  /** Length of the phase in which clients work and faults are injected. */
+  readonly workUs: number;
+  /** Maximum pause between two operations of a client. */
+  readonly thinkUsMax: number;
+  /** Whether to delay single requests, lose their answers, and transfer the leadership of shards. */
+  readonly turbulent: boolean;
+  /** Whether the run includes a MapReduce job. */
+  readonly runsJob: boolean;
+  workloads(context: WorkloadContext): Workload[];
+}
+
+/** Returns a long run under light load. Such runs find bugs in failover and recovery. */
+export function clusterScenario(seed: number): Scenario {
+  const draws = new Draws(seed, 'plan', 'cluster');
+  return {
+    shape: {
+      consensus: draws.pick([3, 3, 3, 5]),
+      storage: draws.pick([3, 3, 4]),
+      coordinators: 2,
+      clients: 4,
+      shards: draws.pick([4, 4, 8]),
+      logLimits: drawLogLimits(seed),
+      sessionRetentionMs: draws.pick([500, 600_000]),
+    },
+    workUs: 15_000_000,
+    thinkUsMax: 1_000_000,
+    turbulent: draws.chance(1, 4),
+    runsJob: true,
+    workloads: (context) => [
+      new KeyValueRegisters(context, 2),
+      new ListAppend(context, 3),
+      new CoordinationRegisters(context),
+      new Bank(context),
+      new Timestamps(context),
+    ],
+  };
+}
+
+/** Returns a short run with heavy load on two shards. Such runs find races between reads, writes and transactions. */
+export function storeScenario(seed: number): Scenario {
+  const draws = new Draws(seed, 'plan', 'store');
+  return {
+    shape: {
+      consensus: 1,
+      storage: 3,
+      coordinators: 2,
+      clients: 4,
+      shards: 2,
+      logLimits: drawLogLimits(seed),
+      sessionRetentionMs: draws.pick([200, 600_000]),
+    },
+    workUs: 4_000_000,
+    thinkUsMax: 10_000,
+    turbulent: true,
+    runsJob: false,
+    workloads: (context) => [new KeyValueRegisters(context, 4), new ListAppend(context, 8)],
+  };
+}
