@@ -263,7 +263,7 @@ describe('synod status and ring', () => {
     }
     const ring = await eventually('every shard of the ring to be led', async () => {
       const shown = JSON.parse((await printed(['ring', '--json'])).toString()) as Ring;
-      return shown.balance.reduce((sum, { leaders }) => sum + leaders, 0) === 64 && shown;
+      return shown.balance.reduce((sum, { leaders }) => sum + leaders, 0) === 16 && shown;
     });
     expect(ring.slots).toBe(16_384);
     expect(ring.shards.map(({ slots }) => slots)).toEqual(
@@ -273,8 +273,8 @@ describe('synod status and ring', () => {
       expect(new Set(replicas).size).toBe(3);
       expect(replicas).toContain(leader);
     }
-    expect(ring.balance.map(({ replicas }) => replicas)).toEqual([64, 64, 64]);
-    expect((await printed(['ring'])).toString()).toMatch(/^shard +slots +replicas +leader\n0 +0–255 +storage-shard-/m);
+    expect(ring.balance.map(({ replicas }) => replicas)).toEqual([16, 16, 16]);
+    expect((await printed(['ring'])).toString()).toMatch(/^shard +slots +replicas +leader\n0 +0–1023 +storage-shard-/m);
   });
 });
 
