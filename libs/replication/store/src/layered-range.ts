@@ -14,15 +14,15 @@ function directionOf({ start, end, reverse }: KeyRange): Direction {
   const [from, to] = [latin1(start), latin1(end)];
   if (reverse === true) {
     return {
-      first: (table) => table.keys.before(to),
-      next: (table, last) => table.keys.before(last),
+      first: (table) => table.sortedKeys().before(to),
+      next: (table, last) => table.sortedKeys().before(last),
       inside: (key) => key >= from,
       precedes: (a, b) => a > b,
     };
   }
   return {
-    first: (table) => table.keys.atOrAfter(from),
-    next: (table, last) => table.keys.after(last),
+    first: (table) => table.sortedKeys().atOrAfter(from),
+    next: (table, last) => table.sortedKeys().after(last),
     inside: (key) => key < to,
     precedes: (a, b) => a < b,
   };
@@ -122,14 +122,13 @@ export function* layeredRange(
 
 function entryOf(key: string, table: Memtable | undefined, below: Entry | undefined): Entry | undefined {
   if (table === undefined) return below;
-  const change = table.get(key);
-  if (change === undefined || change === 'removed') return undefined;
-  // Return a copy, because the memtable still uses the original buffer.
-  return { key: Buffer.from(key, 'latin1'), value: Buffer.from(change) };
+  const bytes = below?.key ?? Buffer.from(key, 'latin1');
+  const value = table.get(bytes)?.copyValue();
+  return value && { key: bytes, value };
 }
 
 /** Converts bytes to a string with one character for each byte. The strings sort in the same order as the bytes. */
-export function latin1(bytes: Uint8Array): string {
+function latin1(bytes: Uint8Array): string {
   const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return buffer.toString('latin1');
 }

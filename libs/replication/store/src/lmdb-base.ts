@@ -1,16 +1,14 @@
 import { open, type RootDatabase, type Transaction } from 'lmdb';
 import { type Entry, type KeyRange, STORE_KEY_BYTES_MAX } from '@synod/runtime';
+import { Change } from './change';
 import type { Memtable } from './memtable';
 import { checkPagesFrom } from './scrub-step';
 
 /** Faster replacement for the `binary` encoding of lmdb-js. Values are copied, because lmdb-js reuses its read buffer. */
 const KEYS = {
-  /**
-   * Copies a key into LMDB's buffer, and returns the end offset.
-   * @param key bytes, or a Latin-1 string, the form in which memtables hold keys
-   */
-  writeKey(key: Uint8Array | string, target: Buffer, at: number): number {
-    if (typeof key === 'string') return at + target.write(key, at, 'latin1');
+  /** Copies a key, or the key of a change, into LMDB's buffer. Returns the end offset. */
+  writeKey(key: Uint8Array | Change, target: Buffer, at: number): number {
+    if (key instanceof Change) return key.writeKey(target, at);
     target.set(key, at);
     return at + key.length;
   },
@@ -55,12 +53,12 @@ export interface StoreBase {
  */
 export class LmdbBase implements StoreBase {
   private constructor(
-    private readonly db: RootDatabase<Buffer, Uint8Array | string>,
+    private readonly db: RootDatabase<Buffer, Uint8Array>,
     private readonly folder: string,
   ) {}
 
   static open(folder: string, mapBytes: number): LmdbBase {
-    const db = open<Buffer, Uint8Array | string>({
+    const db = open<Buffer, Uint8Array>({
       path: folder,
       name: null as unknown as string,
       noSubdir: false,
@@ -135,12 +133,12 @@ export class LmdbBase implements StoreBase {
     this.db.resetReadTxn();
   }
 
-  /** Writes the changes of a memtable in key order, because LMDB is fastest in that order. */
   private put(table: Memtable): void {
-    for (const key of table.keys) {
-      const change = table.get(key);
-      if (change === 'removed') void this.db.remove(key);
-      else if (change !== undefined) void this.db.put(key, change);
+    for (const change of table.latestChanges()) {
+      // lmdb-js only passes the key to `KEYS.writeKey`, which accepts a change. This saves a buffer for each key.
+      const key = change as unknown as Uint8Array;
+      if (change.isRemoval) void this.db.remove(key);
+      else void this.db.put(key, change.value());
     }
   }
 

@@ -11,9 +11,9 @@ import {
   type StoreTransaction,
   SynodError,
 } from '@synod/runtime';
-import { latin1, layeredRange } from './layered-range';
+import { layeredRange } from './layered-range';
 import { LmdbBase, type BaseSnapshot, type StoreBase } from './lmdb-base';
-import { Memtable, type Change } from './memtable';
+import { Memtable, randomKeyHash } from './memtable';
 import { checkStoreFile } from './store-file';
 
 /** Size of a store, in bytes. Includes changes that are still in memory. */
@@ -35,7 +35,6 @@ const MAP_BYTES = 64 * 2 ** 30;
 
 /** Size at which a memtable is full, in bytes. A full memtable is written to LMDB without waiting for a flush. */
 const TABLE_BYTES_MAX = 1 << 20;
-const TABLE_CHANGES_MAX = 2_048;
 /** Maximum number of memtables to write in one LMDB transaction. */
 const TABLES_TOGETHER_MAX = 4;
 
@@ -46,8 +45,9 @@ const TABLES_TOGETHER_MAX = 4;
  * transaction, oldest first. A crash therefore never leaves half a transaction.
  */
 export class LmdbStore implements Store {
+  private readonly hashOf = randomKeyHash();
   /** Newest memtable. All transactions write to it. */
-  private active = new Memtable();
+  private active = new Memtable(this.hashOf);
   /** Memtables that no longer change and are being written to LMDB, newest first. Reads use them until LMDB contains their changes. */
   private readonly sealed: Memtable[] = [];
   /** Promise that resolves once all sealed memtables are in LMDB. If writing one of them fails, this promise and all later ones reject. */
@@ -130,7 +130,7 @@ export class LmdbStore implements Store {
       this.inTransaction = false;
     }
     if (transaction.changes > 0) this.version += 1;
-    if (this.active.bytes >= TABLE_BYTES_MAX || this.active.size >= TABLE_CHANGES_MAX) void this.seal();
+    if (this.active.memoryBytes >= TABLE_BYTES_MAX) void this.seal();
     return result;
   }
 
@@ -146,7 +146,8 @@ export class LmdbStore implements Store {
     return {
       get: (key) => {
         this.checkUsable();
-        return lookUp(keyName(key), tables, base, key);
+        checkKey(key);
+        return lookUp(key, tables, base);
       },
       range: (range) => ({
         [Symbol.iterator]: () => layeredRange(tables, base.range(range), range, () => this.checkUsable()),
@@ -181,7 +182,7 @@ export class LmdbStore implements Store {
   private seal(): Promise<void> {
     if (this.active.size === 0) return this.written;
     const table = this.active;
-    this.active = new Memtable();
+    this.active = new Memtable(this.hashOf);
     this.sealed.unshift(table);
     this.written = this.written.then(() => this.write(table));
     // Prevent an unhandled rejection here. Every flush and every later call report the failure.
@@ -206,10 +207,9 @@ export class LmdbStore implements Store {
   }
 
   private read(key: Uint8Array): Buffer | undefined {
-    const name = keyName(key);
-    const change = this.active.get(name);
-    if (change === undefined) return lookUp(name, this.sealed, this.base, key);
-    return change === 'removed' ? undefined : Buffer.from(change);
+    checkKey(key);
+    const change = this.active.get(key);
+    return change === undefined ? lookUp(key, this.sealed, this.base) : change.copyValue();
   }
 
   private walk(range: KeyRange, check: () => void): Generator<Entry> {
@@ -224,18 +224,19 @@ export class LmdbStore implements Store {
 
 /** Transaction that changes the newest memtable directly. If the transaction fails, `undo` restores the memtable. */
 class LayeredTransaction implements StoreTransaction {
-  /** Keys of all changes in this transaction, oldest change first. */
-  private readonly changed: string[] = [];
-  private readonly replaced: (Change | undefined)[] = [];
+  /** Number of changes in the memtable before this transaction. */
+  private readonly sizeBefore: number;
   private isOpen = true;
 
   constructor(
     private readonly table: Memtable,
     private readonly reader: StoreReader,
-  ) {}
+  ) {
+    this.sizeBefore = table.size;
+  }
 
   get changes(): number {
-    return this.changed.length;
+    return this.table.size - this.sizeBefore;
   }
 
   get(key: Uint8Array): Buffer | undefined {
@@ -248,17 +249,15 @@ class LayeredTransaction implements StoreTransaction {
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    const own = Buffer.allocUnsafe(value.length);
-    own.set(value);
-    this.change(key, own);
+    this.change(key, value);
   }
 
   remove(key: Uint8Array): void {
-    this.change(key, 'removed');
+    this.change(key, undefined);
   }
 
   undo(): void {
-    for (let i = this.changed.length - 1; i >= 0; i -= 1) this.table.restore(this.changed[i] ?? '', this.replaced[i]);
+    this.table.truncate(this.sizeBefore);
   }
 
   end(): void {
@@ -269,32 +268,26 @@ class LayeredTransaction implements StoreTransaction {
     if (!this.isOpen) throw new SynodError('failed-precondition', 'the transaction is over');
   }
 
-  private change(key: Uint8Array, change: Change): void {
+  private change(key: Uint8Array, value: Uint8Array | undefined): void {
     this.checkOpen();
-    const name = keyName(key);
-    this.changed.push(name);
-    this.replaced.push(this.table.set(name, change));
+    checkKey(key);
+    this.table.set(key, value);
   }
 }
 
 /** Finds the newest value of a key in the memtables or in LMDB. */
-function lookUp(
-  name: string,
-  tables: readonly Memtable[],
-  base: Pick<StoreBase, 'get'>,
-  key: Uint8Array,
-): Buffer | undefined {
-  let change: Change | undefined;
-  for (let i = 0; change === undefined && i < tables.length; i += 1) change = tables[i]?.get(name);
-  if (change === undefined) return base.get(key);
-  return change === 'removed' ? undefined : Buffer.from(change);
+function lookUp(key: Uint8Array, tables: readonly Memtable[], base: Pick<StoreBase, 'get'>): Buffer | undefined {
+  for (const table of tables) {
+    const change = table.get(key);
+    if (change !== undefined) return change.copyValue();
+  }
+  return base.get(key);
 }
 
-function keyName(key: Uint8Array): string {
-  if (key.length === 0 || key.length > STORE_KEY_BYTES_MAX) {
-    throw new SynodError('invalid-argument', `a key takes 1 to ${STORE_KEY_BYTES_MAX} bytes, not ${key.length}`);
+function checkKey({ length }: Uint8Array): void {
+  if (length === 0 || length > STORE_KEY_BYTES_MAX) {
+    throw new SynodError('invalid-argument', `a key takes 1 to ${STORE_KEY_BYTES_MAX} bytes, not ${length}`);
   }
-  return latin1(key);
 }
 
 /**

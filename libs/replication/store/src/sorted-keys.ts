@@ -5,10 +5,10 @@ const RUN_LENGTH_MAX = 256;
  * Sorted set of strings, stored as a list of short sorted lists (runs). This is a B-tree with two levels, which is enough for the few
  * thousand keys of a memtable.
  */
-export class SortedKeys implements Iterable<string> {
+export class SortedKeys {
   private readonly runs: string[][] = [];
 
-  /** Adds a key. The set must not contain the key yet. */
+  /** Adds a key, unless the set contains it already. */
   add(key: string): void {
     const index = Math.max(0, this.lastRunFrom(key));
     const run = this.runs[index];
@@ -16,16 +16,10 @@ export class SortedKeys implements Iterable<string> {
       this.runs.push([key]);
       return;
     }
-    run.splice(countBelow(run, key), 0, key);
+    const at = countBelow(run, key);
+    if (run[at] === key) return;
+    run.splice(at, 0, key);
     if (run.length > RUN_LENGTH_MAX) this.runs.splice(index + 1, 0, run.splice(run.length >> 1));
-  }
-
-  /** Removes a key. The set must contain the key. */
-  delete(key: string): void {
-    const index = this.lastRunFrom(key);
-    const run = this.runs[index] ?? [];
-    run.splice(countBelow(run, key), 1);
-    if (run.length === 0) this.runs.splice(index, 1);
   }
 
   /** Returns the first key ≥ `key`. */
@@ -46,10 +40,6 @@ export class SortedKeys implements Iterable<string> {
     const index = this.lastRunFrom(key);
     const run = this.runs[index] ?? [];
     return run[countBelow(run, key) - 1] ?? this.runs[index - 1]?.at(-1);
-  }
-
-  *[Symbol.iterator](): Iterator<string> {
-    for (const run of this.runs) yield* run;
   }
 
   /** Returns the index of the sorted run in which `key` belongs, or -1 if `key` is lower than all stored keys. */

@@ -45,10 +45,10 @@ export class SlowBase implements StoreBase {
     this.writes.push(tables.length);
     if (this.isHeld()) await new Promise<void>((finish, fail) => this.held.push({ finish, fail }));
     for (const table of tables) {
-      for (const key of table.keys) {
-        const change = table.get(key);
-        if (change === 'removed') this.entries.delete(key);
-        else if (change !== undefined) this.entries.set(key, change);
+      for (const change of table.latestChanges()) {
+        const [key, value] = [change.keyText(), change.copyValue()];
+        if (value === undefined) this.entries.delete(key);
+        else this.entries.set(key, value);
       }
     }
   }

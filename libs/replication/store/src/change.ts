@@ -1,0 +1,68 @@
+/** Approximate memory that a memtable needs for each change in addition to the key and the value, in bytes. */
+const BYTES_PER_CHANGE = 100;
+/** Number of bytes up to which a loop copies faster than `Buffer.copy`. */
+const LOOP_BYTES_MAX = 48;
+
+/** Put or removal of a key. The value follows the key in a buffer that many changes share. */
+export class Change {
+  /** Whether the memtable contains no newer change of this key. */
+  isLatest = true;
+
+  constructor(
+    private readonly block: Buffer,
+    private readonly keyStart: number,
+    private readonly valueStart: number,
+    private readonly end: number,
+    readonly isRemoval: boolean,
+    /** Previous change whose key has the same hash. Nearly always, the two keys are equal. */
+    readonly older: Change | undefined,
+  ) {}
+
+  /** Approximate memory of this change, in bytes. */
+  get bytes(): number {
+    return this.end - this.keyStart + BYTES_PER_CHANGE;
+  }
+
+  /** Returns the key. The result shares memory with the memtable. */
+  key(): Buffer {
+    return this.block.subarray(this.keyStart, this.valueStart);
+  }
+
+  /** Returns the key as a string with one character for each byte. */
+  keyText(): string {
+    return this.block.toString('latin1', this.keyStart, this.valueStart);
+  }
+
+  /** Returns the value. The result shares memory with the memtable. */
+  value(): Buffer {
+    return this.block.subarray(this.valueStart, this.end);
+  }
+
+  /** Returns a copy of the value, or undefined for a removal. */
+  copyValue(): Buffer | undefined {
+    if (this.isRemoval) return undefined;
+    const value = Buffer.allocUnsafe(this.end - this.valueStart);
+    this.copy(this.valueStart, this.end, value, 0);
+    return value;
+  }
+
+  /** Copies the key to an offset in `target`. Returns the offset of the next byte. */
+  writeKey(target: Buffer, at: number): number {
+    this.copy(this.keyStart, this.valueStart, target, at);
+    return at + this.valueStart - this.keyStart;
+  }
+
+  hasKey(key: Uint8Array): boolean {
+    const { block, keyStart } = this;
+    const { length } = key;
+    if (this.valueStart - keyStart !== length) return false;
+    for (let i = 0; i < length; i += 1) if (block[keyStart + i] !== key[i]) return false;
+    return true;
+  }
+
+  private copy(start: number, end: number, target: Buffer, at: number): void {
+    const { block } = this;
+    if (end - start > LOOP_BYTES_MAX) block.copy(target, at, start, end);
+    else for (let i = 0; i < end - start; i += 1) target[at + i] = block[start + i] as number;
+  }
+}
