@@ -1,7 +1,9 @@
 import protobuf from 'protobufjs';
 import type { MessageTypes } from './gen/types';
+import { converterOf } from './converter';
 import loaderOptions from './loader-options.json';
 import { messageType } from './schema';
+import { WireWriter } from './wire-writer';
 
 /**
  * Options for decoded messages. The generated types and the codecs rely on these options:
@@ -26,6 +28,8 @@ export interface MessageCodec<Input, Output> {
   decode(bytes: Uint8Array): Output;
 }
 
+/** Writer for all codecs. One is enough, because encoding is synchronous. */
+const writer = new WireWriter();
 const codecs = new Map<string, MessageCodec<unknown, unknown>>();
 
 /** Returns the codec for a message type. The name is the full name, such as `synod.storage.v1.Row`. Repeated calls are cheap. */
@@ -46,11 +50,12 @@ function createCodec(name: string): MessageCodec<unknown, unknown> {
   const ready = namesEnum(type, new Set())
     ? (message: unknown) => type.fromObject(message as Record<string, unknown>)
     : (message: unknown) => message as protobuf.Message;
+  const converter = converterOf(type);
   return {
-    encode: (message) => type.encode(ready(message)).finish() as Buffer,
+    encode: (message) => writer.encode(type, ready(message)),
     // protobufjs returns fields as Buffers only if its input is a Buffer. From a plain Uint8Array it returns plain arrays, which print and
     // compare differently.
-    decode: (bytes) => type.toObject(type.decode(asBuffer(bytes)), CONVERSION),
+    decode: (bytes) => converter.toObject(type.decode(asBuffer(bytes)), CONVERSION),
   };
 }
 

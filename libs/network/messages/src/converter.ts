@@ -1,0 +1,26 @@
+import protobuf from 'protobufjs';
+
+/** Converter from a decoded message to a plain object. */
+type Converter = Pick<protobuf.Type, 'toObject'>;
+
+const NO_BYTES = Buffer.alloc(0);
+const converters = new Map<protobuf.Type, Converter>();
+
+/**
+ * Returns the converter that protobufjs generates for a type, with one difference: all missing fields of type bytes share one empty buffer.
+ * `Type.toObject` allocates an empty buffer for each such field, even if the field is present. That takes longer than decoding the message.
+ */
+export function converterOf(type: protobuf.Type): Converter {
+  const known = converters.get(type);
+  if (known !== undefined) return known;
+  // Register the converter before those of its fields, because a message may contain messages of its own type.
+  const converter = {} as Converter;
+  converters.set(type, converter);
+  const types = type.fieldsArray.map((field) => {
+    const { resolvedType } = field.resolve();
+    return resolvedType instanceof protobuf.Type ? converterOf(resolvedType) : resolvedType;
+  });
+  const util = Object.create(protobuf.util, { newBuffer: { value: () => NO_BYTES } }) as object;
+  converter.toObject = protobuf.converter.toObject(type)({ types, util }) as Converter['toObject'];
+  return converter;
+}

@@ -1,0 +1,136 @@
+import protobuf from 'protobufjs';
+
+const FIRST_BYTES = 4_096;
+/** Maximum size of a buffer that is kept for the next message, in bytes. */
+const KEPT_BYTES_MAX = 4 << 20;
+const VARINT_BYTES_MAX = 10;
+
+type Int64 = number | string | protobuf.Long;
+
+/**
+ * Replacement for the `Writer` of protobufjs, which allocates several objects for each field. This class writes the same bytes directly into
+ * a reused buffer. The encoders that protobufjs generates call one method for each field type. Only the types in protos/ have a method;
+ * a test fails if a method is missing.
+ */
+export class WireWriter {
+  private buffer = Buffer.alloc(0);
+  /** Length of the buffer. Node 20 reads this field several times faster than `buffer.length`. */
+  private capacity = 0;
+  private size = 0;
+  /** Offsets of the nested messages that have not ended yet, outermost first. */
+  private starts: number[] = [];
+
+  /** Encodes a message into a new buffer. */
+  encode(type: protobuf.Type, message: object): Buffer {
+    try {
+      type.encode(message, this as unknown as protobuf.Writer);
+      const encoded = Buffer.allocUnsafe(this.size);
+      this.buffer.copy(encoded, 0, 0, this.size);
+      return encoded;
+    } finally {
+      this.size = 0;
+      if (this.starts.length > 0) this.starts = [];
+      if (this.capacity > KEPT_BYTES_MAX) this.resize(FIRST_BYTES);
+    }
+  }
+
+  bool(value: boolean): this {
+    return this.varint(value ? 1 : 0, 0);
+  }
+
+  uint32(value: number): this {
+    return this.varint(value | 0, 0);
+  }
+
+  int32(value: number): this {
+    return this.varint(value | 0, value >> 31);
+  }
+
+  int64(value: Int64): this {
+    if (typeof value === 'object') return this.varint(value.low | 0, value.high | 0);
+    if (typeof value === 'number' && value === (value | 0)) return this.int32(value);
+    const { lo, hi } = protobuf.util.LongBits.from(value);
+    return this.varint(lo | 0, hi | 0);
+  }
+
+  uint64(value: Int64): this {
+    return this.int64(value);
+  }
+
+  sint64(value: Int64): this {
+    const { low, high } = protobuf.util.LongBits.from(value).toLong();
+    const sign = high >> 31;
+    // ZigZag encoding moves the sign to the lowest bit, so that small negative numbers are short too.
+    return this.varint((low << 1) ^ sign, ((high << 1) | (low >>> 31)) ^ sign);
+  }
+
+  /** Writes a field of type bytes. A string is read as base64. */
+  bytes(value: Uint8Array | string): this {
+    const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : value;
+    const length = bytes.length >>> 0;
+    this.uint32(length).reserve(length);
+    this.buffer.set(bytes, this.size);
+    this.size += length;
+    return this;
+  }
+
+  string(value: string): this {
+    const length = Buffer.byteLength(value);
+    this.uint32(length).reserve(length);
+    // For a short text, the encoder in JavaScript is faster than the native one. The limit is that of protobufjs.
+    if (value.length < 40) protobuf.util.utf8.write(value, this.buffer, this.size);
+    else this.buffer.write(value, this.size);
+    this.size += length;
+    return this;
+  }
+
+  /** Begins a nested message. Leaves one byte for its length. */
+  fork(): this {
+    this.reserve(1);
+    this.starts.push(++this.size);
+    return this;
+  }
+
+  /** Ends a nested message, and writes its length in front of it. Moves the message if the length needs more than one byte. */
+  ldelim(): this {
+    const start = this.starts.pop() as number;
+    const length = this.size - start;
+    let extraBytes = 0;
+    for (let rest = length >>> 7; rest > 0; rest >>>= 7) extraBytes++;
+    if (extraBytes > 0) {
+      this.reserve(extraBytes);
+      this.buffer.copyWithin(start + extraBytes, start, this.size);
+    }
+    this.size = writeVarint(this.buffer, start - 1, length, 0) + length;
+    return this;
+  }
+
+  private varint(low: number, high: number): this {
+    this.reserve(VARINT_BYTES_MAX);
+    this.size = writeVarint(this.buffer, this.size, low, high);
+    return this;
+  }
+
+  private reserve(bytes: number): void {
+    if (this.size + bytes > this.capacity) this.resize(Math.max(FIRST_BYTES, 2 * (this.size + bytes)));
+  }
+
+  private resize(capacity: number): void {
+    const buffer = Buffer.allocUnsafeSlow(capacity);
+    this.buffer.copy(buffer, 0, 0, this.size);
+    this.buffer = buffer;
+    this.capacity = capacity;
+  }
+}
+
+/** Writes a 64-bit integer, given as two halves, with seven bits in each byte. Returns the offset of the next byte. */
+function writeVarint(buffer: Buffer, start: number, lowHalf: number, highHalf: number): number {
+  let at = start;
+  let low = lowHalf;
+  for (let high = highHalf; high !== 0 || low >>> 7 !== 0; high >>>= 7) {
+    buffer[at++] = low | 0x80;
+    low = (low >>> 7) | (high << 25);
+  }
+  buffer[at] = low;
+  return at + 1;
+}
