@@ -7,9 +7,12 @@ import type { RpcLimits } from './limits';
 import { Http2OutgoingCall, type CallEvents, type OutgoingCall } from './outgoing-call';
 import type { TlsMaterial } from './tls-files';
 
-/** Opens streams to other nodes. All streams to the same address share one connection. */
+/**
+ * Opens streams to other nodes. Streams to the same address share one connection, up to the server's limit. Further streams use another
+ * connection instead of waiting, because the open streams may never end.
+ */
 export class Http2Dialler {
-  private readonly connections = new Map<string, Http2Socket>();
+  private readonly connections = new Map<string, Set<Http2Socket>>();
 
   constructor(private readonly limits: RpcLimits) {}
 
@@ -41,12 +44,12 @@ export class Http2Dialler {
 
   /** Closes every connection immediately. Calls in progress fail. */
   close(): void {
-    for (const socket of this.connections.values()) socket.destroy();
+    for (const sockets of this.connections.values()) for (const socket of sockets) socket.destroy();
   }
 
   private connectionTo(url: string, authority: string, tls: TlsMaterial | undefined): Http2Socket {
-    const known = this.connections.get(url);
-    if (known?.connection.isOpen === true && !known.destroyed) return known;
+    const known = this.connections.get(url) ?? new Set();
+    for (const each of known) if (each.connection.isOpen && !each.connection.isFull && !each.destroyed) return each;
     const target = parseAddress(authority);
     // The connection uses the current certificates.
     const socket =
@@ -54,7 +57,7 @@ export class Http2Dialler {
         ? connect(target)
         : connectTls({ ...target, ...tls.dialOptions, ALPNProtocols: ['h2'], ...serverName(target.host) });
     const connection = new Http2Socket(socket, undefined, this.limits);
-    this.connections.set(url, connection);
+    this.connections.set(url, known.add(connection));
     // Give up after a time limit, because the operating system would try to connect for minutes.
     const patience = setTimeout(() => {
       if (socket.connecting) socket.destroy();
@@ -62,7 +65,8 @@ export class Http2Dialler {
     socket.once('connect', () => clearTimeout(patience));
     connection.onClose(() => {
       clearTimeout(patience);
-      if (this.connections.get(url) === connection) this.connections.delete(url);
+      known.delete(connection);
+      if (known.size === 0) this.connections.delete(url);
     });
     return connection;
   }

@@ -96,3 +96,21 @@ it('leaves no stream open behind a call that the server has ended: the connectio
   });
   await closed;
 });
+
+it("streams beyond the server's limit use another connection, and closing the dialler closes all connections", async () => {
+  const closed: Promise<unknown>[] = [];
+  server = createServer({ settings: { maxConcurrentStreams: 2 } })
+    .on('session', (session) => closed.push(new Promise((resolve) => session.once('close', resolve))))
+    .on('stream', (stream) => stream.on('error', () => undefined).respond(HEADERS));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  dialler = new Http2Dialler(DEFAULT_RPC_LIMITS);
+  for (const connectionCount of [1, 1, 2, 2, 3]) {
+    await new Promise<void>((answered, ended) => {
+      dialler.open(address, '/a.B/C', undefined, { answered, message: () => undefined, ended });
+    });
+    expect(closed).toHaveLength(connectionCount);
+  }
+  dialler.close();
+  await Promise.all(closed);
+});

@@ -115,6 +115,8 @@ export class Http2Connection implements StreamConnection {
   private hasMoreRoom = false;
   private hasSentHeaders = false;
   private readonly streamsMax: number;
+  /** Number of concurrent streams that the peer accepts. Unlimited until the peer's settings arrive (§6.5.2). */
+  private peerStreamsMax = Infinity;
 
   constructor(private readonly ports: ConnectionPorts) {
     this.streamsMax = Math.min(ports.streamsMax ?? STREAMS_MAX, STREAMS_MAX);
@@ -158,6 +160,11 @@ export class Http2Connection implements StreamConnection {
   /** Whether new streams can still be opened on this connection. */
   get isOpen(): boolean {
     return !this.closing && !this.over;
+  }
+
+  /** Whether another stream would exceed the server's limit on concurrent streams (§5.1.2). */
+  get isFull(): boolean {
+    return this.streams.size >= this.peerStreamsMax;
   }
 
   /** Processes received bytes. Closes the connection if they violate the protocol. */
@@ -472,6 +479,7 @@ export class Http2Connection implements StreamConnection {
     for (let at = start; at < end; at += 6) {
       const [setting, value]: [Setting, number] = [bytes.readUInt16BE(at), bytes.readUInt32BE(at + 2)];
       if (setting === Setting.initialWindowSize) window = value;
+      if (setting === Setting.maxConcurrentStreams) this.peerStreamsMax = value;
       const isWrong =
         (setting === Setting.enablePush && value > enablePushMax) ||
         (setting === Setting.maxFrameSize && (value < PAYLOAD_BYTES_MAX || value >= 2 ** 24));
