@@ -10,6 +10,8 @@ import { Trio } from './trio';
 import { watchLatency } from './watch-latency';
 
 const ROUNDS = 3;
+/** Number of rounds for puts. Their rate depends on the disk, and varies more than the rate of reads. */
+const PUT_ROUNDS = 5;
 const SECONDS = 4;
 /** Length of each part of the warm-up. The first part sends put requests, and the second part sends read requests. */
 const WARM_UP_SECONDS = 8;
@@ -23,6 +25,7 @@ const STREAM_INFLIGHT = 1_024;
 /** Load that the benchmark applies to each system in turn. */
 interface Workload {
   readonly name: string;
+  readonly rounds: number;
   run(trio: Trio, leader: string, seconds: number): Promise<Sample>;
 }
 
@@ -41,7 +44,7 @@ export async function consensusArea(say: (text: string) => void): Promise<string
     const rows = [header(names)];
     for (const workload of workloads()) rows.push(loadRow(workload.name, await compare(workload, trios, say)));
     say('puts as calls, and on a stream');
-    const batched = await inTurns(await putsAsCallsAndOnAStream(trios), { rounds: ROUNDS, seconds: SECONDS, say });
+    const batched = await inTurns(await putsAsCallsAndOnAStream(trios), { rounds: PUT_ROUNDS, seconds: SECONDS, say });
     const others = [['', ...names]];
     others.push(
       await eachRow(`next put after SIGKILL of the leader, median of ${FAILOVERS}, ms`, trios, say, failover),
@@ -90,9 +93,10 @@ async function warmUp(trio: Trio): Promise<void> {
 }
 
 function workloads(): Workload[] {
-  const steady = (name: string, call: PreparedCall): Workload[] =>
+  const steady = (name: string, call: PreparedCall, rounds = ROUNDS): Workload[] =>
     INFLIGHT.map((inflight) => ({
       name: `${name}, ${inflight} in flight`,
+      rounds,
       run: (_, leader, seconds) => load(leader, call, inflight, seconds),
     }));
   const puts = Array.from({ length: KEYS }, (_, index) => putCall(`bench/${index}`));
@@ -103,15 +107,17 @@ function workloads(): Workload[] {
     return calls[drawn++ % KEYS] ?? putCall('bench');
   };
   return [
-    ...steady('put', putCall('bench')),
+    ...steady('put', putCall('bench'), PUT_ROUNDS),
     ...steady('linearizable read', rangeCall('bench', false)),
     ...steady('serializable read', rangeCall('bench', true)),
     {
       name: 'reads and puts 9:1, 64 in flight',
+      rounds: ROUNDS,
       run: (_, leader, seconds) => http2Load(leader, mixed, 64, seconds),
     },
     {
       name: `event at each of ${WATCHERS.toLocaleString('en')} watchers`,
+      rounds: ROUNDS,
       run: (trio, leader, seconds) => watchLatency(trio.channels, leader, WATCHERS, seconds),
     },
   ];
@@ -125,7 +131,7 @@ async function compare(workload: Workload, trios: readonly Trio[], say: (text: s
       return { name: trio.system.name, run: (seconds: number) => workload.run(trio, leader, seconds) };
     }),
   );
-  return inTurns(contenders, { rounds: ROUNDS, seconds: SECONDS, say });
+  return inTurns(contenders, { rounds: workload.rounds, seconds: SECONDS, say });
 }
 
 async function failover(trio: Trio): Promise<string> {
