@@ -93,7 +93,7 @@ class StorageCluster {
       },
       advertised: { address: `${name}:2500`, peerAddress: `${name}:2600` },
       ports,
-      store: ports.store,
+      store: ports.pointStore,
       peerTransport: ports.transport,
       clientTransport: ports.transport,
       coordination: this.coordination,

@@ -8,7 +8,7 @@ import {
   type Probes,
   type Random,
   serveRequests,
-  type Store,
+  type PointStore,
   SynodError,
   type Timers,
   type Transport,
@@ -18,6 +18,7 @@ import {
   DEFAULT_LOG_LIMITS,
   type Group,
   type GroupBootstrap,
+  type GroupOptions,
   type GroupStatus,
   type LogLimits,
   lostLogError,
@@ -32,6 +33,7 @@ import type { ShardHostOptions } from './host/options';
 import { ShardHost } from './host/shard-host';
 import { LocalFirstRouter } from './local-first-router';
 import { checkPlaced, foundingOf, prefixOf, shardOfGroup } from './shard-groups';
+import type { ShardResult } from './state/shard-state-machine';
 
 /** Log limits for one replica. They are low, because a node has many replicas. */
 const LOG_LIMITS: LogLimits = { ...DEFAULT_LOG_LIMITS, tailInstances: 1_000, tailBytes: 2 << 20 };
@@ -58,7 +60,7 @@ export interface StorageNodeOptions {
     readonly log: Log;
     readonly probes: Probes;
   };
-  readonly store: Store;
+  readonly store: PointStore;
   /** Network transport between the replicas of a shard. */
   readonly peerTransport: Transport;
   /** Network transport for snapshots, with connections of its own. By default the same as `peerTransport`. */
@@ -74,6 +76,13 @@ export interface StorageNodeOptions {
   readonly logLimits?: LogLimits;
   readonly observer?: ReplicationObserver;
   readonly shardOptions?: Partial<ShardHostOptions>;
+}
+
+/** Replica that has read its stored state but has not started yet. */
+interface LoadedShard {
+  readonly shard: ShardId;
+  readonly host: ShardHost;
+  readonly options: GroupOptions<ShardResult>;
 }
 
 /** Storage node. Stores replicas of shards, and handles requests for the shards that it leads. */
@@ -120,8 +129,11 @@ export class StorageNode {
     this.registration.start();
     const founded = await this.meetCluster();
     this.replicas ??= await this.openReplicas(founded.cluster.clusterId);
+    const shards = await Promise.all(
+      this.shardsToHost(founded).map(([shard, bootstrap]) => this.loadShard(shard, bootstrap, founded)),
+    );
     if (this.stopped) return this.replicas.stop();
-    this.host(founded);
+    for (const shard of shards) this.addShard(shard);
     await this.replicas.synced();
     await this.options.join(founded.cluster.clusterId);
     this.replicas.start();
@@ -217,23 +229,25 @@ export class StorageNode {
     return { cluster, placements };
   }
 
-  /** Starts a replica of each shard that this node already holds, and of each shard that is newly assigned to this node. */
-  private host({ placements }: FoundedCluster): void {
+  /** Returns the shards that this node already holds, and the shards that are newly assigned to this node. */
+  private shardsToHost({ placements }: FoundedCluster): [ShardId, GroupBootstrap][] {
     const held = this.heldFoundings();
     const placed = placements.some(({ members }) => members.some(({ nodeId }) => nodeId === this.nodeId));
     // A data folder that belongs to a cluster must have its shards in the log. If it has none, the log was lost.
     if (this.options.clusterId !== undefined && placed && held.size === 0)
       throw lostLogError(`${this.nodeId} has held shards`);
-    for (const [shard, founding] of held) {
-      this.addShard(shard, founding, placements[shard]?.members[0]?.nodeId === this.nodeId);
-    }
     for (const placement of placements) {
       if (held.has(placement.shard) || !placement.members.some(({ nodeId }) => nodeId === this.nodeId)) continue;
-      this.addShard(placement.shard, foundingOf(placement), placement.members[0]?.nodeId === this.nodeId);
+      held.set(placement.shard, foundingOf(placement));
     }
+    return [...held];
   }
 
-  private addShard(shard: ShardId, bootstrap: GroupBootstrap, preferred: boolean): void {
+  private async loadShard(
+    shard: ShardId,
+    bootstrap: GroupBootstrap,
+    { placements }: FoundedCluster,
+  ): Promise<LoadedShard> {
     const { ports, shardOptions } = this.options;
     const host = new ShardHost({
       shard,
@@ -244,13 +258,19 @@ export class StorageNode {
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,
       ...(shardOptions === undefined ? {} : { options: shardOptions }),
     });
-    const group = this.opened().addGroup({
+    const options: GroupOptions<ShardResult> = {
       bootstrap,
       stateMachine: host.stateMachine,
       prefix: prefixOf(shard),
-      preferred,
+      preferred: placements[shard]?.members[0]?.nodeId === this.nodeId,
       leadershipChanged: (leads) => host.leadershipChanged(leads),
-    });
+    };
+    await this.opened().preload(options);
+    return { shard, host, options };
+  }
+
+  private addShard({ shard, host, options }: LoadedShard): void {
+    const group = this.opened().addGroup(options);
     host.attach(group);
     this.groups.set(shard, group);
     this.hosts.set(shard, host);

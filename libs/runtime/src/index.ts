@@ -6,12 +6,15 @@ export type { Disk, DiskFile, OpenOptions } from './disk';
 export {
   STORE_KEY_BYTES_MAX,
   type Entry,
-  type KeyRange,
-  type Store,
-  type StoreReader,
-  type StoreSnapshot,
-  type StoreTransaction,
-} from './store';
+  type ForwardRange,
+  type PointReader,
+  type PointSnapshot,
+  type PointStore,
+  type PointTransaction,
+  readRange,
+  withSnapshot,
+} from './point-store';
+export { type KeyRange, type Store, type StoreReader, type StoreSnapshot, type StoreTransaction } from './store';
 export type { Codec, Connection, ConnectionHandler, Protocol, Traffic, Transport } from './transport';
 export type { CalledMethod, CallOptions, Channels, ClientStream, StreamHandler } from './channels';
 export { silentLog, type Log, type LogFields } from './log';

@@ -159,7 +159,7 @@ export class SimulatedCluster {
       join: (clusterId) => Promise.resolve(void this.joined.set(name, clusterId)),
       advertised: { address: addressOf(name), peerAddress: addressOf(name) },
       ports,
-      store: ports.store,
+      store: ports.pointStore,
       peerTransport: ports.transport,
       clientTransport: withLateTimestamps(ports, () => this.turbulent),
       coordination: this.coordination(ports, 'service'),

@@ -99,7 +99,7 @@ describe('a mutation', () => {
 
   it('respects intents and shared locks, also after a restart', async () => {
     await bench.ask(prepareOf(0, { txn: 't', reads: { '0/r': 0n }, writes: { '0/w': 'x' } }));
-    bench.failOver(0);
+    await bench.failOver(0);
     expect(await ask(batchOf(put('r', '1'), put('w', '1'), put('free', '1')))).toEqual(['locked', 'locked', 'written']);
   });
 
@@ -131,7 +131,7 @@ describe('a mutation', () => {
   it('is rejected while the oracle is behind the shard, also after a restart', async () => {
     bench.clock = 900n;
     await ask(batchOf(put('a', 'old')));
-    bench.failOver(0);
+    await bench.failOver(0);
     bench.clock = 500n;
     await expect(ask(batchOf(put('a', 'invisible')))).rejects.toThrow('the oracle issues timestamps below 902');
   });
@@ -143,7 +143,7 @@ describe('a session', () => {
     const first = await bench.ask(batch);
     await ask(batchOf(put('a', 'later')));
     expect(await bench.ask(batch)).toEqual(first);
-    bench.failOver(0);
+    await bench.failOver(0);
     expect(await bench.ask(batch)).toEqual(first);
     expect(await ask(getOf('n', 'a'))).toEqual(['1', 'later']);
   });
@@ -169,7 +169,7 @@ describe('a session', () => {
       bench.clock += 600n << LOGICAL_BITS;
       await ask({ ...busy, sequence });
     }
-    bench.failOver(0);
+    await bench.failOver(0);
     await expect(ask(idle)).rejects.toMatchObject({ kind: 'failed-precondition' });
     expect(await ask(getOf('n'))).toEqual(['1']);
   });

@@ -1,6 +1,6 @@
 import { type NewestValue, type StorageRequest, type StorageResponse, TRANSACTION_BYTES_MAX } from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
-import type { ScanPage } from '@synod/store';
+import type { ScanPage, Version } from '@synod/store';
 import { type Key, type Lock, type Timestamp, txnName } from '@synod/two-phase-commit';
 import { keyText, printableKey } from '../state/key-text';
 import type { ShardStateMachine } from '../state/shard-state-machine';
@@ -55,12 +55,14 @@ export class ShardReads {
     await this.catchUp((latched) => names.some((key) => latched.has(key)));
     await this.waitForIntents(names, readTs);
     let bytes = 0;
-    const values = keys.map((key) => {
-      const found = this.state.rows.readAt(key, readTs) ?? NEVER_WRITTEN;
+    const values: Version[] = [];
+    for (const key of keys) {
+      const found = (await this.state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
       bytes += found.value?.length ?? 0;
-      if (bytes <= TRANSACTION_BYTES_MAX) return found;
-      throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
-    });
+      if (bytes > TRANSACTION_BYTES_MAX)
+        throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
+      values.push(found);
+    }
     return { kind: 'read', values };
   }
 
@@ -81,10 +83,12 @@ export class ShardReads {
   private async page(start: Buffer, end: Buffer | undefined, limit: number, readTs: Timestamp): Promise<ScanPage> {
     await this.catchUp((latched) => keysIn(latched, start, end).length > 0);
     for (;;) {
-      const page = this.state.rows.page(start, end, readTs, limit);
+      // List the intents before reading. The page would miss a transaction that commits during the read.
+      const undecided = [...this.state.locks.keysWithIntents()].filter((key) => this.intentAtOrBelow(key, readTs));
+      const page = await this.state.rows.page(start, end, readTs, limit);
       // Intents beyond this page do not block it.
-      const locked = keysIn(this.state.locks.keysWithIntents(), start, page.resume ?? end);
-      if (locked.every((key) => this.intentAtOrBelow(key, readTs) === undefined)) return page;
+      const locked = keysIn(undecided, start, page.resume ?? end);
+      if (locked.length === 0) return page;
       await this.waitForIntents(locked, readTs);
     }
   }

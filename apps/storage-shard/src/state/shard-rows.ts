@@ -1,6 +1,14 @@
 import { invariant } from '@synod/invariant';
-import { newestVersion, putVersion, readAt, scanPage, type ScanPage, TIMESTAMP_MAX, type Version } from '@synod/store';
-import { ByteWriter, type KeyRange, type StoreReader, type StoreTransaction } from '@synod/runtime';
+import { type ScanPage, type Version, Versions } from '@synod/store';
+import {
+  ByteWriter,
+  type KeyRange,
+  type PointReader,
+  type PointStore,
+  readRange,
+  SynodError,
+  type PointTransaction,
+} from '@synod/runtime';
 import {
   type DecisionRecord,
   type Key,
@@ -40,7 +48,7 @@ import type { Session } from './sessions';
  *
  * | number | rest of the key | value |
  * | --- | --- | --- |
- * | 1 | encoded user key, inverted commit timestamp (newest first) | committed value, or a deletion |
+ * | 1 | encoded user key, inverted commit timestamp (newest first) | version in folder format 1; converted at startup |
  * | 2 | user key | intent: lock with an uncommitted value |
  * | 3 | user key | shared locks of release 0.1; ignored |
  * | 4 | transaction id, anchor shard | locked keys and attempt of a prepared transaction |
@@ -48,20 +56,30 @@ import type { Session } from './sessions';
  * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
  * | 7 | session id | latest batch of the session, with its results |
  * | 8 | nothing | watermarks |
+ * | 32 | see `Versions` | committed values and deletions |
  */
-const ROWS = { versions: 1, intents: 2, prepared: 4, ended: 5, decisions: 6, sessions: 7, watermarks: 8 } as const;
+export const ROWS = {
+  formerVersions: 1,
+  intents: 2,
+  prepared: 4,
+  ended: 5,
+  decisions: 6,
+  sessions: 7,
+  watermarks: 8,
+  versions: 32,
+} as const;
 
 /** Approximate maximum size of a scan page, so that the page fits into one message. */
 const PAGE_BYTES_MAX = 1 << 20;
 
 /** Builds the store keys for the rows of one shard. */
 export class RowKeys {
-  readonly versions: Buffer;
+  readonly versions: Versions;
   readonly watermarks: Buffer;
 
   /** @param prefix prefix of all keys of the shard in the store */
   constructor(private readonly prefix: Buffer) {
-    this.versions = this.start(ROWS.versions).finish();
+    this.versions = new Versions(this.start(ROWS.versions).finish());
     this.watermarks = this.start(ROWS.watermarks).finish();
   }
 
@@ -91,7 +109,7 @@ export class RowKeys {
 /** Replicated state of one shard, stored as rows in the node's store. Locks are looked up in memory. */
 export class ShardRows implements ShardView {
   constructor(
-    private readonly reader: StoreReader,
+    private readonly reader: PointReader,
     protected readonly keys: RowKeys,
     private readonly locks: LockTable,
   ) {}
@@ -117,7 +135,7 @@ export class ShardRows implements ShardView {
   }
 
   newestVersion(key: Key): Timestamp {
-    return newestVersion(this.reader, this.keys.versions, keyBytes(key)) ?? 0n;
+    return this.keys.versions.newestTimestamp(this.reader, keyBytes(key)) ?? 0n;
   }
 
   intent(key: Key): Lock | undefined {
@@ -130,36 +148,7 @@ export class ShardRows implements ShardView {
 
   /** Returns the newest committed version of a key. The version may be a deletion. */
   newest(key: Uint8Array): Version | undefined {
-    return this.readAt(key, TIMESTAMP_MAX);
-  }
-
-  /** Returns the newest committed version of a key at or below `ts`. The version may be a deletion. */
-  readAt(key: Uint8Array, ts: Timestamp): Version | undefined {
-    return readAt(this.reader, this.keys.versions, key, ts);
-  }
-
-  /**
-   * Returns a page of the keys in `[start, end)` that exist at `ts`, with their values. The page can be empty even if more keys follow.
-   * @param end undefined for no upper limit
-   */
-  page(start: Uint8Array, end: Uint8Array | undefined, ts: Timestamp, limit: number): ScanPage {
-    return scanPage(this.reader, {
-      prefix: this.keys.versions,
-      start,
-      end,
-      timestamp: ts,
-      limit,
-      bytesMax: PAGE_BYTES_MAX,
-    });
-  }
-
-  /** Reads all transactions that are prepared at this shard and not finished. */
-  allPrepared(): Prepared[] {
-    return Array.from(this.reader.range(this.keys.all(ROWS.prepared)), ({ value }) => decodePrepared(value));
-  }
-
-  allSessions(): Session[] {
-    return Array.from(this.reader.range(this.keys.all(ROWS.sessions)), ({ value }) => decodeSession(value));
+    return this.keys.versions.newest(this.reader, key);
   }
 
   watermarks(): Watermarks {
@@ -168,10 +157,54 @@ export class ShardRows implements ShardView {
   }
 }
 
+/** Rows of a shard, with the reads that may need key ranges. These reads are asynchronous, so a command cannot use them. */
+export class ShardRowsReader extends ShardRows {
+  constructor(
+    private readonly store: PointStore,
+    keys: RowKeys,
+    locks: LockTable,
+  ) {
+    super(store, keys, locks);
+  }
+
+  /** Returns the newest committed version of a key at or below `ts`. The version may be a deletion. */
+  readAt(key: Uint8Array, ts: Timestamp): Promise<Version | undefined> {
+    return this.keys.versions.readAt(this.store, key, ts);
+  }
+
+  /**
+   * Returns a page of the keys in `[start, end)` that exist at `ts`, with their values. The page can be empty even if more keys follow.
+   * Commands that are applied after this call do not change the page.
+   * @param end undefined for no upper limit
+   */
+  page(start: Uint8Array, end: Uint8Array | undefined, ts: Timestamp, limit: number): Promise<ScanPage> {
+    return this.keys.versions.page(this.store, { start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX });
+  }
+
+  /** Reads all transactions that are prepared at this shard and not finished. */
+  async allPrepared(): Promise<Prepared[]> {
+    return (await readRange(this.store, this.keys.all(ROWS.prepared))).map(({ value }) => decodePrepared(value));
+  }
+
+  async allSessions(): Promise<Session[]> {
+    return (await readRange(this.store, this.keys.all(ROWS.sessions))).map(({ value }) => decodeSession(value));
+  }
+
+  /** Rejects a snapshot from a node with folder format 1. Reads would not find the values of such a snapshot. */
+  async checkFormat(): Promise<void> {
+    const former = await readRange(this.store, { ...this.keys.all(ROWS.formerVersions), limit: 1 });
+    if (former.length === 0) return;
+    throw new SynodError(
+      'failed-precondition',
+      'a storage node of an earlier release sent a snapshot; upgrade all storage nodes, then start this node again',
+    );
+  }
+}
+
 /** Rows of a shard, with methods that change them within one store transaction. */
 export class ShardRowsWriter extends ShardRows {
   constructor(
-    private readonly transaction: StoreTransaction,
+    private readonly transaction: PointTransaction,
     keys: RowKeys,
     locks: LockTable,
   ) {
@@ -207,7 +240,7 @@ export class ShardRowsWriter extends ShardRows {
   }
 
   putVersion(key: Uint8Array, commitTs: Timestamp, value: Value): void {
-    putVersion(this.transaction, this.keys.versions, key, commitTs, value);
+    this.keys.versions.put(this.transaction, key, commitTs, value);
   }
 
   putParticipation(txn: TxnHandle, state: ParticipantState): void {

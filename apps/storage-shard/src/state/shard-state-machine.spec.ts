@@ -5,13 +5,13 @@ import { NaiveShard } from '../testing/naive-shard';
 import { aborted, committed, handleOf } from '../testing/requests';
 import { encodeCommand, type ShardCommand } from './commands';
 import type { Value } from './row-codec';
-import type { ShardRows } from './shard-rows';
+import type { ShardRowsReader } from './shard-rows';
 import { ShardStateMachine, type LockEvent, type ShardResult } from './shard-state-machine';
 
 /** Replica of one shard for tests. Records all its lock events. */
 class Replica {
   readonly events: LockEvent[] = [];
-  readonly rows: ShardRows;
+  readonly rows: ShardRowsReader;
   readonly machine: ShardStateMachine;
 
   constructor(
@@ -47,20 +47,20 @@ const work = (
 describe('the state of a shard', () => {
   const t = handleOf('t', 0);
 
-  it('keeps the value under an intent until the decision, then shows it at the commit timestamp', () => {
+  it('keeps the value under an intent until the decision, then shows it at the commit timestamp', async () => {
     const shard = new Replica(1);
     shard.apply({ kind: 'prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 10n });
-    expect(shard.rows.readAt(Buffer.from('a'), 99n)).toBeUndefined();
+    expect(await shard.rows.readAt(Buffer.from('a'), 99n)).toBeUndefined();
     expect(shard.rows.intent('a')).toEqual({ txn: t, attempt: 1, priority: 1n, prepTs: 10n });
     expect(shard.rows.sharedLocks('r')).toHaveLength(1);
     shard.apply({ kind: 'resolve', txn: t, outcome: committed(12n) });
-    expect(shard.rows.readAt(Buffer.from('a'), 11n)).toBeUndefined();
-    expect(shard.rows.readAt(Buffer.from('a'), 12n)).toEqual({ value: Buffer.from('x'), version: 12n });
+    expect(await shard.rows.readAt(Buffer.from('a'), 11n)).toBeUndefined();
+    expect(await shard.rows.readAt(Buffer.from('a'), 12n)).toEqual({ value: Buffer.from('x'), version: 12n });
     expect(shard.rows.intent('a')).toBeUndefined();
     expect(shard.rows.sharedLocks('r')).toEqual([]);
   });
 
-  it('tells of locks taken and let go, after the store has them', () => {
+  it('tells of locks taken and let go, after the store has them', async () => {
     const shard = new Replica(1);
     shard.apply({ kind: 'prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 10n });
     shard.apply({ kind: 'prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 11n });
@@ -69,30 +69,30 @@ describe('the state of a shard', () => {
       { kind: 'prepared', lock: expect.objectContaining({ txn: t, prepTs: 10n }) as unknown },
       { kind: 'released', txn: t, keys: ['a', 'r'] },
     ]);
-    expect([...shard.rows.allPrepared()]).toEqual([]);
+    expect([...(await shard.rows.allPrepared())]).toEqual([]);
   });
 
-  it('lists what is in doubt after a restart', () => {
+  it('lists what is in doubt after a restart', async () => {
     const shard = new Replica(1);
     shard.apply({ kind: 'prepare', work: work(t, {}, { a: 'x' }), prepTs: 10n });
-    expect([...shard.rows.allPrepared()].map(({ lock, exclusive }) => [lock.txn.id, exclusive])).toEqual([
+    expect([...(await shard.rows.allPrepared())].map(({ lock, exclusive }) => [lock.txn.id, exclusive])).toEqual([
       [t.id, ['a']],
     ]);
   });
 
-  it('deletes by a version without a value, and remembers who voted', () => {
+  it('deletes by a version without a value, and remembers who voted', async () => {
     const shard = new Replica(0);
     shard.apply({ kind: 'commit-one-phase', work: work(t, {}, { a: 'x' }), commitTs: 5n });
     const u = handleOf('u', 0);
     shard.apply({ kind: 'prepare', work: work(u, { a: 5n }, { a: undefined }), prepTs: 7n });
     shard.apply({ kind: 'decide', txn: u, proposal: committed(8n), participants: [0, 3] });
-    expect(shard.rows.readAt(Buffer.from('a'), 8n)).toEqual({ value: undefined, version: 8n });
+    expect(await shard.rows.readAt(Buffer.from('a'), 8n)).toEqual({ value: undefined, version: 8n });
     expect(shard.rows.storedDecision(u)).toEqual({ record: committed(8n), participants: [0, 3] });
     expect(shard.rows.storedDecision(t)).toEqual({ record: committed(5n), participants: [0] });
     expect(
-      shard.rows.page(Buffer.alloc(0), Buffer.from('z'), 7n, 9).entries.map(({ value }) => value.toString()),
+      (await shard.rows.page(Buffer.alloc(0), Buffer.from('z'), 7n, 9)).entries.map(({ value }) => value.toString()),
     ).toEqual(['x']);
-    expect(shard.rows.page(Buffer.alloc(0), Buffer.from('z'), 8n, 9).entries).toEqual([]);
+    expect((await shard.rows.page(Buffer.alloc(0), Buffer.from('z'), 8n, 9)).entries).toEqual([]);
   });
 
   it('replays the commands of release 0.1, whose timestamps are not in order', () => {
@@ -108,7 +108,7 @@ describe('the state of a shard', () => {
     expect([rows.newestVersion('a'), rows.newestVersion('b')]).toEqual([9n, 5n]);
   });
 
-  it('keeps shards apart in one store', () => {
+  it('keeps shards apart in one store', async () => {
     const store = new MemoryStore();
     const key = Buffer.from('a');
     for (const shard of [1, 2]) {
@@ -119,9 +119,9 @@ describe('the state of a shard', () => {
       } as const;
       new Replica(shard, store).apply(command);
     }
-    expect(new Replica(1, store).rows.readAt(key, 9n)?.value?.toString()).toBe('of 1');
-    expect(new Replica(2, store).rows.readAt(key, 9n)?.value?.toString()).toBe('of 2');
-    const page = new Replica(1, store).rows.page(Buffer.alloc(0), undefined, 9n, 9);
+    expect((await new Replica(1, store).rows.readAt(key, 9n))?.value?.toString()).toBe('of 1');
+    expect((await new Replica(2, store).rows.readAt(key, 9n))?.value?.toString()).toBe('of 2');
+    const page = await new Replica(1, store).rows.page(Buffer.alloc(0), undefined, 9n, 9);
     expect(page.entries).toHaveLength(1);
   });
 });
@@ -230,20 +230,20 @@ class Schedule {
     }
   }
 
-  compare(): void {
-    this.replicas.forEach((replica, shard) => {
+  async compare(): Promise<void> {
+    for (const [shard, replica] of this.replicas.entries()) {
       const twin = this.twins[shard] as NaiveShard;
       for (const key of KEYS) {
         for (let ts = 0n; ts <= this.now; ts++) {
-          const found = replica.rows.readAt(Buffer.from(key, 'latin1'), ts);
+          const found = await replica.rows.readAt(Buffer.from(key, 'latin1'), ts);
           expect({ value: found?.value, version: found?.version ?? 0n }).toEqual(twin.readAt(key, ts));
         }
         expect(replica.rows.intent(key)?.prepTs).toBe(twin.intentOn(key));
       }
       const live = KEYS.filter((key) => twin.readAt(key, this.now).value !== undefined).sort();
-      const scanned = replica.rows.page(Buffer.alloc(0), undefined, this.now, 99).entries;
+      const scanned = (await replica.rows.page(Buffer.alloc(0), undefined, this.now, 99)).entries;
       expect(scanned.map(({ key }) => key.toString('latin1'))).toEqual(live);
-    });
+    }
   }
 
   private decide(handle: TxnHandle, proposal: Decision): Decision {
@@ -274,17 +274,17 @@ function textOf(result: ShardResult): string {
   return result.kind === 'prepared' ? `prepared ${result.prepTs}` : result.kind;
 }
 
-it('answers and changes as its naive twin does, under random schedules with late and repeated messages', () => {
-  fc.assert(
-    fc.property(plans, steps, (plan, schedule) => {
+it('answers and changes as its naive twin does, under random schedules with late and repeated messages', async () => {
+  await fc.assert(
+    fc.asyncProperty(plans, steps, async (plan, schedule) => {
       const run = new Schedule(plan);
       for (const step of schedule) run.take(step);
-      run.compare();
+      await run.compare();
       run.finish();
-      run.compare();
+      await run.compare();
       expect(run.twins.every((twin) => twin.quiet)).toBe(true);
       for (const [shard, replica] of run.replicas.entries()) {
-        expect([...replica.rows.allPrepared()]).toEqual([]);
+        expect([...(await replica.rows.allPrepared())]).toEqual([]);
         expect([...replica.store.range({ start: Buffer.of(2, 0, shard, 2), end: Buffer.of(2, 0, shard, 3) })]).toEqual(
           [],
         );

@@ -1,7 +1,7 @@
-import { unreachable } from '@synod/invariant';
+import { invariant, unreachable } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
 import type { BatchResult } from '@synod/messages';
-import { crc32, type StoreReader, type StoreTransaction } from '@synod/runtime';
+import { crc32, type PointStore, type PointTransaction } from '@synod/runtime';
 import {
   type Change,
   commitOnePhase,
@@ -19,11 +19,11 @@ import {
 } from '@synod/two-phase-commit';
 import { decodeCommand, encodedMutationsOf, isUnordered, type ShardCommand } from './commands';
 import { keyBytes } from './key-text';
-import { LockTable } from './lock-table';
+import { LockTable, type Prepared } from './lock-table';
 import { mutate } from './mutate';
 import type { Value } from './row-codec';
-import { type SessionRefusal, Sessions } from './sessions';
-import { RowKeys, ShardRows, ShardRowsWriter } from './shard-rows';
+import { type Session, type SessionRefusal, Sessions } from './sessions';
+import { RowKeys, ShardRowsReader, ShardRowsWriter } from './shard-rows';
 
 /** Result of applying a command. The proposer of the command receives it. */
 export type ShardResult =
@@ -52,8 +52,10 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   private sessions = new Sessions();
   private highest: Timestamp = 0n;
   private events: LockEvent[] = [];
+  /** Rows that `preload` has read for the next `load`. */
+  private preloaded: { prefix: Buffer; prepared: Prepared[]; sessions: Session[] } | undefined;
   private keys!: RowKeys;
-  private rows_!: ShardRows;
+  private rows_!: ShardRowsReader;
 
   constructor(
     private readonly shard: ShardId,
@@ -62,7 +64,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   ) {}
 
   /** Read access to the applied state. Available after `load`. */
-  get rows(): ShardRows {
+  get rows(): ShardRowsReader {
     return this.rows_;
   }
 
@@ -71,16 +73,26 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     return this.highest;
   }
 
-  load(prefix: Buffer, store: StoreReader): void {
-    this.keys = new RowKeys(prefix);
-    this.rows_ = new ShardRows(store, this.keys, this.locks);
-    const { highestTs, sessionFloor } = this.rows.watermarks();
-    this.highest = highestTs;
-    this.locks.load(this.rows.allPrepared());
-    this.sessions = new Sessions(this.rows.allSessions(), sessionFloor);
+  async preload(prefix: Buffer, store: PointStore): Promise<void> {
+    const rows = new ShardRowsReader(store, new RowKeys(prefix), this.locks);
+    const [prepared, sessions] = await Promise.all([rows.allPrepared(), rows.allSessions(), rows.checkFormat()]);
+    this.preloaded = { prefix, prepared, sessions };
   }
 
-  apply(transaction: StoreTransaction, bytes: Uint8Array): ShardResult {
+  load(prefix: Buffer, store: PointStore): void {
+    this.keys = new RowKeys(prefix);
+    this.rows_ = new ShardRowsReader(store, this.keys, this.locks);
+    const { highestTs, sessionFloor } = this.rows.watermarks();
+    // A shard that has never applied a write has nothing to preload.
+    invariant(this.preloaded?.prefix.equals(prefix) ?? highestTs === 0n, 'apply-depends-on-the-log');
+    const { prepared = [], sessions = [] } = this.preloaded ?? {};
+    this.preloaded = undefined;
+    this.highest = highestTs;
+    this.locks.load(prepared);
+    this.sessions = new Sessions(sessions, sessionFloor);
+  }
+
+  apply(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
     const rows = new ShardRowsWriter(transaction, this.keys, this.locks);
     const command = decodeCommand(bytes);
     if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highest };
@@ -109,7 +121,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     }
   }
 
-  finish(transaction: StoreTransaction): void {
+  finish(transaction: PointTransaction): void {
     if (this.highest === 0n) return;
     const watermarks = { highestTs: this.highest, sessionFloor: this.sessions.floor };
     new ShardRowsWriter(transaction, this.keys, this.locks).putWatermarks(watermarks);

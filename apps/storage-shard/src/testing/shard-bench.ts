@@ -73,9 +73,10 @@ export class ShardBench {
   }
 
   /** Makes `s2` the leader of a shard, after `s2` has rebuilt its memory from its store as it would after a restart. */
-  failOver(shard: ShardId): void {
+  async failOver(shard: ShardId): Promise<void> {
     const { group, hosts, stores } = this.shards[shard] as BenchShard;
     group.depose();
+    await hosts[1].stateMachine.preload(prefixOf(shard), stores[1]);
     hosts[1].stateMachine.load(prefixOf(shard), stores[1]);
     group.appoint('s2');
   }

@@ -1,5 +1,5 @@
 import type { Ballot, Configuration, ConfiguredMember, Instance, ReplicaId } from '@synod/paxos';
-import type { StoreReader, StoreTransaction } from '@synod/runtime';
+import type { PointReader, PointStore, PointTransaction } from '@synod/runtime';
 
 /** Permanent id of a node (one process of a service). */
 export type NodeId = string;
@@ -48,25 +48,32 @@ export interface Position {
  * All replicas must reach equal states. `apply` may therefore depend only on its arguments and on the state that `transaction` reads. It
  * must not use a clock, random numbers, or state outside the store, except for a cache derived from the store. An error that `apply` throws
  * must also be the same on all replicas.
+ *
+ * The methods receive the host's own store and transactions. If the host has a full `Store`, the methods may therefore read ranges.
  */
 export interface StateMachine<R> {
   /**
    * Applies one chosen command. The same store transaction also advances the group's applied index. `apply` may only use keys that start
    * with the current `prefix` (see `load`).
    */
-  apply(transaction: StoreTransaction, command: Uint8Array, position: Position): R;
+  apply(transaction: PointTransaction, command: Uint8Array, position: Position): R;
   /**
    * Called once per store transaction, after the last `apply`. Lets the state machine write data once per transaction instead of once per
    * command.
    */
-  finish?(transaction: StoreTransaction): void;
+  finish?(transaction: PointTransaction): void;
   /** Called after the store has committed the changes that `apply` made. The proposers receive the results of their commands only after this call. */
-  committed?(store: StoreReader): void;
+  committed?(store: PointReader): void;
   /**
    * Sets the prefix of the keys that hold the state. Called first, and again after a snapshot has replaced the state. Each call must
    * discard all caches of the old state.
    */
-  load(prefix: Buffer, store: StoreReader): void;
+  load(prefix: Buffer, store: PointStore): void;
+  /**
+   * Reads the key ranges that the next `load` needs, because `load` cannot wait for range reads. The data under `prefix` does not change
+   * between the two calls. The current state stays in use until `load`, and `load` may never follow.
+   */
+  preload?(prefix: Buffer, store: PointStore): Promise<void>;
 }
 
 /** Outcome of a proposal. */

@@ -1,4 +1,4 @@
-import { prefixEnd, type Store, type Timers } from '@synod/runtime';
+import { prefixEnd, withSnapshot, successor, type PointStore, type Timers } from '@synod/runtime';
 
 /** Number of keys to remove in one transaction. A larger number would block the event loop for too long. */
 const KEYS_PER_STEP = 1_000;
@@ -8,20 +8,26 @@ const KEYS_PER_STEP = 1_000;
  * @param shouldContinue called before each step; the removal stops if it returns false
  */
 export async function clearPrefix(
-  store: Store,
+  store: PointStore,
   timers: Timers,
   prefix: Buffer,
   shouldContinue: () => boolean,
 ): Promise<void> {
   const range = { start: prefix, end: prefixEnd(prefix) ?? Buffer.from([0xff]), limit: KEYS_PER_STEP };
   while (shouldContinue()) {
-    const keys = Array.from(store.range(range), ({ key }) => key);
-    if (keys.length > 0) {
-      store.transaction((transaction) => {
-        for (const key of keys) transaction.remove(key);
-      });
-    }
+    const keys = await withSnapshot(store, async (snapshot) => {
+      const found: Buffer[] = [];
+      for await (const { key } of snapshot.range(range)) found.push(key);
+      return found;
+    });
+    const last = keys.at(-1);
+    if (last === undefined || !shouldContinue()) return;
+    store.transaction((transaction) => {
+      for (const key of keys) transaction.remove(key);
+    });
     if (keys.length < KEYS_PER_STEP) return;
+    // Continue after the removed keys. LevelDB would otherwise step over all their tombstones again.
+    range.start = successor(last);
     await new Promise<void>((resolve) => timers.after(0, resolve));
   }
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { type Ballot, type Instance, NO_BALLOT } from '@synod/paxos';
-import { prefixEnd, type StoreReader, type StoreTransaction } from '@synod/runtime';
+import { prefixEnd, type PointReader, type StoreReader, type PointTransaction } from '@synod/runtime';
 import type { GroupId } from './api';
 
 /** Prefix byte of the store keys that record each group's progress. A group's own key prefix must start with a higher byte. */
@@ -37,7 +37,7 @@ const EMPTY: GroupState = { appliedThrough: 0, snapshotThrough: 0, slot: 0, term
  * The stored value contains integers: `appliedThrough` (6 bytes), `snapshotThrough` (6), `slot` (1), `term.round` (4), `term.replica` (4).
  * Older releases wrote only the first three, or only the first.
  */
-export function readGroupState(reader: StoreReader, group: GroupId): GroupState {
+export function readGroupState(reader: PointReader, group: GroupId): GroupState {
   const bytes = reader.get(key(group));
   if (bytes === undefined) return EMPTY;
   const appliedThrough = bytes.readUIntBE(0, 6);
@@ -57,7 +57,7 @@ export function readGroupState(reader: StoreReader, group: GroupId): GroupState 
  * Writes the progress of a group. Call it in the transaction that applies the commands or installs the snapshot, so that the group's state
  * and progress always agree.
  */
-export function writeGroupState(transaction: StoreTransaction, group: GroupId, state: GroupState): void {
+export function writeGroupState(transaction: PointTransaction, group: GroupId, state: GroupState): void {
   const bytes = Buffer.allocUnsafe(SLOT_BYTES + 8);
   bytes.writeUIntBE(state.appliedThrough, 0, 6);
   bytes.writeUIntBE(state.snapshotThrough, 6, 6);

@@ -1,6 +1,6 @@
 import type { Delivery, Effects, Input, Instance, Replica, ReplicaId } from '@synod/paxos';
 import { invariant } from '@synod/invariant';
-import type { Clock, StoreReader, StoreTransaction } from '@synod/runtime';
+import type { Clock, PointStore, PointTransaction } from '@synod/runtime';
 import { VALUE_BYTES_MAX } from './api';
 import type {
   BarrierResult,
@@ -101,7 +101,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   }
 
   /** Switches the group to a new snapshot. The store must already use this snapshot as the state of the group. */
-  install(state: GroupState, configuration: GroupConfiguration, store: StoreReader): void {
+  install(state: GroupState, configuration: GroupConfiguration, store: PointStore): void {
     this.state_ = state;
     this.options.stateMachine.load(slotPrefix(this.options.prefix, state.slot), store);
     const { appliedThrough: through, term } = state;
@@ -228,7 +228,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   }
 
   /** Applies chosen log entries in order, inside the store transaction of this event-loop turn. */
-  apply(transaction: StoreTransaction, entries: readonly Delivery[]): void {
+  apply(transaction: PointTransaction, entries: readonly Delivery[]): void {
     for (const { instance, commands, term } of entries) {
       if (instance <= this.state_.appliedThrough) continue; // After a restart, the store may be ahead of the chosen entries known from the log.
       invariant(

@@ -6,7 +6,7 @@ import {
   type Instance,
   type ReplicaRecord,
 } from '@synod/paxos';
-import type { Clock, Disk, Log, Probes, Random, Store, Timers, Transport } from '@synod/runtime';
+import type { Clock, Disk, Log, Probes, Random, PointStore, Timers, Transport } from '@synod/runtime';
 import type { GroupId, Member } from './api';
 import type { Identity, PeerProtocol } from './peer-link';
 
@@ -96,7 +96,7 @@ export interface ReplicationObserver {
 export interface ReplicaHostOptions {
   readonly identity: Identity;
   readonly ports: ReplicaHostPorts;
-  readonly store: Store;
+  readonly store: PointStore;
   readonly peerProtocol: PeerProtocol;
   readonly walFolder: string;
   readonly times?: ReplicationTimes;

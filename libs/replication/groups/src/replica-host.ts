@@ -66,12 +66,18 @@ export class ReplicaHost {
       destroy: (group) => this.destroy(group),
     });
     const bulk = { ...ports, transport: ports.bulkTransport ?? ports.transport };
-    this.snapshotServer = new SnapshotServer(identity.clusterId, bulk, store, (id) => {
-      const group = this.groups_.get(id);
-      if (group === undefined) return undefined;
-      const { options, bootstrap, configuration } = group;
-      return { prefix: options.prefix, initialMembers: bootstrap.members, configuration };
-    });
+    this.snapshotServer = new SnapshotServer(
+      identity.clusterId,
+      bulk,
+      store,
+      (id) => {
+        const group = this.groups_.get(id);
+        if (group === undefined) return undefined;
+        const { options, bootstrap, configuration } = group;
+        return { prefix: options.prefix, initialMembers: bootstrap.members, configuration };
+      },
+      (error) => this.fail(error),
+    );
     this.snapshotInstalls = new SnapshotInstalls(identity.clusterId, bulk, store, {
       turn: () => this.turn(),
       installed: ({ bootstrap, self, state }) =>
@@ -98,6 +104,12 @@ export class ReplicaHost {
   /** Returns all groups in the log of this node. The node must not bootstrap these groups again. */
   loggedGroups(): GroupBootstrap[] {
     return [...this.recovered.bootstraps(), ...[...this.groups_.values()].map((group) => group.bootstrap)];
+  }
+
+  /** Lets a state machine read its stored state. Must precede `addGroup` if the state machine has a `preload` method. */
+  async preload({ bootstrap, prefix, stateMachine }: GroupOptions<unknown>): Promise<void> {
+    const { store } = this.options;
+    await stateMachine.preload?.(slotPrefix(prefix, readGroupState(store, bootstrap.group).slot), store);
   }
 
   /**

@@ -1,22 +1,22 @@
-import { crc32, type Entry, prefixEnd, type StoreReader, successor } from '@synod/runtime';
+import { crc32, type Entry, prefixEnd, type PointSnapshot, successor } from '@synod/runtime';
 import type { SnapshotChunk, SnapshotDescriptor } from './snapshot-messages';
 
 /** Approximate size of a chunk, in bytes. Larger chunks would block the event loop for too long. */
 const CHUNK_BYTES = 256 << 10;
 
 /** Reads the next chunk of a snapshot: the entries that follow the key `after`. */
-export function readChunk(
-  view: StoreReader,
+export async function readChunk(
+  view: PointSnapshot,
   prefix: Buffer,
   snapshot: SnapshotDescriptor,
   after: Buffer,
-): SnapshotChunk {
+): Promise<SnapshotChunk> {
   const start = after.length === 0 ? prefix : successor(Buffer.concat([prefix, after]));
   const end = prefixEnd(prefix) ?? Buffer.from([0xff]);
   const entries: Entry[] = [];
   let bytes = 0;
   let last = true;
-  for (const { key, value } of view.range({ start, end })) {
+  for await (const { key, value } of view.range({ start, end })) {
     if (bytes >= CHUNK_BYTES) {
       last = false;
       break;

@@ -4,7 +4,7 @@ import {
   type Connection,
   type Log,
   type Probes,
-  type Store,
+  type PointStore,
   type Timers,
   type Transport,
 } from '@synod/runtime';
@@ -27,7 +27,7 @@ export interface SnapshotFetchOptions {
     readonly log: Log;
     readonly probes: Probes;
   };
-  readonly store: Store;
+  readonly store: PointStore;
   readonly address: string;
   /** Fields that every request contains: cluster, group, and the replica that needs the snapshot. */
   readonly request: Omit<SnapshotRequest, 'snapshotId' | 'after'>;

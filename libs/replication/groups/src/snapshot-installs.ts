@@ -1,4 +1,4 @@
-import type { Log, Probes, Store, Timers, Transport } from '@synod/runtime';
+import type { Log, Probes, PointStore, Timers, Transport } from '@synod/runtime';
 import type { GroupId } from './api';
 import { clearPrefix } from './clear-range';
 import { otherSlot, writeGroupState } from './group-states';
@@ -39,7 +39,7 @@ export class SnapshotInstalls {
       readonly log: Log;
       readonly probes: Probes;
     },
-    private readonly store: Store,
+    private readonly store: PointStore,
     private readonly events: SnapshotInstallEvents,
   ) {}
 
@@ -79,7 +79,8 @@ export class SnapshotInstalls {
       request: { clusterId: this.clusterId, group: id, replicaId: group.self.replicaId },
       prefix: group.idlePrefix,
       isUseful: ({ appliedThrough }) => appliedThrough > group.state.appliedThrough,
-      complete: (snapshot) => this.install(group, snapshot),
+      complete: (snapshot) =>
+        void this.install(group, snapshot).catch((error: unknown) => this.events.storeFailed(error)),
       failed: (reason) => {
         this.ports.log.warn('a snapshot could not be fetched', { group: id, from: address, reason });
         this.active.delete(id);
@@ -88,9 +89,10 @@ export class SnapshotInstalls {
     });
   }
 
-  private install(group: HostedGroup<unknown>, snapshot: SnapshotDescriptor): void {
+  private async install(group: HostedGroup<unknown>, snapshot: SnapshotDescriptor): Promise<void> {
     const { appliedThrough, term, configuration } = snapshot;
     const { group: id } = group.bootstrap;
+    await group.options.stateMachine.preload?.(group.idlePrefix, this.store);
     this.active.delete(id);
     this.events.turn(); // The pending inputs refer to the old state.
     if (this.stopped) return;

@@ -3,8 +3,8 @@ import type {
   Connection,
   ConnectionHandler,
   Random,
-  Store,
-  StoreSnapshot,
+  PointStore,
+  PointSnapshot,
   Timers,
   Transport,
 } from '@synod/runtime';
@@ -26,6 +26,8 @@ const IDLE_US = 30_000_000;
 /** Time for which a snapshot is kept after its last chunk was sent. The receiver may have to request that chunk again. */
 const DONE_US = 2_000_000;
 
+const EXPIRED: SnapshotResponse = { kind: 'refused', reason: 'the snapshot has expired' };
+
 /** Data of a group that the snapshot server reads. */
 export interface ServedGroup {
   readonly prefix: Buffer;
@@ -39,7 +41,7 @@ interface Served {
   readonly group: GroupId;
   /** Replica that is fetching the snapshot. */
   readonly replicaId: ReplicaId;
-  readonly view: StoreSnapshot;
+  readonly view: PointSnapshot;
   readonly prefix: Buffer;
   readonly snapshot: SnapshotDescriptor;
   expire: Cancel;
@@ -55,8 +57,9 @@ export class SnapshotServer {
   constructor(
     private readonly clusterId: string,
     private readonly ports: { readonly transport: Transport; readonly timers: Timers; readonly random: Random },
-    private readonly store: Store,
+    private readonly store: PointStore,
     private readonly groupOf: (group: GroupId) => ServedGroup | undefined,
+    private readonly storeFailed: (error: unknown) => void,
   ) {
     ports.transport.serve(snapshotProtocol(), (connection) => this.accept(connection));
   }
@@ -66,18 +69,29 @@ export class SnapshotServer {
   }
 
   private accept(connection: Connection<SnapshotResponse>): ConnectionHandler<SnapshotRequest> {
+    const receive = (request: SnapshotRequest): void =>
+      void this.answer(request).then((response) => connection.send(response), this.storeFailed);
     // Keep the snapshots when a connection closes, because the receiver may reconnect and continue.
-    return { receive: (request) => void connection.send(this.answer(request)), closed: () => undefined };
+    return { receive, closed: () => undefined };
   }
 
-  private answer(request: SnapshotRequest): SnapshotResponse {
+  private async answer(request: SnapshotRequest): Promise<SnapshotResponse> {
     const served = request.snapshotId === '' ? this.begin(request) : this.served.get(request.snapshotId);
     if (typeof served === 'string') return { kind: 'refused', reason: served };
-    if (served?.group !== request.group) return { kind: 'refused', reason: 'the snapshot has expired' };
+    if (served?.group !== request.group) return EXPIRED;
     const { view, prefix, snapshot } = served;
-    const chunk = readChunk(view, prefix, snapshot, request.after);
-    this.expireAfter(served, chunk.last ? DONE_US : IDLE_US);
-    return chunk;
+    this.expireAfter(served, IDLE_US);
+    const isReleased = (): boolean => !this.served.has(snapshot.snapshotId);
+    try {
+      const chunk = await readChunk(view, prefix, snapshot, request.after);
+      if (isReleased()) return EXPIRED;
+      if (chunk.last) this.expireAfter(served, DONE_US);
+      return chunk;
+    } catch (error) {
+      // Releasing a snapshot makes its running reads fail.
+      if (isReleased()) return EXPIRED;
+      throw error;
+    }
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { StoreReader, StoreTransaction } from '@synod/runtime';
+import type { PointReader, PointTransaction } from '@synod/runtime';
 import type { GroupConfiguration, GroupId } from './api';
 
 /** First bytes of the keys under which the store holds group configurations. */
@@ -8,7 +8,7 @@ const PREFIX = Buffer.from([0x00, 0x00]);
  * Returns the configuration of a group, including all changes that this node has applied. Returns undefined if the configuration has never
  * changed.
  */
-export function readConfiguration(reader: StoreReader, group: GroupId): GroupConfiguration | undefined {
+export function readConfiguration(reader: PointReader, group: GroupId): GroupConfiguration | undefined {
   const bytes = reader.get(key(group));
   return bytes === undefined ? undefined : (JSON.parse(bytes.toString()) as GroupConfiguration);
 }
@@ -18,7 +18,7 @@ export function readConfiguration(reader: StoreReader, group: GroupId): GroupCon
  * configuration and the applied index always agree.
  */
 export function writeConfiguration(
-  transaction: StoreTransaction,
+  transaction: PointTransaction,
   group: GroupId,
   configuration: GroupConfiguration,
 ): void {

@@ -1,8 +1,10 @@
 import BTree from 'sorted-btree';
-import type { Entry, KeyRange, Store, StoreSnapshot, StoreTransaction } from '../store';
+import type { Entry } from '../point-store';
+import type { KeyRange, Store, StoreSnapshot, StoreTransaction } from '../store';
 
 /** In-memory store for tests. Writes count as durable immediately. If a transaction throws, all its changes are undone. */
 export class MemoryStore implements Store {
+  readonly pendingBytes = 0;
   private tree = new BTree<Buffer, Buffer>(undefined, Buffer.compare);
 
   get(key: Uint8Array): Buffer | undefined {

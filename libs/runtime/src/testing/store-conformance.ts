@@ -1,5 +1,6 @@
 import { compareBytes, successor } from '../byte-order';
-import { STORE_KEY_BYTES_MAX, type Entry, type KeyRange, type Store, type StoreReader } from '../store';
+import { STORE_KEY_BYTES_MAX, type Entry } from '../point-store';
+import { type KeyRange, type Store, type StoreReader } from '../store';
 
 /** Store for one contract test, and a function that simulates a power cut. */
 export interface StoreBench {

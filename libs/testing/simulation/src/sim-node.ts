@@ -1,9 +1,10 @@
-import type { Clock, Disk, Log, LogFields, Probes, Random, Store, Timers, Transport } from '@synod/runtime';
+import type { Clock, Disk, Log, LogFields, PointStore, Probes, Random, Store, Timers, Transport } from '@synod/runtime';
 import { invariant } from '@synod/invariant';
 import { type CrashKind, Incarnation } from './incarnation';
 import type { Network } from './network';
 import { SimClock, simTimers } from './sim-clock';
 import { SimDisk } from './sim-disk';
+import { withSlowRanges } from './sim-point-store';
 import { SimStore } from './sim-store';
 import type { Trace } from './trace';
 import type { VirtualTime } from './virtual-time';
@@ -18,6 +19,8 @@ export interface NodePorts {
   readonly random: Random;
   readonly disk: Disk;
   readonly store: Store;
+  /** Same data as `store`, but range reads take time. */
+  readonly pointStore: PointStore;
   readonly transport: Transport;
   readonly log: Log;
   readonly probes: Probes;
@@ -147,12 +150,15 @@ export class SimNode<H> {
   private portsOf(inc: Incarnation): NodePorts {
     const { time, clock } = this;
     const life = `${this.name}#${inc.number}`;
+    const timers = simTimers(time, clock, life, inc);
+    const store = this.store.port(inc);
     return {
       clock: { monotonicUs: () => clock.monotonicUs(), wallMs: () => clock.wallMs() },
-      timers: simTimers(time, clock, life, inc),
+      timers,
       random: time.draws('host', life),
       disk: this.disk.port(inc),
-      store: this.store.port(inc),
+      store,
+      pointStore: withSlowRanges(store, timers, time.draws('ranges', life)),
       transport: this.network.port(inc),
       log: this.logOf(),
       probes: time.probes,

@@ -22,6 +22,7 @@ type Tree = BTree<string, Buffer>;
 interface Boundary {
   readonly version: number;
   readonly tree: Tree;
+  readonly writtenBytes: number;
 }
 
 const byCodeUnit = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
@@ -31,8 +32,10 @@ export class SimStore {
   private tree: Tree = new BTree<string, Buffer>(undefined, byCodeUnit);
   /** Version counter of the store's contents. A range read uses it to detect a concurrent commit. */
   private version = 0;
+  /** Total size of all committed writes. */
+  private writtenBytes = 0;
   /** State at the last flush. A power cut cannot lose it. */
-  private flushed: Boundary = { version: 0, tree: this.tree.clone() };
+  private flushed: Boundary = { version: 0, writtenBytes: 0, tree: this.tree.clone() };
   /** Some unflushed states of the store. A crash may restore one of them. */
   private candidates: Boundary[] = [];
   private readonly fate: Draws;
@@ -44,6 +47,10 @@ export class SimStore {
     private readonly disk: SimDisk,
   ) {
     this.fate = time.draws('store-fate', name);
+  }
+
+  get pendingBytes(): number {
+    return this.writtenBytes - this.flushed.writtenBytes;
   }
 
   port(inc: Incarnation): Store {
@@ -85,6 +92,7 @@ export class SimStore {
     const transaction = new Transaction(this.tree);
     try {
       const result = work(transaction);
+      this.writtenBytes += transaction.bytes;
       this.version++;
       if (this.fate.chance(1, 16)) this.remember();
       return result;
@@ -151,11 +159,13 @@ export class SimStore {
   }
 
   private boundary(): Boundary {
-    return { version: this.version, tree: this.tree.clone() };
+    return { version: this.version, writtenBytes: this.writtenBytes, tree: this.tree.clone() };
   }
 }
 
 class Transaction implements StoreTransaction {
+  /** Size of the keys and values written so far. */
+  bytes = 0;
   private over = false;
 
   constructor(private readonly tree: Tree) {}
@@ -169,6 +179,7 @@ class Transaction implements StoreTransaction {
   put(key: Uint8Array, value: Uint8Array): void {
     this.mustBeOpen();
     this.tree.set(textOf(key), Buffer.from(value));
+    this.bytes += key.length + value.length;
   }
 
   remove(key: Uint8Array): void {
@@ -198,6 +209,10 @@ class StorePort implements Store {
     private readonly store: SimStore,
     private readonly inc: Incarnation,
   ) {}
+
+  get pendingBytes(): number {
+    return this.store.pendingBytes;
+  }
 
   get(key: Uint8Array): Buffer | undefined {
     this.mustBeOpen();

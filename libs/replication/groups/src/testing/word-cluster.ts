@@ -83,7 +83,7 @@ export class WordCluster {
     const host = await ReplicaHost.open({
       identity: { clusterId: 'test', nodeId: name, incarnation: `${name}-disk` },
       ports,
-      store: ports.store,
+      store: ports.pointStore,
       peerProtocol: peerProtocol(),
       walFolder: 'wal',
       logLimits: this.logLimits,

@@ -1,0 +1,130 @@
+import {
+  type PointReader,
+  type PointSnapshot,
+  type PointStore,
+  type PointTransaction,
+  SynodError,
+  withSnapshot,
+} from '@synod/runtime';
+import { TIMESTAMP_BYTES, VersionKeys } from './version-keys';
+
+/** State of a key after one write. */
+export interface Version {
+  /** Value of the key. Undefined if the write deleted the key. */
+  readonly value: Buffer | undefined;
+  /** Timestamp of the write. */
+  readonly version: bigint;
+}
+
+/** Key that a scan has found, with the key's value at the timestamp of the scan. */
+export interface ScanEntry extends Version {
+  readonly key: Buffer;
+  readonly value: Buffer;
+}
+
+/** Key range, timestamp and limits of one page of a scan. */
+export interface PageOptions {
+  /** First key of the range. An empty `start` sets no lower limit. */
+  readonly start: Uint8Array;
+  /** Exclusive end of the range. Undefined to include all keys from `start` on. */
+  readonly end: Uint8Array | undefined;
+  readonly timestamp: bigint;
+  /** Maximum number of entries to return. */
+  readonly limit: number;
+  /** Target size of a page's keys and values, in bytes. The first entry that reaches this size ends the page. */
+  readonly bytesMax: number;
+}
+
+export interface ScanPage {
+  readonly entries: readonly ScanEntry[];
+  /** First key of the next page. Undefined if this is the last page. Even an empty page can have a next page. */
+  readonly resume: Buffer | undefined;
+}
+
+/** Location of a version's value. The row of a version contains the timestamp, one of these bytes, and any inline value. */
+const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
+const HEADER_BYTES = TIMESTAMP_BYTES + 1;
+/** Maximum size of an inline value. An inline value is written twice. A separate value costs one more row and one more read. */
+const INLINE_BYTES_MAX = 512;
+/** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
+const VISITS_MAX = 20_000;
+
+/**
+ * Keeps every version of every key in a store (multi-version concurrency control). A write reads nothing. Reading the newest version needs
+ * only point reads. Timestamps lie between 1 and 2^63 - 1.
+ */
+export class Versions {
+  private readonly keys: VersionKeys;
+
+  /** @param prefix first bytes of all store keys that hold the versions */
+  constructor(prefix: Uint8Array) {
+    this.keys = new VersionKeys(prefix);
+  }
+
+  /**
+   * Writes the newest version of a key. The caller must write the versions of each key in timestamp order.
+   * @param value undefined to delete the key
+   */
+  put(transaction: PointTransaction, key: Uint8Array, timestamp: bigint, value: Uint8Array | undefined): void {
+    const isInline = value !== undefined && value.length <= INLINE_BYTES_MAX;
+    const row = Buffer.allocUnsafe(HEADER_BYTES + (isInline ? value.length : 0));
+    row.writeBigInt64BE(timestamp);
+    row[TIMESTAMP_BYTES] = isInline ? TAG.inline : value === undefined ? TAG.deleted : TAG.separate;
+    if (isInline) row.set(value, HEADER_BYTES);
+    else if (value !== undefined) transaction.put(this.keys.value(key, timestamp), value);
+    transaction.put(this.keys.newest(key), row);
+    transaction.put(this.keys.history(key, timestamp), row);
+  }
+
+  /** Returns the newest version of a key; undefined if the key was never written. */
+  newest(reader: PointReader, key: Uint8Array): Version | undefined {
+    const row = reader.get(this.keys.newest(key));
+    return row && this.decode(reader, key, row);
+  }
+
+  /** Returns the timestamp of the last write or deletion of a key; undefined if the key was never written. */
+  newestTimestamp(reader: PointReader, key: Uint8Array): bigint | undefined {
+    return reader.get(this.keys.newest(key))?.readBigInt64BE();
+  }
+
+  /** Returns the newest version of a key at or below `timestamp`. Needs a range read only if the key has changed since `timestamp`. */
+  async readAt(store: PointStore, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {
+    const row = store.get(this.keys.newest(key));
+    if (row === undefined) return undefined;
+    if (row.readBigInt64BE() <= timestamp) return this.decode(store, key, row);
+    return withSnapshot(store, (snapshot) => this.readHistory(snapshot, key, timestamp));
+  }
+
+  /** Returns one page of the keys that had a value at `timestamp`, in order. Writes after this call do not change the page. */
+  page(store: PointStore, { start, end, timestamp, limit, bytesMax }: PageOptions): Promise<ScanPage> {
+    return withSnapshot(store, async (snapshot) => {
+      const entries: ScanEntry[] = [];
+      let [bytes, visits] = [0, 0];
+      for await (const { key: stored, value: row } of snapshot.range(this.keys.newestRange(start, end))) {
+        const key = this.keys.keyOfNewest(stored);
+        if (entries.length >= limit || bytes >= bytesMax || ++visits > VISITS_MAX) return { entries, resume: key };
+        const hasChanged = row.readBigInt64BE() > timestamp;
+        const found = hasChanged ? await this.readHistory(snapshot, key, timestamp) : this.decode(snapshot, key, row);
+        if (found?.value === undefined) continue;
+        entries.push({ key, value: found.value, version: found.version });
+        bytes += key.length + found.value.length;
+      }
+      return { entries, resume: undefined };
+    });
+  }
+
+  private async readHistory(snapshot: PointSnapshot, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {
+    const range = { start: this.keys.history(key, timestamp), end: this.keys.history(key, 0n), limit: 1 };
+    for await (const { value: row } of snapshot.range(range)) return this.decode(snapshot, key, row);
+    return undefined;
+  }
+
+  private decode(reader: PointReader, key: Uint8Array, row: Buffer): Version {
+    const version = row.readBigInt64BE();
+    if (row[TIMESTAMP_BYTES] === TAG.inline) return { value: row.subarray(HEADER_BYTES), version };
+    if (row[TIMESTAMP_BYTES] === TAG.deleted) return { value: undefined, version };
+    const value = reader.get(this.keys.value(key, version));
+    if (value === undefined) throw new SynodError('corrupt', `store: the value of version ${version} is missing`);
+    return { value, version };
+  }
+}

@@ -1,0 +1,84 @@
+/** Key-value pair in a store. */
+export interface Entry {
+  readonly key: Buffer;
+  readonly value: Buffer;
+}
+
+/**
+ * Range of keys in unsigned byte order. It includes `start` and excludes `end`. With an empty `start`, the range begins at the first key.
+ * `start` and `end` may be longer than the keys that a store accepts.
+ */
+export interface ForwardRange {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+  /** Maximum number of entries to return. If absent, all entries are returned. */
+  readonly limit?: number;
+}
+
+/** Read access to single keys. The caller may keep and change the returned buffers. */
+export interface PointReader {
+  get(key: Uint8Array): Buffer | undefined;
+}
+
+/**
+ * Running transaction of a store. Its reads include its own writes. `put` copies the key and the value. Every call after the end of the
+ * transaction throws.
+ */
+export interface PointTransaction extends PointReader {
+  put(key: Uint8Array, value: Uint8Array): void;
+  /** Removes a key. Does nothing if the store does not contain the key. */
+  remove(key: Uint8Array): void;
+}
+
+/** Read-only view of a store at one moment. The caller must release the snapshot, because it keeps old data in memory and on disk. */
+export interface PointSnapshot extends PointReader {
+  /** Returns the entries of a range in order. Read them with `for await`. */
+  range(range: ForwardRange): AsyncIterable<Entry> | Iterable<Entry>;
+  /** Releases the snapshot. Every later read from the snapshot throws. Repeated calls of `release` do nothing. */
+  release(): void;
+}
+
+/** Maximum length of a key in a store, in bytes. The limit comes from LMDB. */
+export const STORE_KEY_BYTES_MAX = 1_900;
+
+/**
+ * Ordered key-value store of a node. Reads of single keys (point reads) are synchronous. Range reads need a snapshot, and may be
+ * asynchronous. Keys have 1 to 1,900 bytes. Calls with other keys throw `invalid-argument`.
+ *
+ * The changes of a transaction are visible immediately after the commit. A crash may undo the latest transactions if they were not flushed.
+ * If a change must survive any crash, write it to the write-ahead log first.
+ */
+export interface PointStore extends PointReader {
+  /** Approximate size of the changes that wait in memory for the disk, in bytes. Writers must pause if this size grows too large. */
+  readonly pendingBytes: number;
+  /**
+   * Runs `work` synchronously as one atomic transaction. If `work` throws, the store discards all changes of the transaction and throws the
+   * same error. Transactions cannot be nested. `work` must read the store only through its `transaction` argument.
+   */
+  transaction<T>(work: (transaction: PointTransaction) => T): T;
+  /** Returns a read-only view of the current data. Must not be called inside a transaction. */
+  snapshot(): PointSnapshot;
+  /** Waits until all transactions that committed before this call are durable. */
+  flush(): Promise<void>;
+  /** Makes all transactions durable, then closes the store. Every later call throws or rejects. */
+  close(): Promise<void>;
+}
+
+/** Takes a snapshot immediately, and releases the snapshot when `read` has finished. */
+export async function withSnapshot<T>(store: PointStore, read: (snapshot: PointSnapshot) => Promise<T>): Promise<T> {
+  const snapshot = store.snapshot();
+  try {
+    return await read(snapshot);
+  } finally {
+    snapshot.release();
+  }
+}
+
+/** Returns the entries that a range contains at the time of the call. The entries must fit into memory. */
+export function readRange(store: PointStore, range: ForwardRange): Promise<Entry[]> {
+  return withSnapshot(store, async (snapshot) => {
+    const entries: Entry[] = [];
+    for await (const entry of snapshot.range(range)) entries.push(entry);
+    return entries;
+  });
+}

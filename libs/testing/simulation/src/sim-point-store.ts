@@ -1,0 +1,36 @@
+import type { PointSnapshot, PointStore, Store, Timers } from '@synod/runtime';
+import type { Draws } from './draw';
+
+/** Number of entries that a range read returns between two pauses. */
+const ENTRIES_PER_PAUSE = 64;
+const PAUSE_MIN_US = 20;
+const PAUSE_MAX_US = 20_000;
+
+/** Makes the range reads of a simulated store asynchronous, like those of LevelDB. Other events run during a read. */
+export function withSlowRanges(store: Store, timers: Timers, draws: Draws): PointStore {
+  const pause = (): Promise<void> =>
+    new Promise((resolve) => timers.after(draws.logUniform(PAUSE_MIN_US, PAUSE_MAX_US), resolve));
+  return {
+    get pendingBytes() {
+      return store.pendingBytes;
+    },
+    get: (key) => store.get(key),
+    transaction: (work) => store.transaction(work),
+    snapshot: (): PointSnapshot => {
+      const snapshot = store.snapshot();
+      return {
+        ...snapshot,
+        async *range(range) {
+          await pause();
+          let count = 0;
+          for (const entry of snapshot.range(range)) {
+            yield entry;
+            if (++count % ENTRIES_PER_PAUSE === 0) await pause();
+          }
+        },
+      };
+    },
+    flush: () => store.flush(),
+    close: () => store.close(),
+  };
+}
