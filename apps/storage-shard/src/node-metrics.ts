@@ -8,6 +8,13 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
     metrics.gauge(name, help, ['group'], () =>
       node.statuses().map((status) => ({ labels: { group: status.status.group }, value: value(status) })),
     );
+  metrics.counter(
+    'synod_recent_gets_total',
+    'Gets with an age limit, answered or redirected to the leader.',
+    ['result'],
+    () =>
+      (['answered', 'redirected'] as const).map((result) => ({ labels: { result }, value: node.recentGets(result) })),
+  );
   perGroup('synod_group_leader', 'Whether this replica leads its group.', ({ status }) =>
     Number(status.role === 'leader'),
   );

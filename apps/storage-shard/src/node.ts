@@ -1,4 +1,4 @@
-import { DirectClient, Routing, ShardRouter, TimestampClient } from '@synod/client';
+import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/client';
 import { type Coordination, type FoundedCluster, Registration, type ShardPlacement } from '@synod/metadata';
 import {
   type Cancel,
@@ -91,6 +91,7 @@ export class StorageNode {
   readonly timestamps: TimestampClient;
   readonly router: ShardRouter;
   readonly direct: DirectClient;
+  readonly recent: RecentReader;
   /** Paxos group of each shard on this node. */
   readonly groups = new Map<ShardId, Group<unknown>>();
   private readonly registration: Registration;
@@ -108,6 +109,7 @@ export class StorageNode {
     this.timestamps = new TimestampClient(ports, () => this.oracleAddresses());
     this.router = new ShardRouter(ports, this.routing);
     this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
+    this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
     this.local = new LocalFirstRouter(this.hosts, this.router);
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
@@ -161,6 +163,11 @@ export class StorageNode {
       status: group.status(),
       inDoubtCount: this.hosts.get(shard)?.inDoubtCount ?? 0,
     }));
+  }
+
+  /** Returns how many gets with an age limit this node has answered, or has redirected to a leader. */
+  recentGets(result: 'answered' | 'redirected'): number {
+    return [...this.hosts.values()].reduce((sum, { replicaReads }) => sum + replicaReads.counts[result], 0);
   }
 
   /** Removes the node's registration, then closes the connections and the log. The store stays open, because it belongs to the caller. */

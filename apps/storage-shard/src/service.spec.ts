@@ -8,8 +8,8 @@ const context = { remainingMs: 5_000 } as CallContext;
 
 async function served() {
   const cluster = new MemoryCluster();
-  const { routing, router, timestamps, direct } = cluster.client();
-  const desk = { nodeId: 's1', routing, router, direct, timestamps };
+  const { routing, router, timestamps, direct, recent } = cluster.client();
+  const desk = { nodeId: 's1', routing, router, direct, recent, timestamps };
   const statuses = () => [
     {
       shard: 3,
@@ -49,7 +49,13 @@ async function served() {
       ),
     );
   const mutate = (mutations: storageV1.Mutation__Output[]) => until(Mutate({ mutations }, context));
-  return { until, scan, mutate, get: (key: string) => until(Get({ key: Buffer.from(key) }, context)), status: Status };
+  return {
+    until,
+    scan,
+    mutate,
+    get: (key: string) => until(Get({ key: Buffer.from(key), maxAgeMs: 0 }, context)),
+    status: Status,
+  };
 }
 
 it('reads a key wherever it lives, with the version as a string', async () => {

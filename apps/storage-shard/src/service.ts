@@ -1,4 +1,11 @@
-import { type DirectClient, type Mutated, type Routing, scanShards, type ShardRouter } from '@synod/client';
+import {
+  type DirectClient,
+  type Mutated,
+  type RecentReader,
+  type Routing,
+  scanShards,
+  type ShardRouter,
+} from '@synod/client';
 import {
   checkKey,
   checkMutations,
@@ -18,6 +25,7 @@ export interface ServedNode {
   readonly routing: Routing;
   readonly router: ShardRouter;
   readonly direct: DirectClient;
+  readonly recent: RecentReader;
   readonly timestamps: { next(): Promise<Timestamp> };
   statuses(): readonly { readonly shard: ShardId; readonly status: GroupStatus }[];
 }
@@ -29,9 +37,12 @@ const TIMEOUT_US_MAX = 10_000_000;
 /** Serves unary gRPC calls for simple clients such as grpcurl. Every node accepts calls for all keys. Other clients use a stream instead. */
 export function storageService(node: ServedNode): ServiceHandlers<'synod.storage.v1.Storage'> {
   return {
-    Get: async ({ key }, { remainingMs }) => {
+    Get: async ({ key, maxAgeMs }, { remainingMs }) => {
       checkKey(key, 'key');
-      const { value, version } = await node.direct.get(key, timeoutUs(remainingMs));
+      const limitUs = timeoutUs(remainingMs);
+      const { value, version } = await (maxAgeMs === 0
+        ? node.direct.get(key, limitUs)
+        : node.recent.get(key, maxAgeMs, limitUs));
       return value === undefined ? { version: version.toString() } : { value, version: version.toString() };
     },
     Mutate: async (request, { remainingMs }) => {

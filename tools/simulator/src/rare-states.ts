@@ -31,6 +31,7 @@ export const CLUSTER_STATES: readonly string[] = [
 /** Rare states that the simulations of the store must reach. */
 export const STORE_STATES: readonly string[] = [
   'paxos.took-over',
+  'follower-answered',
   'mutation-waited',
   'write-stamped-again',
   'late-copy-sent',

@@ -5,6 +5,7 @@ import { Bank } from './workload/bank';
 import { CoordinationRegisters } from './workload/coordination-registers';
 import { KeyValueRegisters } from './workload/key-value-registers';
 import { ListAppend } from './workload/list-append';
+import { RecentCounters } from './workload/recent-counters';
 import { Timestamps } from './workload/timestamps';
 import type { Workload, WorkloadContext } from './workload/workload';
 
@@ -66,6 +67,10 @@ export function storeScenario(seed: number): Scenario {
     thinkUsMax: 10_000,
     turbulent: true,
     runsJob: false,
-    workloads: (context) => [new KeyValueRegisters(context, 4), new ListAppend(context, 8)],
+    workloads: (context) => [
+      new KeyValueRegisters(context, 4),
+      new ListAppend(context, 8),
+      new RecentCounters(context, 3),
+    ],
   };
 }

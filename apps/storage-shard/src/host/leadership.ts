@@ -27,6 +27,11 @@ export class Leadership {
     return this.leading;
   }
 
+  /** Last log position that this replica has applied. */
+  get appliedThrough(): number {
+    return this.group?.status().appliedThrough ?? 0;
+  }
+
   changed(leads: boolean): void {
     this.leading = leads;
     this.term++;

@@ -1,5 +1,6 @@
 import { type Mutation, type StorageRequest, type StorageResponse, VALUE_BYTES_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
+import { encodeCommand } from '../state/commands';
 import { aborted, committed, decideOf, handleOf, prepareOf, readOf, resolveOf } from '../testing/requests';
 import { type BenchShard, ShardBench } from '../testing/shard-bench';
 import { watch } from '../testing/watch';
@@ -213,4 +214,13 @@ it.each<[string, () => StorageRequest]>([
     message: expect.stringContaining(message) as unknown,
   });
   expect(bench.group(0).log).toEqual([]);
+});
+
+it('a get respects an intent of release 0.1, whose timestamp the shard has not recorded as its highest', async () => {
+  const { attempt } = prepareOf(0, { txn: 'old', anchor: 1 });
+  const work = { attempt, reads: [], writes: [{ key: '0/a', value: bytes('x') }] };
+  const oldPrepare = encodeCommand({ kind: 'prepare', work, prepTs: bench.now() }).fill(1, 0, 1);
+  const { hosts, stores } = bench.shards[0] as BenchShard;
+  stores[0].transaction((transaction) => hosts[0].stateMachine.apply(transaction, oldPrepare));
+  expect(await ask(getOf('a'))).toEqual(['locked']);
 });

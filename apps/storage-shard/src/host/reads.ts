@@ -1,4 +1,4 @@
-import { type NewestValue, type StorageRequest, type StorageResponse, TRANSACTION_BYTES_MAX } from '@synod/messages';
+import { type StorageRequest, type StorageResponse, TRANSACTION_BYTES_MAX } from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
 import { type Key, type Lock, type Timestamp, txnName } from '@synod/two-phase-commit';
@@ -6,13 +6,11 @@ import { keyText, printableKey } from '../state/key-text';
 import type { ShardStateMachine } from '../state/shard-state-machine';
 import type { Leadership } from './leadership';
 import type { LockWaits } from './lock-waits';
+import { NEVER_WRITTEN, newestValues } from './newest-values';
 import type { ShardHostOptions } from './options';
 import type { Sequencer } from './sequencer';
 
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
-
-/** Size at which the response to a `get` ends, in bytes. The client asks again for the remaining keys. */
-const GET_BYTES_MAX = 1 << 20;
 
 /**
  * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: a read waits for every write that requested its timestamp before
@@ -32,17 +30,13 @@ export class ShardReads {
   async get({ keys, wait }: Request<'get'>): Promise<StorageResponse> {
     const names = keys.map(keyText);
     await this.catchUp((latched) => names.some((name) => latched.has(name)));
-    const { highestTs } = this.state;
-    if (wait) await this.waitForIntents(names, highestTs);
-    const values: NewestValue[] = [];
-    let bytes = 0;
-    for (const key of keys) {
-      const locked = this.intentAtOrBelow(names[values.length] as Key, highestTs) !== undefined;
-      const found = locked ? undefined : this.state.rows.newest(key);
-      values.push(locked ? 'locked' : (found ?? NEVER_WRITTEN));
-      bytes += found?.value?.length ?? 0;
-      if (bytes >= GET_BYTES_MAX) break;
-    }
+    const horizon = this.newestIntentTs(names);
+    if (wait) await this.waitForIntents(names, horizon);
+    const values = newestValues(
+      this.state.rows,
+      keys,
+      (_, index) => this.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
+    );
     return { kind: 'got', values };
   }
 
@@ -119,13 +113,21 @@ export class ShardReads {
     }
   }
 
+  /** Returns the highest prepare timestamp among the intents on these keys, or 0. Later intents will have higher timestamps. */
+  private newestIntentTs(keys: readonly Key[]): Timestamp {
+    let newest = 0n;
+    for (const key of keys) {
+      const lock = this.state.locks.intent(key);
+      if (lock !== undefined && lock.prepTs > newest) newest = lock.prepTs;
+    }
+    return newest;
+  }
+
   private intentAtOrBelow(key: Key, readTs: Timestamp): Lock | undefined {
     const lock = this.state.locks.intent(key);
     return lock !== undefined && mayCommitBelow(lock, readTs) ? lock : undefined;
   }
 }
-
-const NEVER_WRITTEN = { value: undefined, version: 0n } as const;
 
 /** Reports whether the lock's transaction may commit at or below `readTs`. */
 function mayCommitBelow(lock: Lock, readTs: Timestamp): boolean {

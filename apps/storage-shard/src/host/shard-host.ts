@@ -26,6 +26,7 @@ import type { ShardRouter, TimestampSource } from './ports';
 import { ShardPrepares } from './prepares';
 import { ShardReads } from './reads';
 import { Recovery } from './recovery';
+import { ReplicaReads } from './replica-reads';
 import { Sequencer } from './sequencer';
 
 export interface ShardHostParts {
@@ -40,9 +41,10 @@ export interface ShardHostParts {
   readonly options?: Partial<ShardHostOptions>;
 }
 
-/** Replica of one shard on this node. Only the leader handles requests. */
+/** Replica of one shard on this node. A follower handles only gets that accept an older value. */
 export class ShardHost {
   readonly stateMachine: ShardStateMachine;
+  readonly replicaReads: ReplicaReads;
   private readonly options: ShardHostOptions;
   private readonly leadership: Leadership;
   private readonly sequencer: Sequencer;
@@ -66,6 +68,7 @@ export class ShardHost {
     this.waits = new LockWaits(state.locks, leadership, this.recovery, ports.timers, options.waitersMax);
     const { sequencer, recovery, waits } = this;
     this.reads = new ShardReads(state, leadership, sequencer, waits, options, ports);
+    this.replicaReads = new ReplicaReads(shard, state, leadership, router, ports);
     this.mutations = new ShardMutations(state.locks, sequencer, waits, options, ports);
     this.prepares = new ShardPrepares(state, sequencer, waits, recovery, options, ports);
   }
@@ -100,9 +103,12 @@ export class ShardHost {
   async handle(request: StorageRequest): Promise<StorageResponse> {
     switch (request.kind) {
       case 'get':
+      case 'get-recent':
         checkBatchLength(request.keys, 'keys');
         this.checkKeys(request.keys);
-        return this.reads.get(request);
+        return request.kind === 'get' ? this.reads.get(request) : this.replicaReads.get(request);
+      case 'read-index':
+        return this.replicaReads.readIndex();
       case 'mutate':
         checkTimestamp(request.session, 'session');
         checkMutations(request.mutations);

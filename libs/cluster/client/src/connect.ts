@@ -1,9 +1,11 @@
 import { clusterKey, consensusTls, EtcdCoordination, type EtcdCredentials } from '@synod/metadata';
 import { GrpcChannels, grpcTransport, type TlsFiles, TlsMaterial } from '@synod/rpc';
 import { type Log, silentLog, SynodError, systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { checkOption } from './limits';
+import type { CacheOptions } from './recent-reader';
 import { SynodClient } from './synod-client';
 
-export interface ConnectOptions {
+export interface ConnectOptions extends CacheOptions {
   /** Addresses of consensus members as `host:port`, at least one. The client finds all other nodes through these members. */
   readonly endpoints: readonly string[];
   /** User name and password. Required if the consensus service has authentication enabled. */
@@ -27,9 +29,11 @@ export async function connect({
   credentials,
   timeoutMs = TIMEOUT_MS,
   tls,
+  cacheBytes,
   log = silentLog,
 }: ConnectOptions): Promise<SynodClient<EtcdCoordination>> {
   if (endpoints.length === 0) throw new SynodError('invalid-argument', 'no endpoint is given: name a consensus member');
+  if (cacheBytes !== undefined) checkOption(cacheBytes, 'cacheBytes');
   const material = tls && new TlsMaterial(tls, log);
   const channels = new GrpcChannels({}, consensusTls(material));
   const clocks = { clock: systemClock, timers: systemTimers, random: systemRandom };
@@ -46,7 +50,7 @@ export async function connect({
     release();
     throw error;
   }
-  return new SynodClient(coordination, () => endpoints, { ...clocks, transport, log }, release);
+  return new SynodClient(coordination, () => endpoints, { ...clocks, transport, log }, release, { cacheBytes });
 }
 
 /**

@@ -15,6 +15,7 @@ export { Routing } from './routing';
 export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './shard-router';
 export { TimestampClient } from './timestamp-client';
 export { DirectClient, type Mutated } from './direct-client';
+export { RecentReader } from './recent-reader';
 export { SnapshotReader, type VersionedValue } from './snapshot-reader';
 export { BufferedTransaction } from './transaction';
 export { KeyValueClient } from './key-value-client';

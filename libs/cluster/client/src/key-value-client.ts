@@ -2,7 +2,8 @@ import { checkInteger, type Mutation, type Row, SCAN_ROWS_MAX } from '@synod/mes
 import { prefixEnd, successor, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { DirectClient, Mutated } from './direct-client';
-import { keyBytes, valueBytes, type Bytes } from './limits';
+import { checkOption, keyBytes, valueBytes, type Bytes } from './limits';
+import type { RecentReader } from './recent-reader';
 import type { Routing } from './routing';
 import { scanShards, type ScanRange } from './scan';
 import type { ShardRouter } from './shard-router';
@@ -39,7 +40,7 @@ const WRITE_TIMEOUT_US = 30_000_000;
 const SCAN_TIMEOUT_US = 30_000_000;
 const SCAN_LIMIT_DEFAULT = 1_000;
 
-/** Reads and writes keys of the sharded store. Each call is linearizable. A write that fails with `outcome-unknown` may have taken effect. */
+/** Reads and writes keys of the sharded store. Calls are linearizable by default. A write that fails with `outcome-unknown` may have taken effect. */
 export class KeyValueClient {
   constructor(
     private readonly parts: {
@@ -48,11 +49,17 @@ export class KeyValueClient {
       readonly reader: SnapshotReader;
       readonly timestamps: TimestampClient;
       readonly direct: DirectClient;
+      readonly recent: RecentReader;
     },
   ) {}
 
-  /** Returns the value of a key; undefined if the key does not exist. */
-  async get(key: Bytes): Promise<Buffer | undefined> {
+  /**
+   * Returns the value of a key; undefined if the key does not exist.
+   * @param maxAgeMs if not 0, the value may miss the writes of this many milliseconds before the call
+   */
+  async get(key: Bytes, maxAgeMs = 0): Promise<Buffer | undefined> {
+    checkOption(maxAgeMs, 'maxAgeMs');
+    if (maxAgeMs > 0) return (await this.parts.recent.get(keyBytes(key), maxAgeMs, READ_TIMEOUT_US)).value;
     return (await this.parts.direct.get(keyBytes(key), READ_TIMEOUT_US)).value;
   }
 
@@ -78,7 +85,8 @@ export class KeyValueClient {
    * @returns whether the key was written
    */
   async compareAndSet(key: Bytes, expected: Bytes | undefined, value: Bytes | undefined): Promise<boolean> {
-    const [before, after] = [expected, value].map((bytes) => (bytes === undefined ? undefined : valueBytes(bytes)));
+    const before = expected === undefined ? undefined : valueBytes(expected, 'the expected value');
+    const after = value === undefined ? undefined : valueBytes(value);
     const result = await this.mutate({ kind: 'compare-and-set', key: keyBytes(key), expected: before, value: after });
     return result.outcome === 'written';
   }

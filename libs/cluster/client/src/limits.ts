@@ -1,4 +1,5 @@
 import { checkKey, checkValue } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
 
 /** Key or value that a user passes. A string is stored as UTF-8. */
 export type Bytes = Uint8Array | string;
@@ -17,8 +18,16 @@ export function keyBytes(key: Bytes): Buffer {
  * Converts a value to bytes.
  * @throws {SynodError} `invalid-argument` if the value is too long
  */
-export function valueBytes(value: Bytes): Buffer {
+export function valueBytes(value: Bytes, field = 'the value'): Buffer {
   const bytes = Buffer.from(value);
-  checkValue(bytes, 'the value');
+  checkValue(bytes, field);
   return bytes;
+}
+
+const OPTION_MAX = 0xffff_ffff;
+
+/** Checks a numeric option, such as a size or a duration. */
+export function checkOption(value: number, field: string): void {
+  if (Number.isInteger(value) && value >= 0 && value <= OPTION_MAX) return;
+  throw new SynodError('invalid-argument', `${field} is ${value}: it must be an integer from 0 to ${OPTION_MAX}`);
 }

@@ -75,6 +75,14 @@ export class Routing {
   }
 
   /**
+   * Returns the destination for one request to any replica of a shard. The replica may redirect the request to the leader.
+   * @param salt random number that selects the first replica to try
+   */
+  anyReplica(shard: ShardId, salt: number): Target {
+    return { ...this.shard(shard), candidates: () => rotated(this.addressesOf(shard), salt), leader: undefined };
+  }
+
+  /**
    * Returns the destination for requests to any node of a service.
    * @param salt random number that selects the first node to try
    */
@@ -84,8 +92,7 @@ export class Routing {
       const registered = this.directory.nodes(service).map((node) => node.address);
       // After an outage of the consensus service, the registrations of running nodes may have expired.
       if (registered.length > 0) known = registered;
-      const first = known.length === 0 ? 0 : salt % known.length;
-      return [...known.slice(first), ...known.slice(0, first)];
+      return rotated(known, salt);
     };
     return { name: service, candidates, led: false, leader: undefined };
   }
@@ -134,4 +141,9 @@ export class Routing {
       return address ?? this.lastAddresses.get(nodeId) ?? [];
     });
   }
+}
+
+function rotated(addresses: readonly string[], salt: number): string[] {
+  const first = addresses.length === 0 ? 0 : salt % addresses.length;
+  return [...addresses.slice(first), ...addresses.slice(0, first)];
 }

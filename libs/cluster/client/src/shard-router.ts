@@ -21,21 +21,24 @@ export class ShardRouter {
   private readonly failover: FailoverClient<StorageRequest, StorageResponse>;
 
   constructor(
-    ports: ClientPorts,
+    private readonly ports: ClientPorts,
     private readonly routing: Routing,
   ) {
     this.failover = new FailoverClient<StorageRequest, StorageResponse>(ports, storageProtocol());
   }
 
   /**
-   * Sends a request to the leader of a shard.
+   * Sends a request to the leader of a shard. A `get-recent` goes to a random replica first.
    * @throws {SynodError} `outcome-unknown` if a write may have taken effect; `unavailable` or `overloaded` if no leader answered in time;
    * otherwise the error that the leader returned
    */
   async request(shard: ShardId, request: StorageRequest, options?: ShardRequestOptions): Promise<StorageAnswer> {
     const timeoutUs = options?.timeoutUs ?? DEFAULT_TIMEOUT_US;
+    const { routing, ports } = this;
+    const target =
+      request.kind === 'get-recent' ? routing.anyReplica(shard, ports.random.below(1 << 16)) : routing.shard(shard);
     try {
-      return await this.failover.ask(this.routing.shard(shard), request, {
+      return await this.failover.ask(target, request, {
         timeoutUs,
         tryTimeoutUs: TRY_TIMEOUT_US,
         idempotent: true,
@@ -58,6 +61,8 @@ export class ShardRouter {
 function onlyReads(request: StorageRequest): boolean {
   switch (request.kind) {
     case 'get':
+    case 'get-recent':
+    case 'read-index':
     case 'read':
     case 'scan':
     case 'status':

@@ -5,6 +5,7 @@ import { Committer, type AttemptOutcome } from './committer';
 import { DirectClient } from './direct-client';
 import { KeyValueClient } from './key-value-client';
 import type { ClientPorts } from './ports';
+import { type CacheOptions, RecentReader } from './recent-reader';
 import { Routing } from './routing';
 import { ShardRouter } from './shard-router';
 import { SnapshotReader } from './snapshot-reader';
@@ -37,6 +38,7 @@ export class SynodClient<C extends Coordination = Coordination> {
   readonly router: ShardRouter;
   readonly timestamps: TimestampClient;
   readonly direct: DirectClient;
+  readonly recent: RecentReader;
   private readonly committer: Committer;
   private readonly transactions: TransactionClient;
 
@@ -49,6 +51,7 @@ export class SynodClient<C extends Coordination = Coordination> {
     oracle: () => readonly string[],
     ports: ClientPorts,
     private readonly release: () => void = () => undefined,
+    cache: CacheOptions = {},
   ) {
     this.routing = new Routing({ ...ports, coordination });
     this.router = new ShardRouter(ports, this.routing);
@@ -58,7 +61,8 @@ export class SynodClient<C extends Coordination = Coordination> {
     const { routing, router, timestamps, committer } = this;
     this.transactions = new TransactionClient(ports, { routing, reader, timestamps, committer });
     this.direct = new DirectClient(ports, routing, router, timestamps);
-    this.kv = new KeyValueClient({ routing, router, reader, timestamps, direct: this.direct });
+    this.recent = new RecentReader(ports, routing, router, cache);
+    this.kv = new KeyValueClient({ routing, router, reader, timestamps, direct: this.direct, recent: this.recent });
   }
 
   /** Runs `work` as a strictly serializable transaction, and returns the result of `work`. See `TransactionClient.run`. */

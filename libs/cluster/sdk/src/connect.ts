@@ -17,12 +17,13 @@ const LOCAL_ENDPOINTS = ['127.0.0.1:2379', '127.0.0.1:2389', '127.0.0.1:2399'];
  * @throws {SynodError} `unavailable` if no cluster answers within `timeoutMs`, by default 8,000
  */
 export async function connect(options: ConnectOptions = {}): Promise<Synod> {
-  const { credentials, timeoutMs, tls, signal } = options;
+  const { credentials, timeoutMs, tls, signal, cacheBytes } = options;
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
   const client = await bounded(signal === undefined ? {} : { signal }, 'unavailable', () =>
     connectClient({
       endpoints,
       credentials,
+      cacheBytes,
       ...(timeoutMs === undefined ? {} : { timeoutMs }),
       ...(tls === undefined ? {} : { tls: tlsFiles(tls) }),
     }),
@@ -47,6 +48,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
         shardsWithLeader: shards.filter(({ leader }) => leader !== undefined).length,
       };
     },
+    metrics: () => ({ cache: client.recent.cache.metrics() }),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -2,8 +2,8 @@
 export { connect } from './connect';
 export { SynodError, type ErrorKind } from '@synod/runtime';
 export type { Bytes, CallOptions } from './api/options';
-export type { ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
-export type { KeyRange, KeyValue, KeyValues } from './api/key-values';
+export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
+export type { GetOptions, KeyRange, KeyValue, KeyValues } from './api/key-values';
 export type { Transaction, TransactionOptions } from './api/transactions';
 export type { Lock, LockOptions, Locks } from './api/locks';
 export type {

@@ -1,5 +1,5 @@
 import type { SynodClient } from '@synod/client';
-import type { KeyRange, KeyValue, KeyValues } from './api/key-values';
+import type { GetOptions, KeyRange, KeyValue, KeyValues } from './api/key-values';
 import type { Bytes, CallOptions } from './api/options';
 import { bounded } from './bounded';
 import { jsonOf, textOf, toJson } from './values';
@@ -8,15 +8,15 @@ import { jsonOf, textOf, toJson } from './values';
 export class StoredKeyValues implements KeyValues {
   constructor(private readonly client: SynodClient) {}
 
-  async get(key: Bytes, options?: CallOptions): Promise<string | undefined> {
+  async get(key: Bytes, options?: GetOptions): Promise<string | undefined> {
     return textOf(key, await this.getBytes(key, options));
   }
 
-  getBytes(key: Bytes, options: CallOptions = {}): Promise<Uint8Array | undefined> {
-    return bounded(options, 'unavailable', () => this.client.kv.get(key));
+  getBytes(key: Bytes, options: GetOptions = {}): Promise<Uint8Array | undefined> {
+    return bounded(options, 'unavailable', () => this.client.kv.get(key, options.maxAgeMs));
   }
 
-  async getJson<T>(key: Bytes, options?: CallOptions): Promise<T | undefined> {
+  async getJson<T>(key: Bytes, options?: GetOptions): Promise<T | undefined> {
     return jsonOf<T>(key, await this.getBytes(key, options));
   }
 

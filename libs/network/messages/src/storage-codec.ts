@@ -44,6 +44,10 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
   switch (body.kind) {
     case 'get':
       return { id, get: { shard: body.shard, keys: [...body.keys], wait: body.wait } };
+    case 'get-recent':
+      return { id, getRecent: { shard: body.shard, keys: [...body.keys], maxAgeUs: body.maxAgeUs } };
+    case 'read-index':
+      return { id, readIndex: { shard: body.shard } };
     case 'mutate': {
       const { shard, session, sequence, mutations, wait } = body;
       return {
@@ -82,6 +86,12 @@ function requestBodyFromWire(message: storageV1.Request__Output): StorageRequest
       const { shard, keys, wait } = required(message.get, 'get');
       return { kind: 'get', shard, keys, wait };
     }
+    case 'getRecent': {
+      const { shard, keys, maxAgeUs } = required(message.getRecent, 'get_recent');
+      return { kind: 'get-recent', shard, keys, maxAgeUs: Number(maxAgeUs) };
+    }
+    case 'readIndex':
+      return { kind: 'read-index', shard: required(message.readIndex, 'read_index').shard };
     case 'mutate': {
       const { shard, session, sequence, mutations, wait } = required(message.mutate, 'mutate');
       return {
@@ -154,6 +164,10 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
   switch (body.kind) {
     case 'got':
       return { id, got: { values: body.values.map(valueToWire) } };
+    case 'got-recent':
+      return { id, gotRecent: { values: body.values.map(valueToWire), ageUs: body.ageUs } };
+    case 'read-index':
+      return { id, readIndex: { instance: body.instance } };
     case 'mutated':
       return { id, mutated: { firstTs: wireInt64(body.firstTs), results: body.results.map(resultToWire) } };
     case 'read':
@@ -179,12 +193,14 @@ function responseFromWire(message: storageV1.Response__Output): Numbered<Storage
 
 function responseBodyFromWire(message: storageV1.Response__Output): StorageResponse {
   switch (message.body) {
-    case 'got': {
-      const values = required(message.got, 'got').values.map((value) =>
-        value.locked ? 'locked' : valueFromWire(value),
-      );
-      return { kind: 'got', values };
+    case 'got':
+      return { kind: 'got', values: required(message.got, 'got').values.map(newestFromWire) };
+    case 'gotRecent': {
+      const { values, ageUs } = required(message.gotRecent, 'got_recent');
+      return { kind: 'got-recent', values: values.map(newestFromWire), ageUs: Number(ageUs) };
     }
+    case 'readIndex':
+      return { kind: 'read-index', instance: Number(required(message.readIndex, 'read_index').instance) };
     case 'mutated': {
       const { firstTs, results } = required(message.mutated, 'mutated');
       return { kind: 'mutated', firstTs: BigInt(firstTs), results: results.map(resultFromWire) };
@@ -216,6 +232,10 @@ function valueToWire(found: NewestValue): storageV1.ReadValue {
   if (found === 'locked') return { locked: true };
   const version = wireInt64(found.version);
   return found.value === undefined ? { version } : { value: found.value, version };
+}
+
+function newestFromWire(message: storageV1.ReadValue__Output): NewestValue {
+  return message.locked ? 'locked' : valueFromWire(message);
 }
 
 function valueFromWire({ value, version }: storageV1.ReadValue__Output): Exclude<NewestValue, 'locked'> {

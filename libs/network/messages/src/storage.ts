@@ -3,10 +3,19 @@ import type { Decision, DecisionRecord, ShardId, Timestamp, TxnAttempt, TxnHandl
 import type { BatchResult, MutationBatch } from './mutation';
 import type { ReadVersion, Write } from './transaction';
 
-/** Request to the leader of a shard. Other nodes answer with the error `not-leader`. */
+/** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent`. */
 export type StorageRequest =
   /** Reads the newest value of each key. With `wait`, the shard first waits for transactions that have locked the keys. */
   | { readonly kind: 'get'; readonly shard: ShardId; readonly keys: readonly Buffer[]; readonly wait: boolean }
+  /** Reads keys at any replica whose state is at most `maxAgeUs` old. */
+  | {
+      readonly kind: 'get-recent';
+      readonly shard: ShardId;
+      readonly keys: readonly Buffer[];
+      readonly maxAgeUs: number;
+    }
+  /** Asks the leader how much of the log a replica must apply to be up to date. */
+  | { readonly kind: 'read-index'; readonly shard: ShardId }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
   | ({ readonly kind: 'mutate'; readonly shard: ShardId; readonly wait: boolean } & MutationBatch)
   /** Reads the values of the keys at the timestamp `readTs`. The shard first waits for transactions that may still change these values. */
@@ -65,6 +74,9 @@ export type NewestValue = { readonly value: Buffer | undefined; readonly version
 export type StorageResponse =
   /** Answer to a `get`, in the order of the keys. If the values are large, the list covers only the first keys. */
   | { readonly kind: 'got'; readonly values: readonly NewestValue[] }
+  /** Answer to a `get-recent`. The values include every write that had finished `ageUs` before the request arrived. */
+  | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
+  | { readonly kind: 'read-index'; readonly instance: number }
   | ({ readonly kind: 'mutated' } & BatchResult)
   /**
    * Values and versions of the requested keys, in the order of the request. `value` is undefined if the key does not exist. `version` has

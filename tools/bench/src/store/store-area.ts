@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { connect } from '@synod/sdk';
 import { closedLoop, whole } from '../measure';
 import { Comparison } from './comparison';
 import { type Draw, fill, uniform, zipf } from './keys';
@@ -44,6 +45,7 @@ export async function storeArea(say: (text: string) => void, only: RegExp): Prom
     await comparison.run('put, 256 in flight, Zipf', 256, puts(zipf(KEYS)));
     for (const count of INFLIGHT) await comparison.run(`get, ${whole(count)} in flight`, count, gets(uniform(KEYS)));
     await comparison.run('get, 256 in flight, Zipf', 256, gets(zipf(KEYS)));
+    await compareHotKey(comparison, cluster);
     await comparison.run(
       'increment of one key, 64 in flight',
       64,
@@ -64,6 +66,17 @@ export async function storeArea(say: (text: string) => void, only: RegExp): Prom
   }
   if (only.test(GROWN)) await compareGrown(comparison, say);
   return comparison.toString();
+}
+
+/** Compares three sources of one popular key: the leader, any replica, and the SDK's cache. The last two may be 100 ms behind. */
+async function compareHotKey(comparison: Comparison, system: SynodCluster): Promise<void> {
+  await using uncached = await connect({ endpoints: system.endpoints, cacheBytes: 0 });
+  const [key, recent] = [keyOf(0), { maxAgeMs: 100 }];
+  await comparison.run('get of one key, 256 in flight', 256, [
+    { name: 'leader', system, operation: () => uncached.kv.getBytes(key) },
+    { name: 'replicas', system, operation: () => uncached.kv.getBytes(key, recent) },
+    { name: 'cache', system, operation: () => system.synod.kv.getBytes(key, recent) },
+  ]);
 }
 
 /** Compares puts into a fresh store with puts into a store of three million keys. */

@@ -18,6 +18,7 @@ const READY_MS = 120_000;
 
 export interface SynodCluster extends System {
   readonly synod: Synod;
+  readonly endpoints: readonly string[];
 }
 
 /** Starts the same cluster as `synod up`, without MapReduce, and connects the SDK to it. */
@@ -34,9 +35,11 @@ export async function startSynod(say: (text: string) => void): Promise<SynodClus
   });
   await supervisor.start();
   await supervisor.ready(READY_MS);
-  const synod = await connect({ endpoints: addressesOf(plan, 'consensus') });
+  const endpoints = addressesOf(plan, 'consensus');
+  const synod = await connect({ endpoints });
   return {
     synod,
+    endpoints,
     processes: () => supervisor.running().map(({ service, pid }) => ({ role: service, pid })),
     remove: async () => {
       await synod.close();

@@ -28,6 +28,9 @@ export class ShardDouble {
     switch (request.kind) {
       case 'get':
         return { kind: 'got', values: request.keys.map((key) => this.at(key.toString('latin1'), this.nextTs())) };
+      case 'get-recent':
+      case 'read-index':
+        throw new SynodError('unimplemented', 'the double has no replicas');
       case 'mutate':
         return this.put(request);
       case 'read':

@@ -20,8 +20,17 @@ export interface KeyRange {
   readonly end?: Bytes;
 }
 
+/** Options for reading one key. */
+export interface GetOptions extends CallOptions {
+  /**
+   * Maximum age of the value, in milliseconds. The value may miss more recent writes, even your own. In return, the client's cache or any
+   * replica can answer. The default, 0, reads the newest value.
+   */
+  readonly maxAgeMs?: number;
+}
+
 /**
- * Keys and values of the sharded store. Each call is linearizable: it sees every write that had finished before the call.
+ * Keys and values of the sharded store. By default, each call is linearizable: it sees every write that had finished before the call.
  *
  * Concurrent calls are batched automatically, so `Promise.all` is the fast way to write many keys. Each call has its own outcome. The client
  * retries after a network failure or a change of leader, and a write never takes effect twice.
@@ -39,14 +48,14 @@ export interface KeyValues {
    * Returns a value as text; undefined if the key does not exist.
    * @throws {SynodError} `failed-precondition` if the value is not UTF-8 text
    */
-  get(key: Bytes, options?: CallOptions): Promise<string | undefined>;
+  get(key: Bytes, options?: GetOptions): Promise<string | undefined>;
   /** Returns a value as bytes; undefined if the key does not exist. */
-  getBytes(key: Bytes, options?: CallOptions): Promise<Uint8Array | undefined>;
+  getBytes(key: Bytes, options?: GetOptions): Promise<Uint8Array | undefined>;
   /**
    * Returns a value that was stored with `putJson`; undefined if the key does not exist.
    * @throws {SynodError} `failed-precondition` if the value is not JSON
    */
-  getJson<T = unknown>(key: Bytes, options?: CallOptions): Promise<T | undefined>;
+  getJson<T = unknown>(key: Bytes, options?: GetOptions): Promise<T | undefined>;
   /** Stores a value. If the call fails with `outcome-unknown`, it is safe to call it again. */
   put(key: Bytes, value: Bytes, options?: CallOptions): Promise<void>;
   /** Stores a value as JSON. */

@@ -4,8 +4,7 @@ export type Bytes = string | Uint8Array;
 /** Options of every call to the cluster. */
 export interface CallOptions {
   /**
-   * Signal that ends the call early. The call then rejects with the reason of the signal. A write that was already sent may still take
-   * effect.
+   * Signal that ends the call early. The call then rejects with the reason of the signal. A write may still take effect.
    */
   readonly signal?: AbortSignal;
   /** Time limit in milliseconds. After this time, the call fails with a `SynodError` of kind `unavailable` or `outcome-unknown`. */

@@ -16,6 +16,21 @@ export interface ConnectOptions extends CallOptions {
   readonly credentials?: { readonly user: string; readonly password: string };
   /** Files with certificates, for a cluster that uses TLS. `cert` and `key` identify this client. */
   readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
+  /** Memory for the cache that serves gets with `maxAgeMs`, in bytes; 16 MiB by default. 0 turns the cache off. */
+  readonly cacheBytes?: number;
+}
+
+/** Counters of one connection, since `connect`. */
+export interface ClientMetrics {
+  /** Cache for gets with `maxAgeMs`. Other gets are not counted. */
+  readonly cache: {
+    readonly hits: number;
+    readonly misses: number;
+    /** Share of gets that the cache has answered, from 0 to 1. */
+    readonly hitRate: number;
+    /** Estimated memory in use. */
+    readonly bytes: number;
+  };
 }
 
 /** Running process of the cluster. */
@@ -56,6 +71,8 @@ export interface Synod extends AsyncDisposable {
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   status(options?: CallOptions): Promise<ClusterStatus>;
+  /** Returns the counters of this connection, without asking the cluster. */
+  metrics(): ClientMetrics;
   /** Closes the connection. Calls in progress fail. */
   close(): Promise<void>;
 }

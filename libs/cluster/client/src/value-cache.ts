@@ -1,0 +1,76 @@
+import type { Timestamp } from '@synod/two-phase-commit';
+import type { VersionedValue } from './snapshot-reader';
+
+interface Entry {
+  /** Value as Latin-1 text. Callers could change a Buffer, and a Buffer could keep a whole network message in memory. */
+  readonly text: string | undefined;
+  readonly version: Timestamp;
+  /** The value includes every write that finished before this time on the client's clock. */
+  readonly currentAtUs: number;
+  readonly bytes: number;
+}
+
+export interface CacheMetrics {
+  readonly hits: number;
+  readonly misses: number;
+  readonly hitRate: number;
+  readonly bytes: number;
+}
+
+/** Estimated memory for an entry apart from its key and value, in bytes. */
+const ENTRY_BYTES = 192;
+
+/**
+ * Cache of values, limited in bytes. A full cache evicts the value that was fetched first. Hits do not reorder entries: a popular value
+ * is fetched again whenever it gets too old.
+ */
+export class ValueCache {
+  /** Entries by key, in the order of fetching. */
+  private readonly entries = new Map<string, Entry>();
+  private bytes = 0;
+  private hits = 0;
+  private misses = 0;
+
+  constructor(private readonly bytesMax: number) {}
+
+  /** Returns a cached value if the value was current at `sinceUs` or later. */
+  get(key: Buffer, sinceUs: number): VersionedValue | undefined {
+    const entry = this.entries.get(key.toString('latin1'));
+    if (entry === undefined || entry.currentAtUs < sinceUs) {
+      this.misses++;
+      return undefined;
+    }
+    this.hits++;
+    return { value: entry.text === undefined ? undefined : Buffer.from(entry.text, 'latin1'), version: entry.version };
+  }
+
+  /** Stores a value, unless the value is too large or the cache has a fresher one. */
+  put(key: Buffer, { value, version }: VersionedValue, currentAtUs: number): void {
+    const bytes = ENTRY_BYTES + key.length + (value?.length ?? 0);
+    if (bytes > this.bytesMax) return;
+    const name = key.toString('latin1');
+    if ((this.entries.get(name)?.currentAtUs ?? -Infinity) >= currentAtUs) return;
+    this.remove(name);
+    if (this.bytes + bytes > this.bytesMax) this.makeRoom(bytes);
+    this.entries.set(name, { text: value?.toString('latin1'), version, currentAtUs, bytes });
+    this.bytes += bytes;
+  }
+
+  metrics(): CacheMetrics {
+    const { hits, misses, bytes } = this;
+    return { hits, misses, hitRate: hits === 0 ? 0 : hits / (hits + misses), bytes };
+  }
+
+  /** Frees 1 % more than needed. Evicting entries singly is slow, because each new iterator of a Map passes over the deleted entries. */
+  private makeRoom(bytes: number): void {
+    for (const name of this.entries.keys()) {
+      this.remove(name);
+      if (this.bytes + bytes <= 0.99 * this.bytesMax) return;
+    }
+  }
+
+  private remove(name: string): void {
+    this.bytes -= this.entries.get(name)?.bytes ?? 0;
+    this.entries.delete(name);
+  }
+}

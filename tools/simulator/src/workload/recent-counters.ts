@@ -1,0 +1,80 @@
+import { type Anomaly, History, verdictOf } from '@synod/simulation';
+import { type ClientHost, inBurst, recordFailure, type Workload, type WorkloadContext } from './workload';
+
+/** Counters in use. They lie on different shards, so a transaction over both leaves intents. */
+const KEYS = ['counter/a', 'counter/b'] as const;
+const MAX_AGES_MS = [1, 5, 20, 50, 150];
+
+type Input = { readonly f: 'increment' } | { readonly f: 'get'; readonly maxAgeMs: number };
+/** Values that an operation has read or written, by key. */
+type Counts = Readonly<Record<string, number>>;
+
+/** Increments counters, and reads them with an age limit. A get must not fall below any count that a client knew before that limit. */
+export class RecentCounters implements Workload {
+  readonly name = 'recent counters';
+  private readonly history: History<Input, Counts>;
+  private operations = 0;
+
+  constructor(
+    private readonly context: WorkloadContext,
+    readonly clients: number,
+  ) {
+    this.history = new History(() => context.world.now);
+  }
+
+  /** The first client writes. The other clients only read, so that a blocked write does not stop the gets. */
+  step(host: ClientHost, client: number): Promise<void> {
+    return client === 0 ? this.increment(host) : inBurst(host, () => this.get(host));
+  }
+
+  check() {
+    const answers = this.history.operations().flatMap((operation) => {
+      const { outcome } = operation;
+      if (outcome.type !== 'ok') return [];
+      return Object.entries(outcome.output).map(([key, count]) => ({ operation, key, count, at: outcome.at }));
+    });
+    const anomalies = answers.flatMap(({ operation, key, count }): Anomaly[] => {
+      if (operation.input.f !== 'get') return [];
+      const limitUs = operation.invokedAt - 1_000 * operation.input.maxAgeMs;
+      const missed = answers.find((other) => other.at < limitUs && other.count > count && other.key === key);
+      if (missed === undefined) return [];
+      const detail = `${key} was read as ${count}, but was ${missed.count} already ${operation.invokedAt - missed.at} µs earlier`;
+      return [{ name: 'stale read', detail, operations: [missed.operation, operation] }];
+    });
+    return [{ name: 'age-within-the-bound', verdict: verdictOf(anomalies) }];
+  }
+
+  private increment({ client, random }: ClientHost): Promise<void> {
+    const alone = KEYS[random.below(KEYS.length + 1)];
+    return this.record({ f: 'increment' }, async () => {
+      if (alone !== undefined) return { [alone]: await client.kv.increment(alone, 1) };
+      return client.transaction(async (transaction) => {
+        const values = await transaction.getMany(KEYS);
+        const counts = KEYS.map((key, index) => [key, countOf(values[index]) + 1] as const);
+        for (const [key, count] of counts) transaction.put(key, String(count));
+        return Object.fromEntries(counts);
+      });
+    });
+  }
+
+  private get({ client, random }: ClientHost): Promise<void> {
+    const key = KEYS[random.below(KEYS.length)] ?? '';
+    const maxAgeMs = MAX_AGES_MS[random.below(MAX_AGES_MS.length)] ?? 0;
+    return this.record({ f: 'get', maxAgeMs }, async () => ({ [key]: countOf(await client.kv.get(key, maxAgeMs)) }));
+  }
+
+  private async record(input: Input, run: () => Promise<Counts>): Promise<void> {
+    const pending = this.history.invoke(`p${this.operations++}`, input);
+    try {
+      pending.ok(await run());
+      // A get may come from the cache, so only a write proves that the cluster makes progress.
+      if (input.f === 'increment') this.context.tally.acknowledged++;
+    } catch (error) {
+      recordFailure(this.context, pending, error);
+    }
+  }
+}
+
+function countOf(value: Buffer | undefined): number {
+  return Number(value?.toString() ?? 0);
+}
