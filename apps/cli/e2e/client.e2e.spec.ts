@@ -36,7 +36,7 @@ async function printed(args: readonly string[], options?: RunOptions): Promise<B
 }
 
 /** Runs a command that must fail, and returns its error message. */
-async function failure(args: readonly string[], code: 1 | 2, options?: RunOptions): Promise<string> {
+async function failure(args: readonly string[], code: 1 | 2 | 3, options?: RunOptions): Promise<string> {
   const finished: Finished = await place.synod(args, options);
   expect({ code: finished.code, out: finished.out.toString() }).toEqual({ code, out: '' });
   expect(finished.err).toMatch(/^error: [^\n]*\n$/);
@@ -53,6 +53,16 @@ describe('synod kv', () => {
     expect(await printed(['kv', 'get', 'raw'])).toEqual(Buffer.from('näher'));
     await printed(['kv', 'put', 'empty', '']);
     expect(await printed(['kv', 'get', 'empty'])).toEqual(Buffer.alloc(0));
+  });
+
+  it.concurrent('inserts, compares, appends and increments', async () => {
+    await printed(['kv', 'insert', 'atomic', '1']);
+    expect(await failure(['kv', 'insert', 'atomic', '2'], 3)).toContain('the key atomic already exists');
+    await printed(['kv', 'cas', 'atomic', '1', '3']);
+    expect(await failure(['kv', 'cas', 'atomic', '1', '4'], 3)).toContain('does not have the expected value');
+    expect((await printed(['kv', 'append', 'atomic', '0'])).toString()).toBe('2\n');
+    expect((await printed(['kv', 'incr', 'atomic', '-5'])).toString()).toBe('25\n');
+    expect((await printed(['kv', 'get', 'atomic', '--max-age-ms', '1'])).toString()).toBe('25');
   });
 
   it.concurrent('knows an absent key from an empty one', async () => {

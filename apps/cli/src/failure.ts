@@ -1,13 +1,17 @@
 /** Error for invalid command-line arguments. The command exits with code 2. */
 export class UsageError extends Error {}
 
+/** Error for a write whose condition was false. Exit code 3 tells a script that nothing was written. */
+export class ConditionError extends Error {}
+
 /** Formats an error as one line for stderr, without a stack trace. */
 export function lineOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
   return `error: ${text.replaceAll(/\s*\n\s*/g, ' ').trim()}\n`;
 }
 
-export function exitCodeOf(error: unknown): 1 | 2 {
+export function exitCodeOf(error: unknown): 1 | 2 | 3 {
+  if (error instanceof ConditionError) return 3;
   return error instanceof UsageError ? 2 : 1;
 }
 

@@ -35,9 +35,9 @@ export interface Output {
 
 /**
  * Runs the `synod` command with the given arguments. Prints an error as one line.
- * @returns the exit code: 0 for success, 1 for a failure, 2 for invalid arguments
+ * @returns the exit code: 0 for success, 1 for a failure, 2 for invalid arguments, 3 for a false condition
  */
-export async function runProgram(args: readonly string[], { stdout, stderr }: Output): Promise<0 | 1 | 2> {
+export async function runProgram(args: readonly string[], { stdout, stderr }: Output): Promise<0 | 1 | 2 | 3> {
   const program = new Command('synod')
     .description('Coordination, sharded transactional storage and MapReduce in one system.')
     .version(RELEASE)

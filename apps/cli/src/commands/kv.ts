@@ -1,59 +1,85 @@
 import { buffer } from 'node:stream/consumers';
 import { Command, InvalidArgumentError } from 'commander';
 import { SynodError } from '@synod/runtime';
-import { UsageError } from '../failure';
+import { ConditionError, UsageError } from '../failure';
 import { escapeBytes } from '../format';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
+import { SYNOD } from '../terminal';
 
 interface ScanOptions extends EndpointOptions {
   readonly limit?: number;
   readonly json?: boolean;
 }
 
+const VALUE_HELP = 'the value, or - to read it from standard input';
+
 export function kvCommand(): Command {
   const kv = new Command('kv').description('Read and write single keys.');
-  kv.addCommand(
-    withEndpoints(new Command('put'))
-      .description('Write a key.')
-      .argument('<key>')
-      .argument('<value>', 'the value, or - to read it from standard input')
-      .action(async (key: string, value: string, options: EndpointOptions) => {
-        const bytes = keyOf(key);
-        const content = value === '-' ? await buffer(process.stdin) : Buffer.from(value);
-        await withClient(options, (client) => client.kv.put(bytes, content));
-      }),
-  );
-  kv.addCommand(
-    withEndpoints(new Command('get'))
-      .description('Print the value of a key. The exit code is 1 if the key does not exist.')
-      .argument('<key>')
-      .action(async (key: string, options: EndpointOptions) => {
-        const bytes = keyOf(key);
-        const value = await withClient(options, (client) => client.kv.get(bytes));
-        if (value === undefined) throw new SynodError('not-found', `there is no key ${key}`);
-        process.stdout.write(value);
-        // Without a newline, the prompt of the shell would follow the value. Programs get the exact bytes.
-        if (process.stdout.isTTY) process.stdout.write('\n');
-      }),
-  );
-  kv.addCommand(
-    withEndpoints(new Command('del'))
-      .description('Delete a key. Succeeds if the key does not exist.')
-      .argument('<key>')
-      .action((key: string, options: EndpointOptions) => {
-        const bytes = keyOf(key);
-        return withClient(options, (client) => client.kv.delete(bytes));
-      }),
-  );
-  kv.addCommand(
-    withEndpoints(new Command('scan'))
-      .description('Print all keys with a prefix and their values, in byte order, from one snapshot.')
-      .argument('<prefix>')
-      .option('--limit <count>', 'maximum number of keys', limit)
-      .option('--json', 'one JSON object for each key, with key and value in base64')
-      .action((prefix: string, options: ScanOptions) => scan(prefix, options)),
-  );
+  const onKey = (name: string, description: string): Command =>
+    withEndpoints(kv.command(name)).description(description).argument('<key>', '1 to 1,024 bytes', keyOf);
+  onKey('put', 'Write a key.').argument('<value>', VALUE_HELP).action(put);
+  onKey('get', 'Print the value of a key. The exit code is 1 if the key does not exist.')
+    .option('--max-age-ms <ms>', 'accept a value that is up to this old, from any replica', atLeast(0))
+    .action(get);
+  onKey('del', 'Delete a key. Succeeds if the key does not exist.').action(remove);
+  onKey('insert', 'Write a new key. The exit code is 3 if the key exists.')
+    .argument('<value>', VALUE_HELP)
+    .action(insert);
+  onKey('cas', 'Compare and set. The exit code is 3 unless the key has the expected value.')
+    .argument('<expected>', 'the value that the key must have')
+    .argument('<value>', VALUE_HELP)
+    .action(compareAndSet);
+  onKey('incr', 'Add to a counter and print the sum. A missing key counts as 0.')
+    .argument('[amount]', 'a whole number; may be negative', integerOf, 1)
+    .action(increment);
+  onKey('append', 'Add to the end of a value and print the new length in bytes.')
+    .argument('<value>', VALUE_HELP)
+    .action(append);
+  withEndpoints(kv.command('scan'))
+    .description('Print all keys with a prefix and their values, in byte order, from one snapshot.')
+    .argument('<prefix>')
+    .option('--limit <count>', 'maximum number of keys', atLeast(1))
+    .option('--json', 'one JSON object for each key, with key and value in base64')
+    .action(scan);
   return kv;
+}
+
+async function put(key: string, value: string, options: EndpointOptions): Promise<void> {
+  const bytes = await valueOf(value);
+  await withClient(options, ({ kv }) => kv.put(key, bytes));
+}
+
+async function get(key: string, options: EndpointOptions & { readonly maxAgeMs?: number }): Promise<void> {
+  const value = await withClient(options, ({ kv }) => kv.get(key, options.maxAgeMs));
+  if (value === undefined) throw new SynodError('not-found', `there is no key ${key}`);
+  process.stdout.write(value);
+  // Without a newline, the prompt of the shell would follow the value. Programs get the exact bytes.
+  if (process.stdout.isTTY) process.stdout.write('\n');
+}
+
+function remove(key: string, options: EndpointOptions): Promise<void> {
+  return withClient(options, ({ kv }) => kv.delete(key));
+}
+
+async function insert(key: string, value: string, options: EndpointOptions): Promise<void> {
+  const bytes = await valueOf(value);
+  if (await withClient(options, ({ kv }) => kv.insert(key, bytes))) return;
+  throw new ConditionError(`the key ${key} already exists; "${SYNOD} kv put" overwrites it`);
+}
+
+async function compareAndSet(key: string, expected: string, value: string, options: EndpointOptions): Promise<void> {
+  const bytes = await valueOf(value);
+  if (await withClient(options, ({ kv }) => kv.compareAndSet(key, expected, bytes))) return;
+  throw new ConditionError(`the key ${key} does not have the expected value; "${SYNOD} kv get" shows its value`);
+}
+
+async function increment(key: string, amount: number, options: EndpointOptions): Promise<void> {
+  process.stdout.write(`${await withClient(options, ({ kv }) => kv.increment(key, amount))}\n`);
+}
+
+async function append(key: string, value: string, options: EndpointOptions): Promise<void> {
+  const bytes = await valueOf(value);
+  process.stdout.write(`${await withClient(options, ({ kv }) => kv.append(key, bytes))}\n`);
 }
 
 async function scan(prefix: string, options: ScanOptions): Promise<void> {
@@ -71,13 +97,27 @@ async function scan(prefix: string, options: ScanOptions): Promise<void> {
   });
 }
 
-function keyOf(text: string): Buffer {
+function keyOf(text: string): string {
   if (text === '') throw new UsageError('the key is empty; a key has 1 to 1,024 bytes');
-  return Buffer.from(text);
+  return text;
 }
 
-function limit(text: string): number {
-  const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < 1) throw new InvalidArgumentError('expected a whole number, at least 1');
-  return value;
+async function valueOf(argument: string): Promise<Buffer> {
+  return argument === '-' ? buffer(process.stdin) : Buffer.from(argument);
+}
+
+function integerOf(text: string): number {
+  if (isInteger(text)) return Number(text);
+  throw new InvalidArgumentError(`expected a whole number within ±${Number.MAX_SAFE_INTEGER}`);
+}
+
+function atLeast(least: number): (text: string) => number {
+  return (text) => {
+    if (isInteger(text) && Number(text) >= least) return Number(text);
+    throw new InvalidArgumentError(`expected a whole number, at least ${least}`);
+  };
+}
+
+function isInteger(text: string): boolean {
+  return text.trim() !== '' && Number.isSafeInteger(Number(text));
 }

@@ -80,6 +80,11 @@ export class KeyValueClient {
     await this.mutate({ kind: 'put', key: keyBytes(key), value: undefined });
   }
 
+  /** Writes a key only if the key does not exist, and returns whether it was written. */
+  async insert(key: Bytes, value: Bytes): Promise<boolean> {
+    return this.compareAndSet(key, undefined, valueBytes(value));
+  }
+
   /**
    * Writes a key only if it has the expected value. In both arguments, undefined stands for a key that does not exist.
    * @returns whether the key was written

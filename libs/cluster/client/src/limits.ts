@@ -9,7 +9,7 @@ export type Bytes = Uint8Array | string;
  * @throws {SynodError} `invalid-argument` if the length of the key is not allowed
  */
 export function keyBytes(key: Bytes): Buffer {
-  const bytes = Buffer.from(key);
+  const bytes = bytesOf(key, 'the key');
   checkKey(bytes, 'the key');
   return bytes;
 }
@@ -19,9 +19,15 @@ export function keyBytes(key: Bytes): Buffer {
  * @throws {SynodError} `invalid-argument` if the value is too long
  */
 export function valueBytes(value: Bytes, field = 'the value'): Buffer {
-  const bytes = Buffer.from(value);
+  const bytes = bytesOf(value, field);
   checkValue(bytes, field);
   return bytes;
+}
+
+/** Copies a key or value. JavaScript callers can pass any type, and `Buffer.from` would silently turn an array of strings into zeros. */
+function bytesOf(given: Bytes, field: string): Buffer {
+  if (typeof given === 'string' || ArrayBuffer.isView(given)) return Buffer.from(given);
+  throw new SynodError('invalid-argument', `the type of ${field} is ${typeof given}: pass a string or a Uint8Array`);
 }
 
 const OPTION_MAX = 0xffff_ffff;

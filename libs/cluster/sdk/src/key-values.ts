@@ -32,8 +32,8 @@ export class StoredKeyValues implements KeyValues {
     return bounded(options, 'outcome-unknown', () => this.client.kv.delete(key));
   }
 
-  insert(key: Bytes, value: Bytes, options?: CallOptions): Promise<boolean> {
-    return this.compareAndSet(key, undefined, value, options);
+  insert(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<boolean> {
+    return bounded(options, 'outcome-unknown', () => this.client.kv.insert(key, value));
   }
 
   compareAndSet(

@@ -70,11 +70,15 @@ export function checkMutations(mutations: readonly Mutation[]): void {
     throw invalid(`mutations have ${bytes} bytes: a batch has at most ${TRANSACTION_BYTES_MAX}`);
 }
 
+/** Name of the protobuf field that holds a mutation's value. */
+const VALUE_FIELDS = { put: 'put', append: 'append', 'compare-and-set': 'compare_and_set.value' } as const;
+
 function checkMutation(mutation: Mutation): void {
   checkKey(mutation.key, 'key');
   if (mutation.kind === 'increment') return checkInteger(mutation.by, 'increment');
-  if (mutation.value !== undefined) checkValue(mutation.value, 'value');
-  if (mutation.kind === 'compare-and-set' && mutation.expected !== undefined) checkValue(mutation.expected, 'expected');
+  if (mutation.value !== undefined) checkValue(mutation.value, VALUE_FIELDS[mutation.kind]);
+  if (mutation.kind === 'compare-and-set' && mutation.expected !== undefined)
+    checkValue(mutation.expected, 'compare_and_set.expected');
 }
 
 export function checkHandle({ id, anchor }: TxnHandle): void {

@@ -1,0 +1,196 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { connect as connectClient } from '@synod/client';
+import { eventually, finished, WORKSPACE } from '@synod/harness';
+import { fixedPorts } from '@synod/launcher';
+import { serviceDefinition, type storageV1 } from '@synod/messages';
+import { GrpcChannels } from '@synod/rpc';
+import { connect, type Synod } from '@synod/sdk';
+import { Place, type ReadyLine, type Up } from './test-cluster';
+
+const { Get, Mutate } = serviceDefinition('synod.storage.v1.Storage');
+const DEADLINE = { deadlineMs: 60_000 };
+const MIB = Buffer.alloc(1 << 20, 'v');
+const LONG_KEY = Buffer.alloc(1_025, 'k');
+const LONG_VALUE = Buffer.alloc(MIB.length + 1);
+const INVALID_ARGUMENT = 3;
+
+const channels = new GrpcChannels();
+let place: Place;
+let up: Up;
+let ready: ReadyLine;
+let synod: Synod;
+
+beforeAll(async () => {
+  place = await Place.find();
+  up = place.up(['--consensus', '1', '--coordinators', '1', '--workers', '1']);
+  ready = await up.ready();
+  synod = await connect({ endpoints: ready.consensus });
+});
+afterAll(async () => {
+  await synod.close();
+  channels.close();
+  up.kill('SIGTERM');
+  await up.ended();
+  await place.remove();
+});
+
+describe('a thin client', () => {
+  const mutate = async (mutations: storageV1.Mutation[], node = ready.storage[0] ?? '') =>
+    (await channels.callUnary(node, Mutate, { mutations }, DEADLINE)).results;
+
+  it('reads and writes one key through all three nodes, although only one leads its shard', async () => {
+    const key = Buffer.from('forwarded');
+    const values: unknown[] = [];
+    for (const node of ready.storage) {
+      const [result] = await mutate([{ key, increment: 1 }], node);
+      const { value, version } = await channels.callUnary(node, Get, { key }, DEADLINE);
+      expect(result).toMatchObject({ written: true, version });
+      values.push(value?.toString());
+    }
+    expect(values).toEqual(['1', '2', '3']);
+  });
+
+  it('runs the grpcurl commands of docs/store.md, with buf', async () => {
+    const text = readFileSync(path.join(WORKSPACE, 'docs/store.md'), 'utf8');
+    const answers: unknown[] = [];
+    for (const [, data = '', method] of text.matchAll(/^grpcurl -plaintext -d '(\S+)' 127\.0\.0\.1:2500 (\S+)$/gm)) {
+      const args = [
+        'curl',
+        '--protocol',
+        'grpc',
+        '--http2-prior-knowledge',
+        '-d',
+        data,
+        `http://${ready.storage[0]}/${method}`,
+      ];
+      answers.push(JSON.parse((await finished(path.join(WORKSPACE, 'node_modules/.bin/buf'), args)).output));
+    }
+    expect(answers).toMatchObject([{ results: [{ written: true, number: '1' }] }, { value: btoa('1') }]);
+  });
+
+  const key = Buffer.from('untouched');
+  it.each<[RegExp, storageV1.Mutation[]]>([
+    [/mutations\[1\]\.key is empty.* 1024/, [{ delete: {} }]],
+    [/mutations\[1\]\.key has 1025 bytes.* 1024/, [{ key: LONG_KEY, delete: {} }]],
+    [/mutations\[1\]\.put has 1048577 bytes.* 1048576/, [{ key, put: LONG_VALUE }]],
+    [/mutations\[1\]\.append has 1048577 bytes.* 1048576/, [{ key, append: LONG_VALUE }]],
+    [
+      /mutations\[1\]\.compare_and_set\.expected has 1048577 bytes.* 1048576/,
+      [{ key, compareAndSet: { expected: LONG_VALUE } }],
+    ],
+    [/mutations\[1\]\.increment .*±9007199254740991/, [{ key, increment: '9007199254740992' }]],
+    [/mutations\[1\] needs one of put/, [{ key }]],
+    [/mutations has 1025 entries.* 1024/, Array.from({ length: 1_024 }, () => ({ key, increment: 1 }))],
+    [/mutations have \d+ bytes.* 8388608/, Array.from({ length: 8 }, () => ({ key, put: MIB }))],
+  ])('has its whole batch rejected with %s', async (message, bad) => {
+    await expect(mutate([{ key, increment: 1 }, ...bad])).rejects.toMatchObject({
+      cause: { code: INVALID_ARGUMENT, details: expect.stringMatching(message) as string },
+    });
+    // This write follows anything that the node may have queued for the key. It succeeds only if the key is still absent.
+    expect(await mutate([{ key, compareAndSet: {} }])).toMatchObject([{ written: true }]);
+  });
+
+  it('receives a separate error for a mutation that does not fit the stored value', async () => {
+    const word = Buffer.from('word');
+    expect(
+      await mutate([
+        { key: word, put: word },
+        { key: word, increment: 1 },
+        { key: word, append: word },
+      ]),
+    ).toMatchObject([
+      { written: true },
+      { written: false, error: { kind: 'failed-precondition' } },
+      { written: true, number: '8' },
+    ]);
+  });
+});
+
+describe('the SDK', () => {
+  const errorOf = (kind: string, message: RegExp) => ({
+    name: 'SynodError',
+    kind,
+    message: expect.stringMatching(message) as string,
+  });
+
+  it.each<[RegExp, () => Promise<unknown>]>([
+    [/the key is empty.* 1024/, () => synod.kv.put('', 'v')],
+    [/the key has 1025 bytes.* 1024/, () => synod.kv.get(LONG_KEY)],
+    [/the value has 1048577 bytes.* 1048576/, () => synod.kv.append('k', LONG_VALUE)],
+    [/the value is undefined.* string/, () => synod.kv.insert('k', undefined as never)],
+    [/the key is number.* string/, () => synod.kv.delete(7 as never)],
+    [/the expected value has 1048577 bytes.* 1048576/, () => synod.kv.compareAndSet('k', LONG_VALUE, 'v')],
+    [/the increment is 0.5.*±9007199254740991/, () => synod.kv.increment('k', 0.5)],
+    [/maxAgeMs is -1.* 0 to/, () => synod.kv.get('k', { maxAgeMs: -1 })],
+    [/cacheBytes is NaN.* 0 to/, () => connect({ endpoints: ready.consensus, cacheBytes: NaN })],
+  ])('rejects a call with %s, and runs the other call of the same turn', async (message, call) => {
+    const other = synod.kv.put('k', message.source);
+    await expect(call()).rejects.toMatchObject(errorOf('invalid-argument', message));
+    await other;
+    expect(await synod.kv.get('k')).toBe(message.source);
+  });
+
+  it('leaves a value unchanged if an increment or an append does not fit', async () => {
+    const { kv } = synod;
+    await Promise.all([kv.put('full', MIB), kv.increment('least', Number.MIN_SAFE_INTEGER)]);
+    await expect(kv.append('full', '!')).rejects.toMatchObject(errorOf('failed-precondition', /"full".* 1048576/));
+    await expect(kv.increment('full')).rejects.toMatchObject(errorOf('failed-precondition', /"full".* integer/));
+    await expect(kv.increment('least', -1)).rejects.toMatchObject(errorOf('failed-precondition', /±9007199254740991/));
+    expect([await kv.append('full', ''), await kv.increment('least', 0)]).toEqual([
+      MIB.length,
+      Number.MIN_SAFE_INTEGER,
+    ]);
+  });
+
+  it('splits concurrent calls that exceed the limit of one batch', async () => {
+    const sums = await Promise.all(Array.from({ length: 2_500 }, () => synod.kv.increment('many')));
+    expect([new Set(sums).size, Math.max(...sums)]).toEqual([2_500, 2_500]);
+  });
+
+  it('uses the cache only for gets with an age limit', async () => {
+    const recent = { maxAgeMs: 3_600_000 };
+    expect(await synod.kv.get('cached', recent)).toBeUndefined();
+    await synod.kv.put('cached', 'new');
+    expect([await synod.kv.get('cached'), await synod.kv.get('cached', recent)]).toEqual(['new', undefined]);
+    expect(synod.metrics().cache).toMatchObject({ hits: 1, misses: 1, hitRate: 0.5 });
+  });
+
+  it('spreads the gets of one key over all replicas', async () => {
+    await using uncached = await connect({ endpoints: ready.consensus, cacheBytes: 0 });
+    for (const node of ready.storage.keys()) {
+      const before = await answeredBy(node);
+      await eventually(`storage node ${node} to answer`, async () => {
+        await uncached.kv.get('hot', { maxAgeMs: 60_000 });
+        return (await answeredBy(node)) > before;
+      });
+    }
+  });
+});
+
+it('a shard answers a repeated batch again, and rejects its sequence number with other content', async () => {
+  const client = await connectClient({ endpoints: ready.consensus });
+  try {
+    await client.routing.ready();
+    const key = Buffer.from('repeated');
+    const shard = client.routing.shardOf(key);
+    const batch = { kind: 'mutate', shard, session: await client.timestamps.next(), sequence: 1, wait: false } as const;
+    const send = (by: number) =>
+      client.router.request(shard, { ...batch, mutations: [{ kind: 'increment', key, by }] }, { timeoutUs: 60e6 });
+    expect(await send(1)).toEqual(await send(1));
+    await expect(send(2)).rejects.toMatchObject({
+      kind: 'invalid-argument',
+      message: expect.stringContaining('sequence is 1') as string,
+    });
+    expect(await synod.kv.get(key)).toBe('1');
+  } finally {
+    client.close();
+  }
+});
+
+/** Returns the number of gets with an age limit that a storage node has answered, from its Prometheus metrics. */
+async function answeredBy(node: number): Promise<number> {
+  const { http } = fixedPorts(place.portBase)('storage-shard', node);
+  const text = await (await fetch(`http://127.0.0.1:${http}/metrics`)).text();
+  return Number(/^synod_recent_gets_total\{result="answered".*\} (\d+)$/m.exec(text)?.[1]);
+}
