@@ -5,6 +5,7 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 const LONGEST_FIRST = [
   'apps/cli/e2e/client',
   'apps/cli/e2e/up',
+  'tools/simulator/e2e/faults',
   'apps/consensus/e2e/tls',
   'apps/mapreduce-master/e2e/jobs',
   'apps/consensus/e2e/data-format',

@@ -62,7 +62,7 @@ export class Processes {
 }
 
 export interface WorkloadContext {
-  readonly world: World;
+  readonly world: Pick<World, 'now'>;
   readonly tally: Tally;
 }
 
