@@ -7,7 +7,7 @@ import { serveRequests } from '@synod/runtime';
 import { type NodePorts, type SimNode, World } from '@synod/simulation';
 import type { ShardId } from '@synod/two-phase-commit';
 import { StorageNode, type StorageNodeOptions } from './node';
-import { committed, decideOf, handleOf, onePhaseOf, prepareOf, readOf } from './testing/requests';
+import { commitOf, handleOf, onePhaseOf, prepareOf, readOf } from './testing/requests';
 
 /** Simulated cluster with three storage nodes, a timestamp oracle and a client. The coordination store is in memory and never fails. */
 class StorageCluster {
@@ -205,7 +205,7 @@ describe('storage nodes', () => {
     const decided = { txn: 'decided', anchor: 3 };
     const c = cluster.keyOf(4);
     await cluster.ask(prepareOf(4, { ...decided, writes: { [c]: 'kept' } }));
-    await cluster.ask(decideOf(handleOf('decided', 3), committed(await cluster.now())));
+    await cluster.ask(commitOf(handleOf('decided', 3)));
     expect(cluster.inDoubt()).toBe(3);
     const leader = cluster.leaderOf(2);
     leader?.kill('power');

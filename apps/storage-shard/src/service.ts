@@ -1,19 +1,13 @@
 import {
   type DirectClient,
   type Mutated,
+  readTimestamp,
   type RecentReader,
   type Routing,
   scanShards,
   type ShardRouter,
 } from '@synod/client';
-import {
-  checkKey,
-  checkMutations,
-  checkTimestamp,
-  mutationFromWire,
-  SCAN_ROWS_MAX,
-  type storageV1,
-} from '@synod/messages';
+import { checkKey, checkMutations, mutationFromWire, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
 import { prefixEnd, successor, SynodError } from '@synod/runtime';
@@ -56,8 +50,7 @@ export function storageService(node: ServedNode): ServiceHandlers<'synod.storage
       if (rowsMax > SCAN_ROWS_MAX)
         throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
       const { shardCount } = await node.routing.ready();
-      const readTs = asked === '0' ? await node.timestamps.next() : BigInt(asked);
-      checkTimestamp(readTs, 'read_ts');
+      const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
       const range = {
         start: after.length === 0 ? prefix : successor(after),
         end: prefixEnd(prefix) ?? Buffer.alloc(0),

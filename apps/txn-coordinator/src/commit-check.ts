@@ -1,4 +1,5 @@
-import { checkAttemptNumber, checkHandle, checkTransaction, type ReadVersion, type Write } from '@synod/messages';
+import { checkRangeTags } from '@synod/client';
+import { checkAttemptNumber, checkHandle, checkTransaction, type Footprint } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 
@@ -6,11 +7,9 @@ import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
  * Checks a commit request before any shard receives a part of it.
  * @throws {SynodError} `invalid-argument` with the name of the invalid field
  */
-export function checkCommit(
-  transaction: { attempt: TxnAttempt; reads: readonly ReadVersion[]; writes: readonly Write[] },
-  shardCount: number,
-): void {
+export function checkCommit(transaction: Footprint & { readonly attempt: TxnAttempt }, shardCount: number): void {
   checkTransaction(transaction);
+  checkRangeTags(transaction.ranges);
   checkAnchor(transaction.attempt.txn, shardCount);
   if (transaction.attempt.priority === 0n) {
     throw invalid('attempt.priority is 0: it is the first read timestamp of the transaction');

@@ -1,5 +1,5 @@
 import { unreachable } from '@synod/invariant';
-import type { ReadVersion, StorageRequest, StorageResponse, Write } from '@synod/messages';
+import type { Footprint, StorageRequest, StorageResponse } from '@synod/messages';
 import { type Cancel, type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   Coordinator,
@@ -21,11 +21,7 @@ export interface Shards {
   request(shard: ShardId, request: StorageRequest, options: { readonly timeoutUs: number }): Promise<StorageResponse>;
 }
 
-/** The part of a transaction attempt that concerns one shard. */
-export interface ShardWork {
-  readonly reads: readonly ReadVersion[];
-  readonly writes: readonly Write[];
-}
+const NO_WORK: Footprint = { reads: [], ranges: [], writes: [] };
 
 interface DriverPorts {
   readonly timers: Timers;
@@ -55,7 +51,7 @@ export class CommitDriver {
   constructor(
     private readonly ports: DriverPorts,
     private readonly attempt: TxnAttempt,
-    private readonly work: ReadonlyMap<ShardId, ShardWork>,
+    private readonly work: ReadonlyMap<ShardId, Footprint>,
     private readonly options: CoordinatorOptions,
     private readonly finished: () => void,
   ) {
@@ -92,7 +88,7 @@ export class CommitDriver {
     switch (effect.kind) {
       case 'prepare':
       case 'commit-one-phase':
-        void this.askForVote(effect.kind, effect.shard);
+        void this.askForVote(effect);
         return;
       case 'decide':
         void this.decide(effect);
@@ -112,9 +108,12 @@ export class CommitDriver {
     }
   }
 
-  private async askForVote(kind: 'prepare' | 'commit-one-phase', shard: ShardId): Promise<void> {
-    const { reads, writes } = this.work.get(shard) ?? { reads: [], writes: [] };
-    const request: StorageRequest = { kind, shard, attempt: this.attempt, reads, writes };
+  private async askForVote(effect: CoordinatorEffect & { kind: 'prepare' | 'commit-one-phase' }): Promise<void> {
+    const { shard } = effect;
+    const { attempt, work } = this;
+    // The anchor shard is asked last, so it holds no locks while another shard votes.
+    const alone = [...work.keys()].every((other) => other === shard || other === attempt.txn.anchor);
+    const request: StorageRequest = { attempt, alone, ...effect, ...(work.get(shard) ?? NO_WORK) };
     this.feed({ kind: 'voted', shard, vote: await this.vote(shard, request) });
   }
 
@@ -127,9 +126,9 @@ export class CommitDriver {
     }
   }
 
-  private async decide({ proposal, participants }: CoordinatorEffect & { kind: 'decide' }): Promise<void> {
+  private async decide({ proposal }: CoordinatorEffect & { kind: 'decide' }): Promise<void> {
     const { txn } = this.attempt;
-    const request: StorageRequest = { kind: 'decide', shard: txn.anchor, txn, proposal, participants };
+    const request: StorageRequest = { kind: 'decide', shard: txn.anchor, txn, proposal };
     this.feed(await this.decision(request));
   }
 
@@ -175,7 +174,7 @@ export class CommitDriver {
 
 function voteOf(shard: ShardId, response: StorageResponse): Vote {
   if (response.kind === 'prepared') return { kind: 'yes', prepTs: response.prepTs };
-  if (response.kind === 'conflict') return { kind: 'no', reason: response.reason };
+  if (response.kind === 'conflict') return { kind: 'no', reason: response.reason, final: response.final };
   if (response.kind === 'record' && response.record.state !== 'none') {
     return { kind: 'decided', record: response.record };
   }

@@ -1,5 +1,5 @@
 import type { AttemptOutcome, Routing } from '@synod/client';
-import type { ReadVersion, StorageRequest, Write } from '@synod/messages';
+import type { Footprint, ReadRange, ReadVersion, StorageRequest, Write } from '@synod/messages';
 import { type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   type DecisionRecord,
@@ -10,7 +10,7 @@ import {
   type TxnHandle,
 } from '@synod/two-phase-commit';
 import { checkCommit, checkOutcomeRequest } from './commit-check';
-import { CommitDriver, type Shards, type ShardWork } from './commit-driver';
+import { CommitDriver, type Shards } from './commit-driver';
 import type { CoordinatorOptions } from './options';
 
 /** Runs the commits of this coordinator, and answers queries for the outcomes of transactions. */
@@ -37,10 +37,10 @@ export class Commits {
    * Commits one attempt of a transaction. Repeated requests for the same attempt return the same outcome.
    * @throws {SynodError} `outcome-unknown` if the attempt may have committed; any other error if the commit did not start
    */
-  async commit(attempt: TxnAttempt, reads: readonly ReadVersion[], writes: readonly Write[]): Promise<AttemptOutcome> {
+  async commit(attempt: TxnAttempt, footprint: Footprint): Promise<AttemptOutcome> {
     const { shardCount } = this.ports.routing;
-    checkCommit({ attempt, reads, writes }, shardCount);
-    const driver = this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, reads, writes);
+    checkCommit({ attempt, ...footprint }, shardCount);
+    const driver = this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, footprint);
     return this.told(attempt, await driver.answer);
   }
 
@@ -59,7 +59,7 @@ export class Commits {
     this.ports.probes.sometimes('outcome-decided-by-asking');
     const proposal = { state: 'aborted', attempt } as const;
     // Return the stored decision instead of the proposed abort, because the transaction may have committed in the meantime.
-    const after = await this.askAnchor(txn, { kind: 'decide', shard: txn.anchor, txn, proposal, participants: [] });
+    const after = await this.askAnchor(txn, { kind: 'decide', shard: txn.anchor, txn, proposal });
     if (after.state === 'none')
       throw new SynodError('outcome-unknown', `the anchor of ${txn.id} decided nothing; ask again`);
     return final(after);
@@ -84,14 +84,14 @@ export class Commits {
     this.drivers.clear();
   }
 
-  private drive(attempt: TxnAttempt, reads: readonly ReadVersion[], writes: readonly Write[]): CommitDriver {
+  private drive(attempt: TxnAttempt, footprint: Footprint): CommitDriver {
     if (this.drivers.size >= this.options.commitsMax) {
       throw new SynodError('overloaded', `${this.options.commitsMax} commits are in progress; back off`);
     }
     if (this.draining !== undefined)
       throw new SynodError('unavailable', 'this coordinator is stopping; ask another one');
     const name = nameOf(attempt.txn, attempt.attempt);
-    const work = this.byShard(reads, writes);
+    const work = this.byShard(footprint);
     const driver = new CommitDriver(this.ports, attempt, work, this.options, () => this.ended(name));
     this.drivers.set(name, driver);
     driver.start();
@@ -103,15 +103,17 @@ export class Commits {
     this.draining?.();
   }
 
-  private byShard(reads: readonly ReadVersion[], writes: readonly Write[]): Map<ShardId, ShardWork> {
-    const work = new Map<ShardId, { reads: ReadVersion[]; writes: Write[] }>();
-    const at = (key: Buffer): { reads: ReadVersion[]; writes: Write[] } => {
+  private byShard({ reads, ranges, writes }: Footprint): Map<ShardId, Footprint> {
+    type Part = { reads: ReadVersion[]; ranges: ReadRange[]; writes: Write[] };
+    const work = new Map<ShardId, Part>();
+    const at = (key: Buffer): Part => {
       const shard = this.ports.routing.shardOf(key);
-      const known = work.get(shard) ?? { reads: [], writes: [] };
+      const known = work.get(shard) ?? { reads: [], ranges: [], writes: [] };
       work.set(shard, known);
       return known;
     };
     for (const read of reads) at(read.key).reads.push(read);
+    for (const range of ranges) at(range.start).ranges.push(range);
     for (const write of writes) at(write.key).writes.push(write);
     return work;
   }

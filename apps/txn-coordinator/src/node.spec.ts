@@ -105,20 +105,18 @@ describe('commit', () => {
     expect(cluster.quiet).toBe(true);
   });
 
-  it('prepares everywhere, decides at the anchor, answers, then resolves', async () => {
+  it('prepares the other shards, commits at the anchor, answers, then resolves', async () => {
     const all = bench();
     const { cluster, client, asked } = all;
     expect(await cluster.time.until(transfer(client))).toBe(99);
     await cluster.time.advance(1_000_000);
     expect(asked.map(({ kind, shard }) => `${kind} ${shard}`)).toEqual([
-      `prepare ${first}`,
       `prepare ${second}`,
-      `decide ${first}`,
-      `resolve ${first}`,
+      `commit-one-phase ${first}`,
       `resolve ${second}`,
     ]);
-    const decide = asked.find((request) => request.kind === 'decide');
-    expect(decide).toMatchObject({ participants: [first, second], proposal: { state: 'committed', attempt: 1 } });
+    // The anchor is asked while the other shard holds locks, so the anchor must follow wait-die.
+    expect(asked).toMatchObject([{ alone: true }, { alone: false }, { outcome: { state: 'committed' } }]);
     expect(cluster.quiet).toBe(true);
     expect(await balances(all)).toEqual(['99', '101']);
   });
@@ -154,8 +152,8 @@ describe.each(['lost', 'broken'] as const)('when a message is %s', (fate) => {
   it.each([
     ['prepare', 'up'],
     ['prepare', 'down'],
-    ['decide', 'up'],
-    ['decide', 'down'],
+    ['commit-one-phase', 'up'],
+    ['commit-one-phase', 'down'],
     ['resolve', 'up'],
     ['resolve', 'down'],
   ] as const)('%s, on its way %s, the transfer still happens exactly once', async (kind, way) => {
@@ -261,7 +259,7 @@ describe('a shard that cannot be reached', () => {
     const all = bench();
     const { cluster, client, state } = all;
     state.road = ({ kind, shard }, direction) =>
-      shard === first && (kind === 'status' || (kind === 'decide' && direction === 'down')) ? 'lost' : 'delivered';
+      shard === first && kind !== 'read' && direction === 'down' ? 'lost' : 'delivered';
     const work = client
       .transaction(
         async (transaction) => {
@@ -297,7 +295,7 @@ describe('outcome', () => {
       { key: Buffer.from(secondKey), value: Buffer.from('y') },
     ];
     const late = await cluster.time.until(
-      ask(all, { kind: 'commit', attempt: { txn, attempt: 1, priority: 1n }, reads: [], writes }),
+      ask(all, { kind: 'commit', attempt: { txn, attempt: 1, priority: 1n }, reads: [], ranges: [], writes }),
     );
     expect(late).toMatchObject({ kind: 'outcome', outcome: { state: 'aborted', attempt: 1 } });
     await cluster.time.advance(5_000_000);
@@ -315,17 +313,19 @@ describe('outcome', () => {
     ];
     await cluster.time.until(all.client.routing.ready());
     const answers = Promise.all([
-      ask(all, { kind: 'commit', attempt, reads: [], writes }),
-      ask(all, { kind: 'commit', attempt, reads: [], writes }),
+      ask(all, { kind: 'commit', attempt, reads: [], ranges: [], writes }),
+      ask(all, { kind: 'commit', attempt, reads: [], ranges: [], writes }),
       ask(all, { kind: 'outcome', txn: attempt.txn, attempt: 1 }),
     ]);
     const [commit, repeat, outcome] = await cluster.time.until(answers);
     expect(commit).toMatchObject({ outcome: { state: 'committed', attempt: 1 } });
     expect([repeat, outcome]).toEqual([commit, commit]);
-    expect(all.asked.filter(({ kind }) => kind === 'prepare')).toHaveLength(2);
+    expect(all.asked.filter(({ kind }) => kind === 'prepare')).toHaveLength(1);
     // Repeat the request after the commit has ended. The answer then comes from the decision record.
     await cluster.time.advance(2_000_000);
-    expect(await cluster.time.until(ask(all, { kind: 'commit', attempt, reads: [], writes }))).toEqual(commit);
+    expect(await cluster.time.until(ask(all, { kind: 'commit', attempt, reads: [], ranges: [], writes }))).toEqual(
+      commit,
+    );
   });
 
   it('of a transaction whose coordinator died can be had from another one', async () => {
@@ -335,7 +335,7 @@ describe('outcome', () => {
     let victim: string | undefined;
     state.road = ({ kind }, direction) => {
       // The anchor shard stores the decision, but the coordinator dies before it receives the answer.
-      if (kind !== 'decide' || direction !== 'down' || victim !== undefined) return 'delivered';
+      if (kind !== 'commit-one-phase' || direction !== 'down' || victim !== undefined) return 'delivered';
       victim =
         all.nodes.find(({ load }) => load.commits > 0) === all.nodes[0] ? 'txn-coordinator-1' : 'txn-coordinator-2';
       cluster.network.kill(`${victim}:2700`);
@@ -389,7 +389,13 @@ describe('a coordinator', () => {
       writes: [write('a')],
       ...(change as object),
     };
-    const request = ask(all, { kind: 'commit', attempt: { txn, attempt, priority: 1n }, reads: [], writes });
+    const request = ask(all, {
+      kind: 'commit',
+      attempt: { txn, attempt, priority: 1n },
+      reads: [],
+      ranges: [],
+      writes,
+    });
     await expect(all.cluster.time.until(request)).rejects.toMatchObject({
       kind: 'invalid-argument',
       message: expect.stringMatching(message) as string,
@@ -407,6 +413,7 @@ describe('a coordinator', () => {
         kind: 'commit',
         attempt: { txn: { id: id.repeat(32), anchor: first }, attempt: 1, priority: 1n },
         reads: [],
+        ranges: [],
         writes: [write(firstKey)],
       });
     void commit('a').catch(() => undefined);
@@ -462,7 +469,7 @@ describe('a thin client', () => {
     const { cluster, thin, name, state } = await begun();
     thin.put(name, key, Buffer.from('v'));
     thin.put(name, Buffer.from(secondKey), Buffer.from('w'));
-    state.road = ({ kind }, direction) => (kind === 'decide' && direction === 'down' ? 'lost' : 'delivered');
+    state.road = ({ kind }, direction) => (kind !== 'prepare' && direction === 'down' ? 'lost' : 'delivered');
     await expect(cluster.time.until(thin.commit(name))).rejects.toMatchObject({
       kind: 'outcome-unknown',
       message: expect.stringMatching(/outcome of [0-9a-f]{32}@\d+/) as string,

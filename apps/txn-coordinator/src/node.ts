@@ -1,4 +1,4 @@
-import { Routing, ShardRouter, SnapshotReader, TimestampClient } from '@synod/client';
+import { Routing, ShardRouter, SnapshotReader, TimestampClient, TransactionClient } from '@synod/client';
 import { type Coordination, Registration } from '@synod/metadata';
 import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse } from '@synod/messages';
 import {
@@ -46,6 +46,8 @@ export interface CoordinatorParts {
  */
 export class CoordinatorNode {
   readonly thin: ThinTransactions;
+  /** Client that runs the one-shot transactions of thin clients. */
+  readonly transactions: TransactionClient;
   private readonly routing: Routing;
   private readonly router: ShardRouter;
   private readonly timestamps: TimestampClient;
@@ -61,7 +63,8 @@ export class CoordinatorNode {
     this.timestamps = new TimestampClient(ports, () => oracle);
     this.commits = new Commits({ ...ports, shards: this.router, routing: this.routing }, this.options);
     const reader = new SnapshotReader(this.routing, this.router);
-    const { routing, timestamps, commits } = this;
+    const { routing, router, timestamps, commits } = this;
+    this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer: commits });
     this.thin = new ThinTransactions(identity.nodeId, { ...ports, routing, reader, timestamps, commits }, this.options);
     this.registration = new Registration(ports, { service: 'txn-coordinator', ...identity });
   }
@@ -128,10 +131,8 @@ export class CoordinatorNode {
     switch (request.kind) {
       case 'begin':
         return { kind: 'begun', readTs: await this.timestamps.next() };
-      case 'commit': {
-        const { attempt, reads, writes } = request;
-        return { kind: 'outcome', ...(await this.commits.commit(attempt, reads, writes)) };
-      }
+      case 'commit':
+        return { kind: 'outcome', ...(await this.commits.commit(request.attempt, request)) };
       case 'outcome':
         return { kind: 'outcome', ...(await this.commits.outcome(request.txn, request.attempt)) };
     }

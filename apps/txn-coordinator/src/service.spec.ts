@@ -1,20 +1,26 @@
+import type { TransactionClient } from '@synod/client';
+import { MemoryCluster, ORACLE_NODES } from '@synod/client/testing';
 import { formatAddress, GrpcChannels, GrpcServer, status, statusOf } from '@synod/rpc';
-import { serviceDefinition } from '@synod/messages';
-import { silentLog, SynodError } from '@synod/runtime';
+import { serviceDefinition, type txnV1 } from '@synod/messages';
+import { noProbes, silentLog, SynodError } from '@synod/runtime';
+import { CoordinatorNode } from './node';
 import { coordinatorService } from './service';
 import type { ThinTransactions } from './thin-transactions';
 
 const NAME = 'txn-coordinator-1/'.padEnd(50, 'a');
-const { Begin, Get, Put, Commit, Outcome } = serviceDefinition('synod.txn.v1.TransactionCoordinator');
+const { Execute, Begin, Get, Put, Commit, Outcome } = serviceDefinition('synod.txn.v1.TransactionCoordinator');
 const options = { deadlineMs: 10_000 };
 
 /**
  * Starts a real gRPC server for the coordinator service on a free port.
  * @param thin stubs that answer the calls
  */
-async function served(thin: Partial<ThinTransactions>) {
+async function served(thin: Partial<ThinTransactions>, transactions?: Pick<TransactionClient, 'run' | 'read'>) {
   const server = new GrpcServer({ log: silentLog, fault: () => undefined });
-  server.addService('synod.txn.v1.TransactionCoordinator', coordinatorService(thin as ThinTransactions));
+  server.addService(
+    'synod.txn.v1.TransactionCoordinator',
+    coordinatorService({ thin, transactions } as CoordinatorNode),
+  );
   const channels = new GrpcChannels();
   const address = formatAddress(await server.listen('127.0.0.1:0'));
   const stop = async (): Promise<void> => {
@@ -70,6 +76,46 @@ it.each([
     const error = await call;
     expect(error).toMatchObject({ kind, details: { hint: '127.0.0.1:2701' } });
     expect(statusOf(error)?.code).toBe(code);
+  } finally {
+    await stop();
+  }
+});
+
+it('Execute runs one branch over several shards, reads the past, and refuses the future', async () => {
+  const cluster = new MemoryCluster();
+  const { transactions } = new CoordinatorNode({
+    identity: { nodeId: 'c', incarnation: 'c', address: 'c:2700' },
+    ports: { ...cluster.ports('c:2700'), probes: noProbes, coordination: cluster.coordination },
+    oracle: ORACLE_NODES,
+    fault: () => undefined,
+  });
+  const { channels, address, stop } = await served(
+    {},
+    {
+      run: (...args) => cluster.time.until(transactions.run(...args)),
+      read: (...args) => cluster.time.until(transactions.read(...args)),
+    },
+  );
+  const execute = (request: txnV1.ExecuteRequest) => channels.callUnary(address, Execute, request, options);
+  const [a, b, value] = [Buffer.from('a'), Buffer.from('b'), Buffer.alloc(0)];
+  const claim = {
+    conditions: [{ key: a, exists: false }],
+    then: [a, b].map((key) => ({ put: { key, value } })),
+    else: [{ get: b }],
+  };
+  try {
+    const { succeeded, ts: readTs } = await execute(claim);
+    expect(succeeded).toBe(true);
+    expect(await execute(claim)).toMatchObject({ succeeded: false, values: [{ value }] });
+    const release = { conditions: [{ key: a, equals: value }], then: [{ delete: b }, { get: b }] };
+    expect((await execute(release)).values).toEqual([{}]);
+    expect(await execute({ then: [{ get: b }], readTs })).toMatchObject({ values: [{ value }], ts: readTs });
+    await expect(execute({ ...release, readTs })).rejects.toThrow('cannot write');
+    await expect(execute({ readTs: '999999' })).rejects.toThrow('the oracle has only reached');
+    await expect(execute({ else: [{}] })).rejects.toThrow('else[0] needs one of');
+    await expect(execute({ else: [{ get: Buffer.alloc(1_025) }] })).rejects.toThrow(
+      'else[0].get has 1025 bytes: keys are 1 to 1024',
+    );
   } finally {
     await stop();
   }

@@ -1,12 +1,33 @@
-import { formatHandle } from '@synod/client';
-import type { storageV1 } from '@synod/messages';
+import { type Condition, formatHandle, oneShot, type Operation } from '@synod/client';
+import type { storageV1, txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
 import type { Decision } from '@synod/two-phase-commit';
-import type { ThinTransactions } from './thin-transactions';
+import type { CoordinatorNode } from './node';
+
+/** Maximum time for all attempts of a one-shot transaction, even if the caller allows more time. */
+const EXECUTE_US_MAX = 30_000_000;
 
 /** Serves unary gRPC calls for simple clients such as grpcurl. Other clients use a stream instead. */
-export function coordinatorService(thin: ThinTransactions): ServiceHandlers<'synod.txn.v1.TransactionCoordinator'> {
+export function coordinatorService({
+  thin,
+  transactions,
+}: CoordinatorNode): ServiceHandlers<'synod.txn.v1.TransactionCoordinator'> {
   return {
+    Execute: async (request, { remainingMs }) => {
+      const work = oneShot({
+        conditions: request.conditions.map(conditionFromWire),
+        then: operationsFromWire(request.then, 'then'),
+        else: operationsFromWire(request.else, 'else'),
+      });
+      const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
+      const at = BigInt(request.readTs);
+      const { value: result, ts } = await (at === 0n
+        ? transactions.run(work, { timeoutUs })
+        : transactions.read(work, at, timeoutUs));
+      const values = result.gets.map(({ value }) => (value === undefined ? {} : { value }));
+      return { succeeded: result.succeeded, values, ts: ts.toString() };
+    },
     Begin: async () => {
       const { name, readTs } = await thin.begin();
       return { transaction: name, readTs: readTs.toString() };
@@ -36,6 +57,21 @@ export function coordinatorService(thin: ThinTransactions): ServiceHandlers<'syn
       return { record: recordToWire(outcome) };
     },
   };
+}
+
+function conditionFromWire({ key, equals, exists }: txnV1.Condition__Output, index: number): Condition {
+  if (equals !== undefined) return { key, equals };
+  if (exists !== undefined) return { key, exists };
+  throw new SynodError('invalid-argument', `conditions[${index}] needs one of equals and exists`);
+}
+
+function operationsFromWire(operations: readonly txnV1.Operation__Output[], field: string): Operation[] {
+  return operations.map((operation, index) => {
+    if (operation.get !== undefined) return { get: operation.get };
+    if (operation.delete !== undefined) return { delete: operation.delete };
+    if (operation.put) return { put: operation.put.key, value: operation.put.value };
+    throw new SynodError('invalid-argument', `${field}[${index}] needs one of get, put and delete`);
+  });
 }
 
 function recordToWire(outcome: Decision): storageV1.TxnRecord {

@@ -52,7 +52,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     options: { inflightMax: config.inflightMax, sessionsMax: config.sessionsMax },
     fault: end,
   });
-  server.addService(GRPC_SERVICE, coordinatorService(node.thin));
+  server.addService(GRPC_SERVICE, coordinatorService(node));
   setServing(server, false);
   exposeLoad(metrics, node);
   const status = new StatusServer(metrics, () => node.obstacle());

@@ -7,7 +7,7 @@ import {
   type SnapshotReader,
   type TimestampClient,
 } from '@synod/client';
-import type { Write } from '@synod/messages';
+import type { Footprint, Write } from '@synod/messages';
 import { type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
 import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
 import type { Commits } from './commits';
@@ -25,8 +25,8 @@ interface Session {
   readonly id: string;
   readonly transaction: BufferedTransaction;
   usedUs: number;
-  /** Whether the client has requested the commit. After that, the transaction accepts no more writes. */
-  sealed: boolean;
+  /** Reads and writes at the first commit request. Every repeat must commit the same, even if a read was still running. */
+  sealed: Footprint | undefined;
   /** Promise of the commit's result. Repeated commit requests receive the same result. */
   commit: Promise<ThinCommit> | undefined;
 }
@@ -71,7 +71,7 @@ export class ThinTransactions {
       id,
       transaction,
       usedUs: this.parts.clock.monotonicUs(),
-      sealed: false,
+      sealed: undefined,
       commit: undefined,
     });
     this.cancelSweep ??= this.sweepLater();
@@ -97,8 +97,8 @@ export class ThinTransactions {
    */
   commit(name: string): Promise<ThinCommit> {
     const session = this.find(name);
-    session.sealed = true;
-    session.commit ??= this.commitNow(session).catch((error: unknown) => {
+    session.sealed ??= session.transaction.footprint();
+    session.commit ??= this.commitNow(session, session.sealed).catch((error: unknown) => {
       // Only a conflict is final. After any other error, the client may request the commit again, because it is safe to commit the same
       // attempt twice.
       if (!(error instanceof SynodError) || error.kind !== 'conflict') session.commit = undefined;
@@ -110,7 +110,7 @@ export class ThinTransactions {
   /** Drops a transaction without writing anything. Does nothing if the transaction does not exist. */
   rollback(name: string): void {
     const { id } = this.parse(name);
-    if (this.sessions.get(id)?.sealed === true) {
+    if (this.sessions.get(id)?.sealed !== undefined) {
       throw new SynodError('failed-precondition', `${name} has been committed, or is being; ask Commit again`);
     }
     this.sessions.delete(id);
@@ -129,13 +129,12 @@ export class ThinTransactions {
     this.sessions.clear();
   }
 
-  private async commitNow({ id, transaction }: Session): Promise<ThinCommit> {
-    const { reads, writes } = transaction;
-    const [smallest] = writes;
+  private async commitNow({ id, transaction }: Session, footprint: Footprint): Promise<ThinCommit> {
+    const [smallest] = footprint.writes;
     if (smallest === undefined) return { commitTs: transaction.readTs, txn: undefined };
     const txn = { id, anchor: this.anchorOf(smallest) };
     const attempt = { txn, attempt: 1, priority: transaction.readTs };
-    const { outcome, conflict, reason } = await this.parts.commits.commit(attempt, reads, writes);
+    const { outcome, conflict, reason } = await this.parts.commits.commit(attempt, footprint);
     if (outcome.state === 'committed') return { commitTs: outcome.commitTs, txn };
     const advice = conflict ? 'begin again' : 'nothing was written';
     throw new SynodError(conflict ? 'conflict' : 'unavailable', `${formatHandle(txn)} aborted: ${reason}; ${advice}`);
@@ -147,7 +146,7 @@ export class ThinTransactions {
 
   private open(name: string): Session {
     const session = this.find(name);
-    if (!session.sealed) return session;
+    if (session.sealed === undefined) return session;
     throw new SynodError('failed-precondition', `${name} has been committed, or is being; begin another`);
   }
 

@@ -17,6 +17,8 @@ export class Leadership {
     private readonly name: string,
     /** Returns the address at which clients reach a node; undefined if the address is unknown. */
     private readonly addressOf: (node: NodeId) => string | undefined,
+    /** Called whenever this replica proposes a command. */
+    private readonly proposing: () => void,
   ) {}
 
   attach(group: Group<ShardResult>): void {
@@ -74,6 +76,7 @@ export class Leadership {
    */
   async propose(command: ShardCommand): Promise<ShardResult> {
     if (this.group === undefined) throw this.notLeader();
+    this.proposing();
     const result = await this.group.propose(encodeCommand(command));
     switch (result.kind) {
       case 'applied':

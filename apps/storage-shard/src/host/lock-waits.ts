@@ -1,95 +1,75 @@
 import { SynodError, type Timers } from '@synod/runtime';
-import { isOlder, type Key, type Lock, type TxnAttempt } from '@synod/two-phase-commit';
+import type { Lock } from '@synod/two-phase-commit';
 import type { LockTable } from '../state/lock-table';
+import { KeyQueues, type Place } from './key-queues';
+import type { LazyResolves } from './lazy-resolves';
 import type { Leadership } from './leadership';
 import type { Recovery } from './recovery';
 
-interface Waiter {
-  readonly key: Key;
-  /** Transaction attempt that waits for the key; undefined for a read or a mutation. */
-  readonly attempt: TxnAttempt | undefined;
-  readonly settle: () => void;
-  readonly fail: (error: SynodError) => void;
-}
-
-/** Maximum pause before a blocked request checks its key again. */
+/** Maximum pause before a blocked request checks its keys again. */
 const LOOK_AGAIN_US = 50_000;
 
-/** Queues of requests that wait for locked keys. A woken request must check its key again, because the key may still be locked. */
+/** Suspends requests that are blocked by a lock or by an older write. A woken request must check its keys again. */
 export class LockWaits {
-  private readonly waiting = new Map<Key, Set<Waiter>>();
+  readonly queues = new KeyQueues((place) => this.wake(place));
+  private readonly sleepers = new Map<Lock | Place, Set<() => void>>();
   private count = 0;
 
   constructor(
     private readonly locks: LockTable,
     private readonly leadership: Leadership,
     private readonly recovery: Recovery,
+    private readonly resolves: LazyResolves,
     private readonly timers: Timers,
     private readonly waitersMax: number,
   ) {}
+
+  get isEmpty(): boolean {
+    return this.count === 0;
+  }
 
   /**
    * Waits briefly for a lock to be released. Starts recovery if the lock is old, because its coordinator may have died.
    * @throws {SynodError} `overloaded` if too many requests are waiting; `not-leader`
    */
-  wait(key: Key, lock: Lock, attempt: TxnAttempt | undefined): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.leadership.current();
-      if (this.locks.prepared(lock.txn)?.lock !== lock) return resolve();
-      if (this.count >= this.waitersMax) {
-        throw new SynodError('overloaded', `${this.waitersMax} requests wait for keys of this shard; back off`);
-      }
-      void this.recovery.settle(lock);
-      const leave = (): void => {
-        cancel();
-        this.remove(waiter);
-      };
-      const waiter: Waiter = {
-        key,
-        attempt,
-        settle: () => {
-          leave();
-          resolve();
-        },
-        fail: (error) => {
-          leave();
-          reject(error);
-        },
-      };
-      const cancel = this.timers.after(LOOK_AGAIN_US, waiter.settle);
-      this.add(waiter);
-    });
+  async wait(lock: Lock): Promise<void> {
+    this.leadership.current();
+    if (this.locks.prepared(lock.txn)?.lock !== lock) return;
+    if (this.resolves.releases(lock)) this.resolves.flush();
+    else void this.recovery.settle(lock);
+    await this.sleep(lock);
   }
 
-  /** Wakes the requests that wait for these keys. For each key, reads and mutations come first, then transactions by age, oldest first. */
-  wake(keys: Iterable<Key>): void {
-    for (const key of keys) {
-      for (const waiter of [...(this.waiting.get(key) ?? [])].sort(oldestFirst)) waiter.settle();
+  /**
+   * Waits until `wake` is called for the obstacle, or until a short pause has passed.
+   * @throws {SynodError} `overloaded` if too many requests are waiting; `not-leader`
+   */
+  async sleep(obstacle: Lock | Place): Promise<void> {
+    const term = this.leadership.current();
+    if (this.count >= this.waitersMax) {
+      throw new SynodError('overloaded', `${this.waitersMax} requests wait for keys of this shard; back off`);
     }
+    const sleepers = this.sleepers.get(obstacle) ?? new Set();
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        cancel();
+        sleepers.delete(wake);
+        if (sleepers.size === 0) this.sleepers.delete(obstacle);
+        this.count--;
+        resolve();
+      };
+      const cancel = this.timers.after(LOOK_AGAIN_US, wake);
+      this.sleepers.set(obstacle, sleepers.add(wake));
+      this.count++;
+    });
+    this.leadership.assertStill(term);
   }
 
-  /** Rejects all waiting requests with this error. */
-  fail(error: SynodError): void {
-    for (const waiters of [...this.waiting.values()]) for (const waiter of [...waiters]) waiter.fail(error);
+  wake(obstacle: Lock | Place): void {
+    for (const wake of this.sleepers.get(obstacle) ?? []) wake();
   }
 
-  private add(waiter: Waiter): void {
-    const waiters = this.waiting.get(waiter.key);
-    if (waiters === undefined) this.waiting.set(waiter.key, new Set([waiter]));
-    else waiters.add(waiter);
-    this.count++;
+  wakeAll(): void {
+    for (const obstacle of this.sleepers.keys()) this.wake(obstacle);
   }
-
-  private remove(waiter: Waiter): void {
-    const waiters = this.waiting.get(waiter.key);
-    if (waiters?.delete(waiter) !== true) return;
-    this.count--;
-    if (waiters.size === 0) this.waiting.delete(waiter.key);
-  }
-}
-
-function oldestFirst(a: Waiter, b: Waiter): number {
-  if (a.attempt === undefined || b.attempt === undefined)
-    return Number(a.attempt !== undefined) - Number(b.attempt !== undefined);
-  return isOlder(a.attempt, b.attempt) ? -1 : Number(isOlder(b.attempt, a.attempt));
 }

@@ -1,7 +1,7 @@
 import { type Mutation, type StorageRequest, type StorageResponse, VALUE_BYTES_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { encodeCommand } from '../state/commands';
-import { aborted, committed, decideOf, handleOf, prepareOf, readOf, resolveOf } from '../testing/requests';
+import { aborted, commitOf, committed, decideOf, handleOf, prepareOf, readOf, resolveOf } from '../testing/requests';
 import { type BenchShard, ShardBench } from '../testing/shard-bench';
 import { watch } from '../testing/watch';
 
@@ -105,8 +105,12 @@ describe('a mutation', () => {
   });
 
   it('respects a lock from its own log entry', async () => {
+    bench.oracleHeld = true;
+    const stamped = bench.send(batchOf(put('a', '1')));
+    await bench.time.advance(1_000);
     void bench.send(prepareOf(0, { txn: 't', writes: { '0/a': 'x' } }));
-    expect(await ask(batchOf(put('a', '1')))).toEqual(['locked']);
+    bench.releaseOracle();
+    expect(brief(await bench.time.until(stamped))).toEqual(['locked']);
     expect(bench.group(0).instance).toBe(1);
   });
 
@@ -114,7 +118,7 @@ describe('a mutation', () => {
     await bench.ask(prepareOf(0, { txn: 't', writes: { '0/a': '10' } }));
     const waiting = bench.send({ ...batchOf(increment('a')), wait: true });
     await bench.time.advance(100_000);
-    await bench.ask(decideOf(handleOf('t', 0), committed(bench.now())));
+    await bench.ask(commitOf(handleOf('t', 0)));
     expect(brief(await bench.time.until(waiting))).toEqual([11]);
   });
 
@@ -219,7 +223,7 @@ it.each<[string, () => StorageRequest]>([
 it('a get respects an intent of release 0.1, whose timestamp the shard has not recorded as its highest', async () => {
   const { attempt } = prepareOf(0, { txn: 'old', anchor: 1 });
   const work = { attempt, reads: [], writes: [{ key: '0/a', value: bytes('x') }] };
-  const oldPrepare = encodeCommand({ kind: 'prepare', work, prepTs: bench.now() }).fill(1, 0, 1);
+  const oldPrepare = encodeCommand({ kind: 'stamped-prepare', work, prepTs: bench.now() }).fill(1, 0, 1);
   const { hosts, stores } = bench.shards[0] as BenchShard;
   stores[0].transaction((transaction) => hosts[0].stateMachine.apply(transaction, oldPrepare));
   expect(await ask(getOf('a'))).toEqual(['locked']);

@@ -4,8 +4,8 @@ import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../state/commands';
 import { keyText } from '../state/key-text';
-import type { LockTable } from '../state/lock-table';
 import type { SessionRefusal } from '../state/sessions';
+import type { ShardStateMachine } from '../state/shard-state-machine';
 import type { LockWaits } from './lock-waits';
 import type { ShardHostOptions } from './options';
 import type { Sequencer } from './sequencer';
@@ -18,7 +18,7 @@ export class ShardMutations {
   private readonly retention: Timestamp;
 
   constructor(
-    private readonly locks: LockTable,
+    private readonly state: ShardStateMachine,
     private readonly sequencer: Sequencer,
     private readonly waits: LockWaits,
     private readonly options: ShardHostOptions,
@@ -32,9 +32,21 @@ export class ShardMutations {
    * @throws {SynodError} `outcome-unknown` if the batch may take effect; `failed-precondition` if its session has expired
    */
   async mutate(request: Mutate): Promise<StorageResponse> {
+    const keys = request.mutations.map(({ key }) => keyText(key));
+    if (!request.wait) return this.run(request, keys);
+    // Transactions that begin from now on are younger than this batch, and cannot lock its keys first.
+    const place = { keys, priority: this.state.highestTs };
+    this.waits.queues.enter(place);
+    try {
+      await this.waitForLocks(keys);
+      return await this.run(request, keys);
+    } finally {
+      this.waits.queues.leave(place);
+    }
+  }
+
+  private async run(request: Mutate, keys: readonly Key[]): Promise<StorageResponse> {
     const { mutations } = request;
-    const keys = mutations.map(({ key }) => keyText(key));
-    if (request.wait) await this.waitForLocks(keys);
     const result = await this.sequencer.submit({
       keys,
       timestampCount: mutations.length,
@@ -58,12 +70,13 @@ export class ShardMutations {
   /** Waits a limited time for transactions to release these keys. A mutation holds no locks, so its wait cannot cause a deadlock. */
   private async waitForLocks(keys: readonly Key[]): Promise<void> {
     const { clock, probes } = this.ports;
+    const { locks } = this.state;
     const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
     for (const key of keys) {
-      for (let lock = this.locks.blocksWrite(key); lock !== undefined; lock = this.locks.blocksWrite(key)) {
+      for (let lock = locks.blocksWrite(key); lock !== undefined; lock = locks.blocksWrite(key)) {
         if (clock.monotonicUs() >= giveUpUs) return;
         probes.sometimes('mutation-waited');
-        await this.waits.wait(key, lock, undefined);
+        await this.waits.wait(lock);
       }
     }
   }

@@ -1,12 +1,11 @@
 /** Time limits and capacity limits for the leader of a shard. */
 export interface ShardHostOptions {
-  /**
-   * Maximum time for which an older transaction waits for locks of a younger one. After this time, the older transaction fails with a
-   * conflict and its client must run it again.
-   */
+  /** Maximum time for which a write waits for locked keys. After this time, a transaction fails with a conflict. */
   readonly lockWaitUs: number;
   /** Maximum time for which a read waits for unfinished writes. Must be shorter than a client's timeout for one node. */
   readonly readWaitUs: number;
+  /** Maximum time for which the outcome of a transaction waits to share a log entry with another command. */
+  readonly resolveDelayUs: number;
   /** Age that a lock must have before a blocked request asks for the transaction's outcome. */
   readonly askAfterUs: number;
   /** Age of a lock after which the periodic sweep asks for the outcome of the lock's transaction, even if no request is blocked. */
@@ -26,6 +25,7 @@ export interface ShardHostOptions {
 export const DEFAULT_SHARD_OPTIONS: ShardHostOptions = {
   lockWaitUs: 1_000_000,
   readWaitUs: 1_500_000,
+  resolveDelayUs: 20_000,
   askAfterUs: 20_000,
   sweepAfterUs: 1_000_000,
   expireAfterUs: 5_000_000,

@@ -1,9 +1,11 @@
 import type { StorageRequest, StorageResponse } from '@synod/messages';
 import type { Clock, Probes } from '@synod/runtime';
 import {
+  covers,
+  isFinal,
   type PrepareOutcome,
   type Refusal,
-  type TxnAttempt,
+  type Timestamp,
   txnName,
   validate,
   waitOrDie,
@@ -11,20 +13,26 @@ import {
 } from '@synod/two-phase-commit';
 import { keyText, printableKey } from '../state/key-text';
 import type { Value } from '../state/row-codec';
-import type { ShardStateMachine } from '../state/shard-state-machine';
+import type { ShardResult, ShardStateMachine } from '../state/shard-state-machine';
+import type { Place } from './key-queues';
+import type { LazyResolves } from './lazy-resolves';
+import type { Leadership } from './leadership';
 import type { LockWaits } from './lock-waits';
 import type { ShardHostOptions } from './options';
+import { isUnchanged } from './range-validation';
 import type { Recovery } from './recovery';
-import type { Sequencer } from './sequencer';
+import { oracleBehind, type Sequencer } from './sequencer';
 
 type Prepare = StorageRequest & { kind: 'prepare' | 'commit-one-phase' };
 
-/** Handles phase 1 of transactions on the shard's leader. The state machine validates each attempt; the leader waits for locks. */
+/** Votes on transactions at the shard's leader. The state machine validates keys; the leader waits for locks and validates ranges. */
 export class ShardPrepares {
   constructor(
     private readonly state: ShardStateMachine,
+    private readonly leadership: Leadership,
     private readonly sequencer: Sequencer,
     private readonly waits: LockWaits,
+    private readonly resolves: LazyResolves,
     private readonly recovery: Recovery,
     private readonly options: ShardHostOptions,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
@@ -32,55 +40,111 @@ export class ShardPrepares {
 
   /**
    * Prepares a transaction at this shard, or commits it in one phase.
-   * @throws {SynodError} `not-leader`, `overloaded` or `unavailable` if the request had no effect; `outcome-unknown` if it may take effect
+   * @throws {SynodError} `outcome-unknown` if the request may take effect; with any other kind, this request has not committed anything
    */
   async prepare(request: Prepare): Promise<StorageResponse> {
     const work = workOf(request);
-    const giveUpUs = this.ports.clock.monotonicUs() + this.options.lockWaitUs;
-    for (;;) {
-      const outcome = this.outcomeIfLocked(work) ?? (await this.propose(request.kind, work));
-      const again = outcome.kind === 'refused' && (await this.overcome(outcome.refusal, work.attempt, giveUpUs));
-      if (!again) return responseTo(outcome);
+    const inOneEntry = request.kind === 'commit-one-phase' && request.ranges.length === 0;
+    const term = this.leadership.current();
+    const vote = await this.inTurn(request, work, () =>
+      inOneEntry ? this.commit(work, request.afterTs) : this.lock(work),
+    );
+    if (vote.kind !== 'prepared') return vote;
+    // Applying a command cannot scan. So the leader validates the ranges now, while their locks keep all writers out.
+    for (const range of request.ranges) {
+      if (await isUnchanged(this.state.rows, range)) continue;
+      this.ports.probes.sometimes('phantom-detected');
+      return conflict(`the range from ${printableKey(keyText(range.start))} has changed since it was read`);
+    }
+    this.leadership.assertStill(term);
+    if (request.kind === 'prepare') return vote;
+    return responseTo(await this.commit({ attempt: work.attempt, reads: [], writes: [] }, request.afterTs));
+  }
+
+  /** Calls `propose` as soon as neither a lock nor an older write blocks the attempt. Votes no if the attempt may not wait. */
+  private async inTurn(
+    request: Prepare,
+    work: Work<Value>,
+    propose: () => Promise<PrepareOutcome>,
+  ): Promise<StorageResponse> {
+    const { clock, probes } = this.ports;
+    const { queues } = this.waits;
+    const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
+    const place = this.placeOf(work);
+    try {
+      for (;;) {
+        // A refusal or a repeat is answered from the applied state, without a log entry.
+        const known = validate(this.state.rows, work);
+        const ahead = known === undefined ? queues.ahead(place) : undefined;
+        if (ahead !== undefined) {
+          if (!request.alone || clock.monotonicUs() >= giveUpUs)
+            return conflict(`an older write waits for key ${printableKey(ahead.key)}`);
+          probes.sometimes('queued-behind-older');
+          queues.enter(place);
+          await this.waits.sleep(ahead.place);
+          continue;
+        }
+        const outcome = known ?? (await propose());
+        if (outcome.kind !== 'refused' || clock.monotonicUs() >= giveUpUs) return responseTo(outcome);
+        if (!(await this.overcome(outcome.refusal, request, place))) return responseTo(outcome);
+      }
+    } finally {
+      queues.leave(place);
     }
   }
 
-  /** Answers without a log entry if one of the keys is already locked. Returns undefined otherwise. */
-  private outcomeIfLocked(work: Work<Value>): PrepareOutcome | undefined {
-    const { locks, rows } = this.state;
-    const locked =
-      work.writes.some(({ key }) => locks.blocksWrite(key) !== undefined) ||
-      work.reads.some(({ key }) => locks.intent(key) !== undefined);
-    return locked ? validate(rows, work) : undefined;
+  private placeOf({ attempt, reads, writes, ranges = [] }: Work<Value>): Place {
+    const keys = [...reads, ...writes].map(({ key }) => key);
+    const scanned = ranges.flatMap((range) => this.waits.queues.keys().filter((key) => covers(range, key)));
+    return { priority: attempt.priority, keys: keys.concat(scanned) };
   }
 
-  private async propose(kind: Prepare['kind'], work: Work<Value>): Promise<PrepareOutcome> {
+  /** Logs the locks of an attempt. Needs neither a timestamp nor a latch, because the commit timestamp is requested after the vote. */
+  private async lock(work: Work<Value>): Promise<PrepareOutcome> {
+    return outcomeIn(await this.leadership.propose({ kind: 'prepare', work }));
+  }
+
+  private async commit(work: Work<Value>, afterTs: Timestamp): Promise<PrepareOutcome> {
     const result = await this.sequencer.submit({
       keys: work.writes.map(({ key }) => key),
       timestampCount: 1,
       bytes: bytesOf(work),
-      stamp: (ts) => (kind === 'prepare' ? { kind, work, prepTs: ts } : { kind, work, commitTs: ts }),
+      stamp: (commitTs) => {
+        if (commitTs <= afterTs) throw oracleBehind(afterTs); // Invariant `commit-ts-after-votes`.
+        return { kind: 'commit-one-phase', work, commitTs };
+      },
     });
-    if (result.kind === 'prepared' || result.kind === 'decided' || result.kind === 'refused') return result;
-    throw new Error(`a ${kind} was answered as ${result.kind}`);
+    return outcomeIn(result);
   }
 
   /**
-   * Tries to remove the cause of a refusal. An attempt waits for the locks of younger transactions only (wait-die).
+   * Tries to remove the cause of a refusal. An attempt with locks at other shards never waits for an older, undecided one (wait-die).
    * @returns whether the attempt should be tried again
    */
-  private async overcome(refusal: Refusal, attempt: TxnAttempt, giveUpUs: number): Promise<boolean> {
-    if (refusal.kind === 'earlier-attempt') return this.recovery.supersede(refusal.earlier);
-    if (refusal.kind !== 'locked') return false;
-    const { clock, probes } = this.ports;
-    const dies = waitOrDie(attempt, refusal.holder) === 'die';
-    if (dies || clock.monotonicUs() >= giveUpUs) {
-      probes.sometimes(dies ? 'younger-died' : 'older-waited-in-vain');
-      return false;
+  private async overcome(refusal: Refusal, { attempt, alone }: Prepare, place: Place): Promise<boolean> {
+    if (refusal.kind !== 'locked' && refusal.kind !== 'earlier-attempt') return false;
+    const holder = refusal.kind === 'locked' ? refusal.holder : refusal.earlier;
+    if (!this.resolves.releases(holder)) {
+      if (refusal.kind === 'earlier-attempt') return this.recovery.supersede(holder);
+      if (!alone) {
+        const dies = waitOrDie(attempt, holder) === 'die';
+        this.ports.probes.sometimes(dies ? 'younger-died' : 'older-waited');
+        if (dies) return false;
+      }
     }
-    probes.sometimes('older-waited');
-    await this.waits.wait(refusal.key, refusal.holder, attempt);
+    this.waits.queues.enter(place);
+    await this.waits.wait(holder);
     return true;
   }
+}
+
+function outcomeIn(result: ShardResult): PrepareOutcome {
+  if (result.kind === 'prepared' || result.kind === 'decided' || result.kind === 'refused') return result;
+  throw new Error(`a request for a vote was answered as ${result.kind}`);
+}
+
+function conflict(reason: string): StorageResponse {
+  return { kind: 'conflict', reason, final: false };
 }
 
 function bytesOf({ reads, writes }: Work<Value>): number {
@@ -88,10 +152,11 @@ function bytesOf({ reads, writes }: Work<Value>): number {
   return writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), read);
 }
 
-function workOf({ attempt, reads, writes }: Prepare): Work<Value> {
+function workOf({ attempt, reads, ranges, writes }: Prepare): Work<Value> {
   return {
     attempt,
     reads: reads.map(({ key, version }) => ({ key: keyText(key), version })),
+    ranges: ranges.map(({ start, end }) => ({ start: keyText(start), end: keyText(end) })),
     writes: writes.map(({ key, value }) => ({ key: keyText(key), value })),
   };
 }
@@ -103,7 +168,7 @@ function responseTo(outcome: PrepareOutcome): StorageResponse {
     case 'decided':
       return { kind: 'record', record: outcome.record };
     case 'refused':
-      return { kind: 'conflict', reason: reasonOf(outcome.refusal) };
+      return { kind: 'conflict', reason: reasonOf(outcome.refusal), final: isFinal(outcome.refusal) };
   }
 }
 
@@ -111,6 +176,8 @@ function reasonOf(refusal: Refusal): string {
   switch (refusal.kind) {
     case 'changed':
       return `key ${printableKey(refusal.key)} has changed since it was read`;
+    case 'unknown-version':
+      return `key ${printableKey(refusal.key)} does not have the version that was read`;
     case 'locked':
       return `key ${printableKey(refusal.key)} is held by transaction ${txnName(refusal.holder.txn)}`;
     case 'earlier-attempt':

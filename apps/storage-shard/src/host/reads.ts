@@ -108,12 +108,12 @@ export class ShardReads {
       for (let lock = this.intentAtOrBelow(key, readTs); lock !== undefined; lock = this.intentAtOrBelow(key, readTs)) {
         if (clock.monotonicUs() >= giveUpUs) throw inDoubtTooLong(key, lock);
         probes.sometimes('read-met-intent');
-        await this.waits.wait(key, lock, undefined);
+        await this.waits.wait(lock);
       }
     }
   }
 
-  /** Returns the highest prepare timestamp among the intents on these keys, or 0. Later intents will have higher timestamps. */
+  /** Returns the highest prepare timestamp among the intents on these keys, or 0. Intents after the next commit have higher timestamps. */
   private newestIntentTs(keys: readonly Key[]): Timestamp {
     let newest = 0n;
     for (const key of keys) {

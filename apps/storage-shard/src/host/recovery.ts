@@ -103,7 +103,7 @@ export class Recovery {
   }
 
   private async decide(txn: TxnHandle, proposal: Decision): Promise<Decision> {
-    const record = await this.ask(txn.anchor, { kind: 'decide', shard: txn.anchor, txn, proposal, participants: [] });
+    const record = await this.ask(txn.anchor, { kind: 'decide', shard: txn.anchor, txn, proposal });
     if (record.state === 'none') throw unexpected(txn.anchor, 'an empty record after a decision');
     return record;
   }

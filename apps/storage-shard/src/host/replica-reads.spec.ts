@@ -1,5 +1,5 @@
 import type { StorageResponse } from '@synod/messages';
-import { committed, decideOf, handleOf, onePhaseOf, prepareOf } from '../testing/requests';
+import { commitOf, handleOf, onePhaseOf, prepareOf } from '../testing/requests';
 import { ShardBench } from '../testing/shard-bench';
 import { watch } from '../testing/watch';
 
@@ -59,7 +59,7 @@ it('a leader gives neither a value nor a read index until a majority confirms it
 
 it('a follower does not return the value under the intent of a committed transaction', async () => {
   await bench.ask(prepareOf(0, { txn: 't', anchor: 1, writes: { '0/a': '2' } }));
-  await bench.ask(decideOf(handleOf('t', 1), committed(bench.clock), [0]));
+  await bench.ask(commitOf(handleOf('t', 1)));
   await expectRedirect();
   await bench.time.advance(1_000);
   expect(await atFollower()).toMatchObject({ values: ['locked'] });

@@ -132,10 +132,10 @@ export class Sequencer {
   }
 }
 
-function oracleBehind(highestTs: Timestamp): SynodError {
+export function oracleBehind(highestTs: Timestamp): SynodError {
   return new SynodError(
     'unavailable',
-    `the oracle issues timestamps below ${highestTs}, which this shard has already used; ` +
+    `the oracle issues timestamps below ${highestTs}, which a shard has already used; ` +
       'if this lasts, check the clocks of the consensus members and whether their data comes from a backup',
   );
 }

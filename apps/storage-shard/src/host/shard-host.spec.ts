@@ -2,6 +2,7 @@ import type { StorageResponse } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import {
   aborted,
+  commitOf,
   committed,
   decideOf,
   handleOf,
@@ -71,18 +72,18 @@ describe('two phases', () => {
   it('makes the writes of both shards visible at the commit timestamp', async () => {
     const bench = new ShardBench(2);
     const txn = handleOf('t', 0);
-    const yes0 = await bench.ask(prepareOf(0, { txn: 't', writes: { '0/a': 'x' } }));
-    const yes1 = await bench.ask(prepareOf(1, { txn: 't', writes: { '1/b': 'y' } }));
-    if (yes0.kind !== 'prepared' || yes1.kind !== 'prepared') throw new Error('voted no');
-    expect(yes1.prepTs).toBeGreaterThan(yes0.prepTs);
-    const outcome = committed(yes1.prepTs);
-    expect(await bench.ask(decideOf(txn, outcome, [0, 1]))).toEqual({ kind: 'record', record: outcome });
-    expect(await bench.ask(resolveOf(0, txn, outcome))).toEqual({ kind: 'resolved' });
+    expect(await bench.ask(prepareOf(1, { txn: 't', writes: { '1/b': 'y' } }))).toMatchObject({ kind: 'prepared' });
+    const before = bench.now();
+    const outcome = committed(before + 1n);
+    expect(await bench.ask(onePhaseOf(0, { txn: 't', writes: { '0/a': 'x' } }))).toEqual({
+      kind: 'record',
+      record: outcome,
+    });
     expect(await bench.ask(resolveOf(1, txn, outcome))).toEqual({ kind: 'resolved' });
     const now = bench.now();
     expect(texts(await bench.ask(readOf(0, ['0/a'], now)))).toEqual(['x']);
     expect(texts(await bench.ask(readOf(1, ['1/b'], now)))).toEqual(['y']);
-    expect(texts(await bench.ask(readOf(1, ['1/b'], yes1.prepTs - 1n)))).toEqual([undefined]);
+    expect(texts(await bench.ask(readOf(1, ['1/b'], before)))).toEqual([undefined]);
   });
 
   it('gives a repeated prepare the first timestamp, and a late one the record', async () => {
@@ -97,8 +98,8 @@ describe('two phases', () => {
   it('resolves the anchor with its own decision: no second log entry', async () => {
     const bench = new ShardBench(1);
     await bench.ask(prepareOf(0, { txn: 't', writes: { '0/a': 'x' } }));
-    const outcome = committed(bench.now());
-    await bench.ask(decideOf(handleOf('t', 0), outcome, [0]));
+    await bench.ask(commitOf(handleOf('t', 0)));
+    const outcome = committed(bench.clock);
     const entries = bench.group(0).log.length;
     expect(await bench.ask(resolveOf(0, handleOf('t', 0), outcome))).toEqual({ kind: 'resolved' });
     expect(bench.group(0).log).toHaveLength(entries);
@@ -134,6 +135,7 @@ describe('a reader', () => {
   it('does not wait for shared locks, other keys, or writers above its timestamp', async () => {
     const bench = new ShardBench(1);
     const early = bench.now();
+    await bench.ask(onePhaseOf(0, { txn: 'u', writes: { '0/later': 'x' } }));
     await bench.ask(prepareOf(0, { txn: 't', reads: { '0/r': 0n }, writes: { '0/a': 'x' } }));
     expect(texts(await bench.ask(readOf(0, ['0/r', '0/other'], bench.now())))).toEqual([undefined, undefined]);
     expect(texts(await bench.ask(readOf(0, ['0/a'], early)))).toEqual([undefined]);
@@ -144,11 +146,13 @@ describe('a reader', () => {
     const bench = new ShardBench(2);
     const txn = handleOf('t', 0);
     await bench.ask(prepareOf(1, { txn: 't', writes: { '1/a': 'x' } }));
-    const commitTs = bench.now();
+    bench.oracleHeld = true;
+    void bench.send(commitOf(txn));
+    await bench.time.settle();
     const read = watch(bench.send(readOf(1, ['1/a'], bench.now())));
     await bench.time.advance(100_000);
     expect(read.done).toBe(false);
-    await bench.ask(decideOf(txn, committed(commitTs)));
+    bench.releaseOracle();
     await bench.time.advance(SECOND_US);
     expect(texts(read.value as StorageResponse)).toEqual(['x']);
     expect(bench.routed.map(({ kind }) => kind)).toContain('status');
@@ -220,11 +224,13 @@ describe('a scan', () => {
     const bench = await filled();
     const txn = handleOf('t', 1);
     await bench.ask(prepareOf(0, { txn: 't', anchor: 1, writes: { '0/bb': 'new' } }));
-    const commitTs = bench.now();
+    bench.oracleHeld = true;
+    void bench.send(commitOf(txn));
+    await bench.time.settle();
     const scan = watch(bench.send(scanOf(0, '0/', '00', bench.now())));
     await bench.time.advance(50_000);
     expect(scan.done).toBe(false);
-    await bench.ask(decideOf(txn, committed(commitTs)));
+    bench.releaseOracle();
     await bench.time.advance(SECOND_US);
     const { rows } = scan.value as StorageResponse & { kind: 'scan' };
     expect(rows.map(({ key }) => key.toString())).toEqual(['0/a', '0/b', '0/bb', '0/c', '0/d']);
@@ -307,8 +313,8 @@ describe('conflicts', () => {
   it('answers the next attempt with the commit of the earlier one, if that is what the record says', async () => {
     const bench = new ShardBench(2);
     await bench.ask(prepareOf(1, { txn: 't', writes: { '1/a': 'x' } }));
-    const outcome = committed(bench.now());
-    await bench.ask(decideOf(handleOf('t', 0), outcome));
+    await bench.ask(commitOf(handleOf('t', 0)));
+    const outcome = committed(bench.clock);
     const next = await bench.ask(prepareOf(1, { txn: 't', attempt: 2, writes: { '1/a': 'y' } }));
     expect(next).toEqual({ kind: 'record', record: outcome });
     expect(texts(await bench.ask(readOf(1, ['1/a'], bench.now())))).toEqual(['x']);
@@ -322,7 +328,7 @@ describe('a coordinator that died', () => {
     await bench.time.advance(5 * SECOND_US);
     expect(texts(await bench.ask(readOf(1, ['1/a'], bench.now())))).toEqual([undefined]);
     // The coordinator tries to commit after the transaction was aborted. The abort stays valid.
-    expect(await bench.ask(decideOf(handleOf('t', 0), committed(bench.now())))).toEqual({
+    expect(await bench.ask(commitOf(handleOf('t', 0)))).toEqual({
       kind: 'record',
       record: aborted(),
     });
@@ -344,7 +350,7 @@ describe('a coordinator that died', () => {
   it('that had decided is finished with its own decision, soon, and at the next leader', async () => {
     const bench = new ShardBench(2);
     await bench.ask(prepareOf(1, { txn: 't', writes: { '1/a': 'x' } }));
-    await bench.ask(decideOf(handleOf('t', 0), committed(bench.now())));
+    await bench.ask(commitOf(handleOf('t', 0)));
     bench.group(1).depose();
     bench.group(1).appoint('s2');
     expect(bench.successor(1).inDoubtCount).toBe(1);
@@ -485,6 +491,11 @@ describe('bounds', () => {
       'a decision away from the anchor',
       () => ({ ...decideOf(handleOf('t', 1), aborted()), shard: 0 }),
       'txn.anchor is 1',
+    ],
+    [
+      'a commit that a coordinator has decided',
+      () => decideOf(handleOf('t', 0), committed(5n)),
+      'proposal is a commit',
     ],
     ['a crooked transaction id', () => decideOf({ id: 'T', anchor: 0 }, aborted()), 'txn.id'],
     ['attempt 0', () => prepareOf(0, { txn: 't', attempt: 0, writes: { '0/a': 'x' } }), 'attempt.attempt is 0'],

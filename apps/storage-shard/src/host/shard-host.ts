@@ -18,6 +18,7 @@ import type { Decision, ShardId, TxnHandle } from '@synod/two-phase-commit';
 import { printableKey, keyText } from '../state/key-text';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
 import { InDoubt } from './in-doubt';
+import { LazyResolves } from './lazy-resolves';
 import { Leadership } from './leadership';
 import { LockWaits } from './lock-waits';
 import { ShardMutations } from './mutations';
@@ -50,6 +51,7 @@ export class ShardHost {
   private readonly sequencer: Sequencer;
   private readonly inDoubt: InDoubt;
   private readonly recovery: Recovery;
+  private readonly resolves: LazyResolves;
   private readonly waits: LockWaits;
   private readonly reads: ShardReads;
   private readonly mutations: ShardMutations;
@@ -60,17 +62,18 @@ export class ShardHost {
     const { shard, ports, router, timestamps, addressOf } = parts;
     this.options = { ...DEFAULT_SHARD_OPTIONS, ...parts.options };
     this.stateMachine = new ShardStateMachine(shard, (event) => this.locksChanged(event));
-    this.leadership = new Leadership(`shard ${shard}`, addressOf);
+    this.leadership = new Leadership(`shard ${shard}`, addressOf, () => this.resolves.flush());
     this.inDoubt = new InDoubt(ports.clock);
     const { stateMachine: state, leadership, inDoubt, options } = this;
     this.sequencer = new Sequencer(leadership, timestamps, ports);
     this.recovery = new Recovery(leadership, inDoubt, router, options, ports);
-    this.waits = new LockWaits(state.locks, leadership, this.recovery, ports.timers, options.waitersMax);
+    this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
+    this.waits = new LockWaits(state.locks, leadership, this.recovery, this.resolves, ports.timers, options.waitersMax);
     const { sequencer, recovery, waits } = this;
     this.reads = new ShardReads(state, leadership, sequencer, waits, options, ports);
     this.replicaReads = new ReplicaReads(shard, state, leadership, router, ports);
-    this.mutations = new ShardMutations(state.locks, sequencer, waits, options, ports);
-    this.prepares = new ShardPrepares(state, sequencer, waits, recovery, options, ports);
+    this.mutations = new ShardMutations(state, sequencer, waits, options, ports);
+    this.prepares = new ShardPrepares(state, leadership, sequencer, waits, this.resolves, recovery, options, ports);
   }
 
   get leads(): boolean {
@@ -93,7 +96,8 @@ export class ShardHost {
     this.sequencer.releaseLatch();
     this.inDoubt.clear();
     if (leads) for (const { lock } of this.stateMachine.locks.all()) this.inDoubt.add(lock);
-    else this.waits.fail(this.leadership.notLeader());
+    this.waits.wakeAll();
+    this.resolves.flush();
   }
 
   /**
@@ -129,6 +133,7 @@ export class ShardHost {
       case 'commit-one-phase':
         checkTransaction(request);
         request.reads.forEach(({ key }, index) => this.checkOwn(key, 'reads', index));
+        request.ranges.forEach(({ start }, index) => this.checkOwn(start, 'ranges', index));
         request.writes.forEach(({ key }, index) => this.checkOwn(key, 'writes', index));
         if (request.kind === 'commit-one-phase') this.checkAnchor(request.attempt.txn.anchor);
         return this.admit(() => this.prepares.prepare(request));
@@ -170,12 +175,18 @@ export class ShardHost {
     }
   }
 
-  private async decide({ txn, proposal, participants }: StorageRequest & { kind: 'decide' }): Promise<StorageResponse> {
+  private async decide({ txn, proposal }: StorageRequest & { kind: 'decide' }): Promise<StorageResponse> {
     checkHandle(txn);
     this.checkAnchor(txn.anchor);
     checkAttemptNumber(proposal.attempt, 'proposal.attempt');
+    if (proposal.state === 'committed') {
+      throw new SynodError(
+        'invalid-argument',
+        'proposal is a commit: only the anchor shard commits; upgrade the coordinator',
+      );
+    }
     this.leadership.current();
-    const result = await this.leadership.propose({ kind: 'decide', txn, proposal, participants });
+    const result = await this.leadership.propose({ kind: 'decide', txn, proposal, participants: [] });
     if (result.kind !== 'record') throw new Error(`a decide was answered as ${result.kind}`);
     return result;
   }
@@ -192,7 +203,9 @@ export class ShardHost {
     checkAttemptNumber(outcome.attempt, 'outcome.attempt');
     this.leadership.current();
     if (this.alreadyEnded(txn, outcome)) return { kind: 'resolved' };
-    await this.leadership.propose({ kind: 'resolve', txn, outcome });
+    const resolved = this.resolves.resolve(txn, outcome);
+    if (!this.waits.isEmpty) this.resolves.flush();
+    await resolved;
     return { kind: 'resolved' };
   }
 
@@ -211,8 +224,8 @@ export class ShardHost {
         this.inDoubt.add(event.lock);
         return;
       case 'released':
-        this.inDoubt.remove(event.txn);
-        this.waits.wake(event.keys);
+        this.inDoubt.remove(event.lock.txn);
+        this.waits.wake(event.lock);
         return;
       default:
         unreachable(event);

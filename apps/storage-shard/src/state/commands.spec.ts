@@ -23,7 +23,10 @@ const work = fc.record({
   writes: fc.array(fc.record({ key, value }), { maxLength: 5 }),
 });
 const command: fc.Arbitrary<ShardCommand> = fc.oneof(
-  fc.record({ kind: fc.constant('prepare' as const), work, prepTs: ts }),
+  fc
+    .tuple(work, fc.array(fc.record({ start: key, end: key }), { maxLength: 2 }))
+    .map(([keys, ranges]) => ({ kind: 'prepare' as const, work: { ...keys, ranges } })),
+  fc.record({ kind: fc.constant('stamped-prepare' as const), work, prepTs: ts }),
   fc.record({ kind: fc.constant('commit-one-phase' as const), work, commitTs: ts }),
   fc.record({
     kind: fc.constant('decide' as const),
@@ -71,7 +74,7 @@ describe('commands', () => {
     });
     expect(resolve.toString('hex')).toBe('08000102030405060708090a0b0c0d0e0f000701000000020000000000000102');
     const prepare = encodeCommand({
-      kind: 'prepare',
+      kind: 'stamped-prepare',
       prepTs: 5n,
       work: {
         attempt: { txn, attempt: 1, priority: 3n },

@@ -9,11 +9,13 @@ import {
   readDecision,
   readHandle,
   readShards,
+  readSpans,
   readValue,
   writeAttempt,
   writeDecision,
   writeHandle,
   writeShards,
+  writeSpans,
   writeValue,
   type Value,
 } from './row-codec';
@@ -27,7 +29,9 @@ export type ShardCommand =
       /** Expiry threshold for idle sessions. The leader puts it into the log, so that replicas need no clock. */
       readonly sessionFloor: Timestamp;
     }
-  | { readonly kind: 'prepare'; readonly work: Work<Value>; readonly prepTs: Timestamp }
+  | { readonly kind: 'prepare'; readonly work: Work<Value> }
+  /** Prepare with a timestamp from the oracle. Only the logs of earlier releases contain this command. */
+  | { readonly kind: 'stamped-prepare'; readonly work: Work<Value>; readonly prepTs: Timestamp }
   | { readonly kind: 'commit-one-phase'; readonly work: Work<Value>; readonly commitTs: Timestamp }
   | {
       readonly kind: 'decide';
@@ -38,10 +42,14 @@ export type ShardCommand =
   | { readonly kind: 'resolve'; readonly txn: TxnHandle; readonly outcome: Decision };
 
 /** First byte of each encoded command. A number must never get a new meaning. */
-const KIND = { prepare: 5, 'commit-one-phase': 6, decide: 7, resolve: 8, mutate: 9 } as const satisfies Record<
-  ShardCommand['kind'],
-  number
->;
+const KIND = {
+  'stamped-prepare': 5,
+  'commit-one-phase': 6,
+  decide: 7,
+  resolve: 8,
+  mutate: 9,
+  prepare: 10,
+} as const satisfies Record<ShardCommand['kind'], number>;
 /** First bytes that release 0.1 used for the same commands. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
@@ -68,6 +76,10 @@ export function encodeCommand(command: ShardCommand): Buffer {
       break;
     }
     case 'prepare':
+      writeWork(to, command.work);
+      writeSpans(to, command.work.ranges ?? []);
+      break;
+    case 'stamped-prepare':
       writeWork(to.int64(command.prepTs), command.work);
       break;
     case 'commit-one-phase':
@@ -108,10 +120,12 @@ function readCommand(from: ByteReader): ShardCommand {
       for (let left = from.varint(); left > 0; left--) mutations.push(readMutation(from));
       return { kind: 'mutate', batch: { session, sequence, mutations }, firstTs, sessionFloor };
     }
+    case KIND.prepare:
+      return { kind: 'prepare', work: { ...readWork(from), ranges: readSpans(from) } };
     case UNORDERED_KIND.prepare:
-    case KIND.prepare: {
+    case KIND['stamped-prepare']: {
       const prepTs = from.int64();
-      return { kind: 'prepare', work: readWork(from), prepTs };
+      return { kind: 'stamped-prepare', work: readWork(from), prepTs };
     }
     case UNORDERED_KIND['commit-one-phase']:
     case KIND['commit-one-phase']: {

@@ -5,6 +5,7 @@ import type {
   Lock,
   ParticipantState,
   ShardId,
+  Span,
   Timestamp,
   TxnAttempt,
   TxnHandle,
@@ -29,6 +30,7 @@ export type Value = Buffer | undefined;
 /** Decision about a transaction, in the form in which the anchor shard stores it. */
 export interface StoredDecision {
   readonly record: Decision;
+  /** Unused and incomplete list, which is part of the disk format. */
   readonly participants: readonly ShardId[];
 }
 
@@ -74,6 +76,15 @@ export function writeShards(to: ByteWriter, shards: readonly ShardId[]): void {
 
 export function readShards(from: ByteReader): ShardId[] {
   return Array.from({ length: from.uint16() }, () => from.uint16());
+}
+
+export function writeSpans(to: ByteWriter, spans: readonly Span[]): void {
+  to.varint(spans.length);
+  for (const { start, end } of spans) to.blob(keyBytes(start)).blob(keyBytes(end));
+}
+
+export function readSpans(from: ByteReader): Span[] {
+  return Array.from({ length: from.varint() }, () => ({ start: keyText(from.blob()), end: keyText(from.blob()) }));
 }
 
 export function writeValue(to: ByteWriter, value: Value): void {
@@ -151,6 +162,7 @@ export function encodePrepared(state: ParticipantState & { phase: 'prepared' }):
     to.uint32(keys.length);
     for (const key of keys) to.uint16(key.length).raw(keyBytes(key));
   }
+  if (state.ranges.length > 0) writeSpans(to, state.ranges);
   return to.finish();
 }
 
@@ -158,8 +170,9 @@ export function decodePrepared(row: Uint8Array): ParticipantState & { phase: 'pr
   const from = new ByteReader(row, 'prepared participation');
   const keys = (): string[] => Array.from({ length: from.uint32() }, () => keyText(from.raw(from.uint16())));
   const state = { phase: 'prepared', lock: readLock(from), exclusive: keys(), shared: keys() } as const;
+  const ranges = from.isAtEnd ? [] : readSpans(from);
   from.end();
-  return state;
+  return { ...state, ranges };
 }
 
 export function encodeDecision(decision: Decision): Buffer {

@@ -142,6 +142,10 @@ export class ShardRows implements ShardView {
     return this.locks.intent(key);
   }
 
+  keysWithIntents(): Iterable<Key> {
+    return this.locks.keysWithIntents();
+  }
+
   sharedLocks(key: Key): readonly Lock[] {
     return this.locks.sharedLocks(key);
   }

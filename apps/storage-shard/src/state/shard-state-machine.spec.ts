@@ -49,7 +49,7 @@ describe('the state of a shard', () => {
 
   it('keeps the value under an intent until the decision, then shows it at the commit timestamp', async () => {
     const shard = new Replica(1);
-    shard.apply({ kind: 'prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 10n });
+    shard.apply({ kind: 'stamped-prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 10n });
     expect(await shard.rows.readAt(Buffer.from('a'), 99n)).toBeUndefined();
     expect(shard.rows.intent('a')).toEqual({ txn: t, attempt: 1, priority: 1n, prepTs: 10n });
     expect(shard.rows.sharedLocks('r')).toHaveLength(1);
@@ -62,19 +62,19 @@ describe('the state of a shard', () => {
 
   it('tells of locks taken and let go, after the store has them', async () => {
     const shard = new Replica(1);
-    shard.apply({ kind: 'prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 10n });
-    shard.apply({ kind: 'prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 11n });
+    shard.apply({ kind: 'stamped-prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 10n });
+    shard.apply({ kind: 'stamped-prepare', work: work(t, { r: 0n }, { a: 'x' }), prepTs: 11n });
     shard.apply({ kind: 'resolve', txn: t, outcome: aborted() });
     expect(shard.events).toEqual([
       { kind: 'prepared', lock: expect.objectContaining({ txn: t, prepTs: 10n }) as unknown },
-      { kind: 'released', txn: t, keys: ['a', 'r'] },
+      { kind: 'released', lock: shard.events[0]?.lock },
     ]);
     expect([...(await shard.rows.allPrepared())]).toEqual([]);
   });
 
   it('lists what is in doubt after a restart', async () => {
     const shard = new Replica(1);
-    shard.apply({ kind: 'prepare', work: work(t, {}, { a: 'x' }), prepTs: 10n });
+    shard.apply({ kind: 'stamped-prepare', work: work(t, {}, { a: 'x' }), prepTs: 10n });
     expect([...(await shard.rows.allPrepared())].map(({ lock, exclusive }) => [lock.txn.id, exclusive])).toEqual([
       [t.id, ['a']],
     ]);
@@ -84,7 +84,7 @@ describe('the state of a shard', () => {
     const shard = new Replica(0);
     shard.apply({ kind: 'commit-one-phase', work: work(t, {}, { a: 'x' }), commitTs: 5n });
     const u = handleOf('u', 0);
-    shard.apply({ kind: 'prepare', work: work(u, { a: 5n }, { a: undefined }), prepTs: 7n });
+    shard.apply({ kind: 'stamped-prepare', work: work(u, { a: 5n }, { a: undefined }), prepTs: 7n });
     shard.apply({ kind: 'decide', txn: u, proposal: committed(8n), participants: [0, 3] });
     expect(await shard.rows.readAt(Buffer.from('a'), 8n)).toEqual({ value: undefined, version: 8n });
     expect(shard.rows.storedDecision(u)).toEqual({ record: committed(8n), participants: [0, 3] });
@@ -187,7 +187,7 @@ class Schedule {
         // A delayed prepare message belongs to an earlier attempt.
         const attempt = stale && state.attempt > 2 ? state.attempt - 2 : state.attempt;
         const request = this.work(txn, shard, attempt);
-        const result = replica.apply({ kind: 'prepare', work: request, prepTs });
+        const result = replica.apply({ kind: 'stamped-prepare', work: request, prepTs });
         expect(textOf(result)).toBe(twin.prepare(request, prepTs));
         if (result.kind === 'prepared' && attempt === state.attempt) state.votes.set(shard, result.prepTs);
         return;

@@ -7,7 +7,6 @@ import {
   commitOnePhase,
   decide,
   type Decision,
-  type Key,
   type Lock,
   type ParticipantState,
   prepare,
@@ -40,8 +39,8 @@ export type ShardResult =
 export type LockEvent =
   /** The transaction is prepared at this shard, and its outcome is not known yet. */
   | { readonly kind: 'prepared'; readonly lock: Lock }
-  /** The transaction has ended at this shard, and its locks on these keys are released. */
-  | { readonly kind: 'released'; readonly txn: TxnHandle; readonly keys: readonly Key[] };
+  /** The transaction has ended at this shard, and its locks are released. */
+  | { readonly kind: 'released'; readonly lock: Lock };
 
 /**
  * Replicated state machine of a shard. Applies mutations and the steps of two-phase commit to the shard's rows. Results depend only on the
@@ -99,8 +98,10 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     switch (command.kind) {
       case 'mutate':
         return this.mutate(rows, command, crc32(encodedMutationsOf(bytes)));
-      case 'prepare': {
-        const { outcome, changes } = prepare(rows, command.work, command.prepTs);
+      case 'prepare':
+      case 'stamped-prepare': {
+        const prepTs = command.kind === 'prepare' ? this.highest : command.prepTs;
+        const { outcome, changes } = prepare(rows, command.work, prepTs);
         this.change(rows, changes, []);
         return outcome;
       }
@@ -142,6 +143,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       case 'mutate':
         return this.advance(command.firstTs, command.batch.mutations.length);
       case 'prepare':
+        return true;
+      case 'stamped-prepare':
         return this.advance(command.prepTs, 1);
       case 'commit-one-phase':
         return this.advance(command.commitTs, 1);
@@ -193,9 +196,6 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         case 'drop-intent':
           rows.dropIntent(change.key);
           break;
-        case 'put-shared-lock':
-        case 'drop-shared-lock':
-          break; // The row of the prepared transaction lists its shared locks.
         case 'commit-intent':
           rows.commitIntent(change.key, change.commitTs);
           break;
@@ -215,7 +215,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       this.events.push({ kind: 'prepared', lock: state.lock });
     } else if (before !== undefined) {
       this.locks.remove(before);
-      this.events.push({ kind: 'released', txn, keys: [...before.exclusive, ...before.shared] });
+      this.events.push({ kind: 'released', lock: before.lock });
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { StorageRequest } from '@synod/messages';
+import type { ReadRange, StorageRequest } from '@synod/messages';
 import type { Decision, ShardId, Timestamp, TxnHandle } from '@synod/two-phase-commit';
 
 /**
@@ -19,6 +19,8 @@ export interface TxnSketch {
   readonly anchor?: ShardId;
   readonly attempt?: number;
   readonly priority?: Timestamp;
+  readonly alone?: boolean;
+  readonly ranges?: readonly ReadRange[];
   readonly reads?: Readonly<Record<string, Timestamp>>;
   readonly writes?: Readonly<Record<string, string | undefined>>;
 }
@@ -30,6 +32,8 @@ function work(sketch: TxnSketch) {
       attempt: sketch.attempt ?? 1,
       priority: sketch.priority ?? 1n,
     },
+    alone: sketch.alone ?? false,
+    ranges: sketch.ranges ?? [],
     reads: Object.entries(sketch.reads ?? {}).map(([key, version]) => ({ key: Buffer.from(key), version })),
     writes: Object.entries(sketch.writes ?? {}).map(([key, value]) => ({
       key: Buffer.from(key),
@@ -44,15 +48,16 @@ export function prepareOf(shard: ShardId, sketch: TxnSketch): StorageRequest & {
 
 /** Returns a request to commit a transaction in one phase. The shard is also the transaction's anchor shard. */
 export function onePhaseOf(shard: ShardId, sketch: TxnSketch): StorageRequest & { kind: 'commit-one-phase' } {
-  return { kind: 'commit-one-phase', shard, ...work({ anchor: shard, ...sketch }) };
+  return { kind: 'commit-one-phase', shard, afterTs: 0n, ...work({ anchor: shard, ...sketch }) };
 }
 
-export function decideOf(
-  txn: TxnHandle,
-  proposal: Decision,
-  participants: readonly ShardId[] = [],
-): StorageRequest & { kind: 'decide' } {
-  return { kind: 'decide', shard: txn.anchor, txn, proposal, participants };
+/** Returns the request that commits a prepared transaction at its anchor shard, where the transaction has no further keys. */
+export function commitOf(txn: TxnHandle): StorageRequest {
+  return { ...onePhaseOf(txn.anchor, { txn: '' }), attempt: { txn, attempt: 1, priority: 1n } };
+}
+
+export function decideOf(txn: TxnHandle, proposal: Decision): StorageRequest & { kind: 'decide' } {
+  return { kind: 'decide', shard: txn.anchor, txn, proposal };
 }
 
 export function resolveOf(shard: ShardId, txn: TxnHandle, outcome: Decision): StorageRequest & { kind: 'resolve' } {

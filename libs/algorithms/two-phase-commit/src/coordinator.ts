@@ -5,8 +5,8 @@ import type { ShardId, Timestamp, TxnHandle } from './types';
 export type Vote =
   /** Yes vote. It is durable, and from now on the participant cannot abort without the coordinator's decision. */
   | { readonly kind: 'yes'; readonly prepTs: Timestamp }
-  /** Vote against the commit. The usual reason is a conflict with another transaction. */
-  | { readonly kind: 'no'; readonly reason: string }
+  /** Vote against the commit. If `final` is true, the shard holds no locks of the attempt and will never vote yes. */
+  | { readonly kind: 'no'; readonly reason: string; readonly final: boolean }
   /** The shard already has a commit or abort decision for the transaction. Also returned after a successful `commit-one-phase`. */
   | { readonly kind: 'decided'; readonly record: Decision }
   /** The participant did not answer. It may still have prepared or even committed the transaction. */
@@ -38,9 +38,10 @@ export type Reply =
 export type CoordinatorEffect =
   /** Phase 1: asks a shard to prepare the transaction. */
   | { readonly kind: 'prepare'; readonly shard: ShardId }
-  | { readonly kind: 'commit-one-phase'; readonly shard: ShardId }
-  /** Asks the anchor shard to set the decision record, unless it is already set. */
-  | { readonly kind: 'decide'; readonly proposal: Decision; readonly participants: readonly ShardId[] }
+  /** Asks the anchor shard to vote and to decide in one step. The commit timestamp must be higher than `afterTs`. */
+  | { readonly kind: 'commit-one-phase'; readonly shard: ShardId; readonly afterTs: Timestamp }
+  /** Asks the anchor shard to record an abort, unless the attempt is already decided. */
+  | { readonly kind: 'decide'; readonly proposal: Decision }
   /** Sends the result to the client. Each attempt has exactly one reply. */
   | { readonly kind: 'reply'; readonly reply: Reply }
   /** Phase 2: sends the outcome to a shard, which then resolves its locks. */
@@ -82,13 +83,14 @@ const ABORTED_BY_RECOVERY: Cause = {
 /**
  * Coordinator of one commit attempt.
  * Source: Gray, "Notes on Data Base Operating Systems", 1978 (two-phase commit); Mohan, Lindsay & Obermarck, TODS 1986 (presumed abort).
+ * The anchor shard votes last and decides: Samaras et al., "Two-Phase Commit Optimizations", ICDE 1993 (last agent).
  * Differs from the papers: the coordinator does not store the decision. The anchor shard of the transaction stores the decision. So the
  * coordinator may crash at any time, and several coordinators may run the same attempt.
  */
 export class Coordinator {
   private state: State = { phase: 'idle' };
-  /** Shards that voted no. They hold no locks of this attempt, so phase 2 skips them. */
-  private readonly votedNo = new Set<ShardId>();
+  /** Participants other than the anchor shard. */
+  private readonly others: readonly ShardId[];
   private replied = false;
   private retries = 0;
 
@@ -99,7 +101,9 @@ export class Coordinator {
   constructor(
     private readonly work: CommitAttempt,
     private readonly retriesMax: number,
-  ) {}
+  ) {
+    this.others = work.participants.filter((shard) => shard !== work.txn.anchor);
+  }
 
   get phase(): State['phase'] {
     return this.state.phase;
@@ -129,25 +133,23 @@ export class Coordinator {
   private start(): CoordinatorEffect[] {
     if (this.state.phase !== 'idle') return [];
     this.state = { phase: 'preparing', votes: new Map() };
-    const kind = this.onePhase ? 'commit-one-phase' : 'prepare';
-    return this.work.participants.map((shard) => ({ kind, shard }));
-  }
-
-  /** Whether the transaction can commit in one phase. This is possible if the anchor shard is the only participant. */
-  private get onePhase(): boolean {
-    const { participants, txn } = this.work;
-    return participants.length === 1 && participants[0] === txn.anchor;
+    if (this.others.length === 0) return this.count(this.state.votes);
+    return this.others.map((shard) => ({ kind: 'prepare', shard }));
   }
 
   private voted(shard: ShardId, vote: Vote): CoordinatorEffect[] {
     if (this.state.phase !== 'preparing') return []; // The vote is over, by an earlier no or by a timeout.
     switch (vote.kind) {
       case 'yes':
+        if (this.state.votes.has(shard)) return [];
         this.state.votes.set(shard, vote.prepTs);
         return this.count(this.state.votes);
-      case 'no':
-        this.votedNo.add(shard);
-        return this.abort({ conflict: true, reason: vote.reason });
+      case 'no': {
+        const cause = { conflict: true, reason: vote.reason };
+        if (!vote.final) return this.abort(cause);
+        const holders = this.others.filter((other) => other !== shard);
+        return this.finish({ state: 'aborted', attempt: this.work.attempt }, cause, holders);
+      }
       case 'unreachable':
         // The shard may have committed the transaction in one phase. So the coordinator only proposes an abort, and the decision record
         // shows the outcome.
@@ -158,20 +160,16 @@ export class Coordinator {
   }
 
   private count(votes: ReadonlyMap<ShardId, Timestamp>): CoordinatorEffect[] {
-    const { participants, attempt } = this.work;
-    if (!participants.every((shard) => votes.has(shard))) return []; // Invariant `commit-needs-every-vote`.
-    const commitTs = [...votes.values()].reduce((a, b) => (a > b ? a : b)); // Invariant `commit-ts-is-max-prep-ts`.
-    return this.decide({ state: 'committed', attempt, commitTs }, ABORTED_BY_RECOVERY);
+    if (!this.others.every((shard) => votes.has(shard))) return []; // Invariant `commit-needs-every-vote`.
+    const afterTs = [...votes.values()].reduce((a, b) => (a > b ? a : b), 0n);
+    return [{ kind: 'commit-one-phase', shard: this.work.txn.anchor, afterTs }];
   }
 
+  /** Proposes an abort to the anchor shard. The proposal loses if another coordinator has already committed the attempt. */
   private abort(cause: Cause): CoordinatorEffect[] {
-    return this.decide({ state: 'aborted', attempt: this.work.attempt }, cause);
-  }
-
-  /** Proposes a decision to the anchor shard. Even an abort needs this step, because another coordinator may already have committed the attempt. */
-  private decide(proposal: Decision, cause: Cause): CoordinatorEffect[] {
+    const proposal: Decision = { state: 'aborted', attempt: this.work.attempt };
     this.state = { phase: 'deciding', proposal, cause, failed: false };
-    return [{ kind: 'decide', proposal, participants: this.work.participants }];
+    return [{ kind: 'decide', proposal }];
   }
 
   private decided(record: Decision): CoordinatorEffect[] {
@@ -179,11 +177,10 @@ export class Coordinator {
     return this.finish(record, this.state.cause);
   }
 
-  /** Sends the recorded outcome to the client and to every shard that may hold locks. */
-  private finish(outcome: Decision, cause: Cause): CoordinatorEffect[] {
+  /** Sends the outcome to the client and to every shard that may hold locks. */
+  private finish(outcome: Decision, cause: Cause, holders = this.others): CoordinatorEffect[] {
     if (outcomeOf(this.work.attempt, outcome) === 'undecided') return []; // The record is about an earlier attempt.
     const effects = this.reply({ kind: 'outcome', outcome, ...causeOf(outcome, cause) });
-    const holders = this.onePhase ? [] : this.work.participants.filter((shard) => !this.votedNo.has(shard));
     this.retries = 0;
     this.state = { phase: 'resolving', outcome, waiting: new Set(holders), failed: new Set() };
     for (const shard of holders) effects.push({ kind: 'resolve', shard, outcome });
@@ -231,7 +228,7 @@ export class Coordinator {
       case 'deciding': {
         if (!this.state.failed) return [];
         this.state = { ...this.state, failed: false };
-        return [{ kind: 'decide', proposal: this.state.proposal, participants: this.work.participants }];
+        return [{ kind: 'decide', proposal: this.state.proposal }];
       }
       case 'resolving':
         return this.resolveAgain(this.state);

@@ -1,9 +1,11 @@
 // Basic types: timestamps, keys, shards and transactions.
 export {
+  covers,
   sameTxn,
   txnName,
   type Key,
   type ShardId,
+  type Span,
   type Timestamp,
   type TxnAttempt,
   type TxnHandle,
@@ -24,6 +26,7 @@ export { WORKING, type Change, type Lock, type ParticipantState, type ShardView 
 export {
   commitOnePhase,
   decide,
+  isFinal,
   validate,
   prepare,
   resolve,

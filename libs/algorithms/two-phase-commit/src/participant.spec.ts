@@ -103,10 +103,12 @@ describe('on prepare, a participant', () => {
     expect(shard.prepare(work('t', { writes: { a: 'x' } }), 21n)).toMatchObject({ kind: 'refused' });
   });
 
-  it('throws if the timestamp was taken before the locks', () => {
+  it('throws if the commit timestamp was taken before the locks', () => {
     const shard = new MemoryShard(ANCHOR);
     shard.commitOnePhase(work('u', { writes: { a: 'x' } }), 20n);
-    expect(() => shard.prepare(work('t', { reads: { a: 20n }, writes: { a: 'y' } }), 15n)).toThrow(InvariantViolation);
+    expect(() => shard.commitOnePhase(work('t', { reads: { a: 20n }, writes: { a: 'y' } }), 15n)).toThrow(
+      InvariantViolation,
+    );
   });
 });
 
@@ -130,12 +132,12 @@ describe('a one-phase commit', () => {
     expect(shard.versions('a')).toEqual([]);
   });
 
-  it('does not commit an attempt that has already prepared in two phases', () => {
+  it('releases the locks of an attempt that has prepared first', () => {
     const shard = new MemoryShard(ANCHOR);
     const t = work('t', { writes: { a: 'x' } });
     shard.prepare(t, 10n);
-    expect(shard.commitOnePhase(t, 11n)).toMatchObject({ kind: 'refused' });
-    expect(shard.intent('a')?.prepTs).toBe(10n);
+    expect(shard.commitOnePhase(t, 11n)).toEqual({ kind: 'decided', record: committed(1, 11n) });
+    expect([shard.quiet, shard.newestVersion('a')]).toEqual([true, 11n]);
   });
 
   it('respects the locks of other transactions', () => {
@@ -158,7 +160,7 @@ describe('on decide, the anchor', () => {
     const shard = new MemoryShard(ANCHOR);
     expect(() => shard.decide(handle('t'), committed(1, 12n), [ANCHOR, 1])).toThrow('commit-needs-every-vote');
     shard.prepare(work('t', { writes: { a: 'x' } }), 10n);
-    expect(() => shard.decide(handle('t'), committed(1, 9n), [ANCHOR, 1])).toThrow('commit-ts-is-max-prep-ts');
+    expect(() => shard.decide(handle('t'), committed(1, 9n), [ANCHOR, 1])).toThrow('commit-ts-after-votes');
   });
 
   it('throws if it is not the anchor of the transaction', () => {

@@ -1,7 +1,17 @@
 import { invariant } from '@synod/invariant';
 import { compareAndSet, outcomeOf, sameDecision, type Decision } from './decision';
 import type { Change, Lock, ParticipantState, ShardView } from './shard-view';
-import { sameTxn, txnName, type Key, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from './types';
+import {
+  covers,
+  sameTxn,
+  txnName,
+  type Key,
+  type ShardId,
+  type Span,
+  type Timestamp,
+  type TxnAttempt,
+  type TxnHandle,
+} from './types';
 
 /** Keys that a commit attempt reads and writes on one shard. */
 export interface Work<V> {
@@ -9,17 +19,29 @@ export interface Work<V> {
   /** Keys that the transaction has read. `version` is the commit timestamp of the write that the transaction saw, or 0 if there was none. */
   readonly reads: readonly { readonly key: Key; readonly version: Timestamp }[];
   readonly writes: readonly { readonly key: Key; readonly value: V }[];
+  /** Ranges that the transaction has scanned. `prepare` locks the ranges, and the leader validates their rows afterwards. */
+  readonly ranges?: readonly Span[];
 }
 
 /** Reason why a shard votes no. The refused request changes nothing on the shard. */
 export type Refusal =
   /** The version that the transaction has read is no longer the newest. The client must run the transaction again. */
   | { readonly kind: 'changed'; readonly key: Key }
+  /** The transaction has read a version that this replica has not applied. */
+  | { readonly kind: 'unknown-version'; readonly key: Key }
   | { readonly kind: 'locked'; readonly key: Key; readonly holder: Lock }
   /** An earlier attempt of the same transaction is still in doubt at this shard. It might commit, so its outcome must be decided first. */
   | { readonly kind: 'earlier-attempt'; readonly earlier: Lock }
   /** A later attempt of the same transaction has already prepared at this shard. */
   | { readonly kind: 'stale-attempt'; readonly attempt: number };
+
+/**
+ * Reports whether the shard will refuse every other copy of the request too. The attempt can then never commit, so its abort needs no log
+ * entry (invariant `unlogged-refusal-is-final`). A lock can go away, but an overwritten version never becomes the newest again.
+ */
+export function isFinal(refusal: Refusal): boolean {
+  return refusal.kind === 'changed';
+}
 
 export type PrepareOutcome =
   | { readonly kind: 'prepared'; readonly prepTs: Timestamp }
@@ -62,17 +84,20 @@ function ownState(view: ShardView, { txn, attempt }: TxnAttempt): PrepareOutcome
 }
 
 /** Checks whether the attempt conflicts with other transactions. */
-function conflict<V>(view: ShardView, { attempt, reads, writes }: Work<V>): PrepareOutcome | undefined {
+function conflict<V>(view: ShardView, { attempt, reads, writes, ranges = [] }: Work<V>): PrepareOutcome | undefined {
   for (const { key, version } of reads) {
     // Read validation: the version that the transaction has read must still be the newest (Kung & Robinson, "On Optimistic Methods for
     // Concurrency Control", TODS 1981).
-    if (view.newestVersion(key) !== version) return refused({ kind: 'changed', key });
+    const newest = view.newestVersion(key);
+    if (newest > version) return refused({ kind: 'changed', key });
+    if (newest < version) return refused({ kind: 'unknown-version', key });
   }
   for (const { key } of writes) {
     const holder = otherThan(attempt, [view.intent(key), ...view.sharedLocks(key)]);
     if (holder !== undefined) return refused({ kind: 'locked', key, holder });
   }
-  for (const { key } of reads) {
+  const scanned = ranges.flatMap((range) => [...view.keysWithIntents()].filter((key) => covers(range, key)));
+  for (const key of [...reads.map(({ key }) => key), ...scanned]) {
     const holder = otherThan(attempt, [view.intent(key)]);
     if (holder !== undefined) return refused({ kind: 'locked', key, holder });
   }
@@ -90,38 +115,39 @@ function refused(refusal: Refusal): PrepareOutcome {
 /**
  * Phase 1 at one shard. A yes vote puts intents on the written keys, and shared locks on keys that were only read. Every replica calls this
  * function when it applies the log entry. After a yes vote, a repeated request gets the same answer.
- * @param prepTs timestamp from the oracle; the leader must lock the keys in memory before it requests the timestamp
+ * @param prepTs lower bound for the commit timestamp: the highest timestamp that the shard has applied
  */
 export function prepare<V>(view: ShardView, work: Work<V>, prepTs: Timestamp): Transition<PrepareOutcome, V> {
   const found = validate(view, work);
   if (found !== undefined) return { outcome: found, changes: [] };
-  assertAfterLocks(work, prepTs);
   const { exclusive, shared } = lockSet(work);
   const lock: Lock = { ...work.attempt, prepTs };
   const changes: Change<V>[] = [
-    { kind: 'participation', txn: lock.txn, state: { phase: 'prepared', lock, exclusive, shared } },
+    {
+      kind: 'participation',
+      txn: lock.txn,
+      state: { phase: 'prepared', lock, exclusive, shared, ranges: work.ranges ?? [] },
+    },
   ];
   for (const { key, value } of work.writes) changes.push({ kind: 'put-intent', key, lock, value });
-  for (const key of shared) changes.push({ kind: 'put-shared-lock', key, lock });
   return { outcome: { kind: 'prepared', prepTs }, changes };
 }
 
 /**
- * Commits a transaction whose only participant is its anchor shard. One log entry writes both the new versions and the decision record. A
- * repeated request finds the record and gets the same commit timestamp.
+ * Commits a transaction at its anchor shard. All other participants must have voted yes. One log entry validates the anchor's reads, writes
+ * its versions and sets the decision record. A repeated request finds the record and gets the same commit timestamp.
+ * @param commitTs timestamp from the oracle; the leader must latch the written keys before it requests the timestamp
  */
 export function commitOnePhase<V>(view: ShardView, work: Work<V>, commitTs: Timestamp): Transition<PrepareOutcome, V> {
   const found = validate(view, work);
-  if (found?.kind === 'prepared') {
-    // Another coordinator has already started to commit this attempt in two phases. A one-phase commit is no longer allowed.
-    return { outcome: refused({ kind: 'stale-attempt', attempt: work.attempt.attempt }), changes: [] };
-  }
-  if (found !== undefined) return { outcome: found, changes: [] };
+  if (found !== undefined && found.kind !== 'prepared') return { outcome: found, changes: [] };
   assertAfterLocks(work, commitTs);
   const { txn, attempt } = work.attempt;
   const record = compareAndSet(view.decision(txn), { state: 'committed', attempt, commitTs });
   const changes: Change<V>[] = [{ kind: 'decision', txn, record }];
-  for (const { key, value } of work.writes) changes.push({ kind: 'put-version', key, commitTs, value });
+  // An anchor with scanned ranges has prepared first, so its writes are intents.
+  if (found?.kind === 'prepared') changes.push(...resolve<V>(view, txn, record));
+  else for (const { key, value } of work.writes) changes.push({ kind: 'put-version', key, commitTs, value });
   return { outcome: { kind: 'decided', record }, changes };
 }
 
@@ -142,7 +168,8 @@ function assertAfterLocks<V>({ attempt, reads }: Work<V>, ts: Timestamp): void {
 /**
  * Records a commit or abort decision at the transaction's anchor shard, unless a decision already exists. Then applies the recorded
  * decision to the transaction's locks on that shard.
- * @param participants all shards that voted; can be empty for an abort
+ * @param proposal an abort; only the logs of earlier releases contain commits
+ * @param participants all shards that voted; empty for an abort
  */
 export function decide<V>(
   view: ShardView,
@@ -171,11 +198,7 @@ export function decide<V>(
 function assertVoted(state: ParticipantState, { attempt, commitTs }: Decision & { state: 'committed' }): void {
   const voted = state.phase === 'prepared' && state.lock.attempt === attempt;
   invariant(voted, 'commit-needs-every-vote', () => `attempt ${attempt} commits, but its anchor is ${state.phase}`);
-  invariant(
-    state.lock.prepTs <= commitTs,
-    'commit-ts-is-max-prep-ts',
-    () => `${commitTs} is below ${state.lock.prepTs}`,
-  );
+  invariant(state.lock.prepTs <= commitTs, 'commit-ts-after-votes', () => `${commitTs} is below ${state.lock.prepTs}`);
 }
 
 /**
@@ -217,7 +240,6 @@ function resolvePrepared<V>(state: ParticipantState & { phase: 'prepared' }, out
   } else {
     for (const key of state.exclusive) changes.push({ kind: 'drop-intent', key });
   }
-  for (const key of state.shared) changes.push({ kind: 'drop-shared-lock', key, txn });
   return changes;
 }
 

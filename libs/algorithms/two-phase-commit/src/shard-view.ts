@@ -1,5 +1,5 @@
 import type { Decision, DecisionRecord } from './decision';
-import type { Key, Timestamp, TxnAttempt, TxnHandle } from './types';
+import type { Key, Span, Timestamp, TxnAttempt, TxnHandle } from './types';
 
 /** Lock that a prepared attempt holds on a key. If the attempt commits, its commit timestamp is `prepTs` or later. */
 export interface Lock extends TxnAttempt {
@@ -26,6 +26,8 @@ export type ParticipantState =
       readonly exclusive: readonly Key[];
       /** Keys that the attempt only reads. They have shared locks. */
       readonly shared: readonly Key[];
+      /** Ranges that the attempt has scanned. Every key in a range has a shared lock, even a key that does not exist. */
+      readonly ranges: readonly Span[];
     }
   | { readonly phase: 'committed'; readonly attempt: number; readonly commitTs: Timestamp }
   /** The attempt is aborted. The shard also rejects late prepare requests of this attempt and of earlier ones. */
@@ -41,6 +43,8 @@ export interface ShardView {
   /** Returns the commit timestamp of a key's newest version, or 0 if the key has no version. A deletion also counts as a version. */
   newestVersion(key: Key): Timestamp;
   intent(key: Key): Lock | undefined;
+  keysWithIntents(): Iterable<Key>;
+  /** Returns the locks of all attempts that have read the key or have scanned a range around the key. */
   sharedLocks(key: Key): readonly Lock[];
 }
 
@@ -49,9 +53,7 @@ export type Change<V> =
   | { readonly kind: 'participation'; readonly txn: TxnHandle; readonly state: ParticipantState }
   | { readonly kind: 'decision'; readonly txn: TxnHandle; readonly record: Decision }
   | { readonly kind: 'put-intent'; readonly key: Key; readonly lock: Lock; readonly value: V }
-  | { readonly kind: 'put-shared-lock'; readonly key: Key; readonly lock: Lock }
   | { readonly kind: 'drop-intent'; readonly key: Key }
-  | { readonly kind: 'drop-shared-lock'; readonly key: Key; readonly txn: TxnHandle }
   /** Turns an intent into a committed version. */
   | { readonly kind: 'commit-intent'; readonly key: Key; readonly commitTs: Timestamp }
   | { readonly kind: 'put-version'; readonly key: Key; readonly commitTs: Timestamp; readonly value: V };

@@ -13,6 +13,16 @@ export type ShardId = number;
 /** Key, encoded as a string. Distinct keys must have distinct encodings. */
 export type Key = string;
 
+/** Range of keys from `start` up to, but not including, `end`. */
+export interface Span {
+  readonly start: Key;
+  readonly end: Key;
+}
+
+export function covers({ start, end }: Span, key: Key): boolean {
+  return start <= key && key < end;
+}
+
 /** Full name of a transaction: `txn_id@anchor`. Every intent, lock, record and request contains it. */
 export interface TxnHandle {
   readonly id: TxnId;

@@ -2,8 +2,7 @@ import {
   coordinatorProtocol,
   type CoordinatorRequest,
   type CoordinatorResponse,
-  type ReadVersion,
-  type Write,
+  type Footprint,
 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { Decision, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
@@ -41,14 +40,9 @@ export class Committer {
    * @throws {SynodError} `outcome-unknown` if the attempt may have committed; the caller must then ask for the result with `outcome`. Any
    * other error means that the commit did not start.
    */
-  commit(
-    attempt: TxnAttempt,
-    reads: readonly ReadVersion[],
-    writes: readonly Write[],
-    timeoutUs: number,
-  ): Promise<AttemptOutcome> {
+  commit(attempt: TxnAttempt, footprint: Footprint, timeoutUs: number): Promise<AttemptOutcome> {
     const options = { timeoutUs, tryTimeoutUs: COMMIT_TRY_US, idempotent: false };
-    return this.ask({ kind: 'commit', attempt, reads, writes }, options);
+    return this.ask({ kind: 'commit', attempt, ...footprint }, options);
   }
 
   /**

@@ -1,26 +1,17 @@
-import { checkInteger, type Mutation, type Row, SCAN_ROWS_MAX } from '@synod/messages';
-import { prefixEnd, successor, SynodError } from '@synod/runtime';
+import { checkInteger, type Mutation, type Row } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { DirectClient, Mutated } from './direct-client';
 import { checkOption, keyBytes, valueBytes, type Bytes } from './limits';
+import { readTimestamp } from './read-timestamp';
 import type { RecentReader } from './recent-reader';
 import type { Routing } from './routing';
-import { scanShards, type ScanRange } from './scan';
+import { scanShards } from './scan';
+import { limitOf, rangeOf, type RangeOptions } from './scan-range';
 import type { ShardRouter } from './shard-router';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from './timestamp-client';
 
-export interface ScanOptions {
-  /** Prefix of the keys to return; by default all keys. Cannot be combined with `start` and `end`. */
-  readonly prefix?: Bytes;
-  /** First key of the range, included. */
-  readonly start?: Bytes;
-  /** End of the range, excluded. */
-  readonly end?: Bytes;
-  /** Last key of the previous page. The scan continues after this key. */
-  readonly after?: Bytes;
-  /** Maximum number of rows in this page; 1,000 by default, at most 10,000. */
-  readonly limit?: number;
+export interface ScanOptions extends RangeOptions {
   /**
    * Timestamp at which to read; by default the current one. For further pages, pass the timestamp of the first page, so that all pages show
    * the same moment.
@@ -38,7 +29,6 @@ export interface ScanPage {
 const READ_TIMEOUT_US = 10_000_000;
 const WRITE_TIMEOUT_US = 30_000_000;
 const SCAN_TIMEOUT_US = 30_000_000;
-const SCAN_LIMIT_DEFAULT = 1_000;
 
 /** Reads and writes keys of the sharded store. Calls are linearizable by default. A write that fails with `outcome-unknown` may have taken effect. */
 export class KeyValueClient {
@@ -110,12 +100,9 @@ export class KeyValueClient {
   /** Returns one page of rows from a key range. All rows are from the same moment. */
   async scan(options: ScanOptions = {}): Promise<ScanPage> {
     const range = rangeOf(options);
-    const limit = options.limit ?? SCAN_LIMIT_DEFAULT;
-    if (!Number.isInteger(limit) || limit < 1 || limit > SCAN_ROWS_MAX) {
-      throw new SynodError('invalid-argument', `the limit is ${limit}: 1 to ${SCAN_ROWS_MAX}`);
-    }
+    const limit = limitOf(options);
     const { shardCount } = await this.parts.routing.ready();
-    const readTs = options.readTs ?? (await this.parts.timestamps.next());
+    const readTs = await readTimestamp(this.parts.timestamps, options.readTs, 'readTs');
     const page = await scanShards(this.parts.router, shardCount, range, { limit, readTs, timeoutUs: SCAN_TIMEOUT_US });
     return { ...page, readTs };
   }
@@ -136,18 +123,4 @@ export class KeyValueClient {
   private mutate(mutation: Mutation): Promise<Mutated> {
     return this.parts.direct.mutate(mutation, WRITE_TIMEOUT_US);
   }
-}
-
-/**
- * Converts the options of a scan into a key range.
- * @throws {SynodError} `invalid-argument` if there is a prefix together with a start or an end
- */
-function rangeOf({ prefix, start, end, after }: ScanOptions): ScanRange {
-  if (prefix !== undefined && (start !== undefined || end !== undefined)) {
-    throw new SynodError('invalid-argument', 'a scan takes a prefix, or a start and an end, not both');
-  }
-  const from = Buffer.from(prefix ?? start ?? '');
-  const behind = after === undefined ? from : successor(Buffer.from(after));
-  const stop = prefix === undefined ? Buffer.from(end ?? '') : (prefixEnd(Buffer.from(prefix)) ?? Buffer.alloc(0));
-  return { start: Buffer.compare(behind, from) > 0 ? behind : from, end: stop };
 }

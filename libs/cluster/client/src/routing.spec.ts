@@ -84,7 +84,6 @@ describe('ShardRouter', () => {
       shard: 2,
       txn,
       proposal: { state: 'aborted', attempt: 1 },
-      participants: [],
     });
     await expect(cluster.time.until(write)).rejects.toMatchObject({ kind: 'outcome-unknown' });
     await expect(cluster.time.until(client.router.request(2, nothing(2)))).rejects.toMatchObject({

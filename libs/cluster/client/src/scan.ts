@@ -1,14 +1,9 @@
+import { shardOf } from '@synod/consistent-hashing';
 import type { Row } from '@synod/messages';
 import { compareBytes, successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { isWithinOneTag, type ScanRange } from './scan-range';
 import type { ShardRouter } from './shard-router';
-
-/** Range of keys in byte order. */
-export interface ScanRange {
-  readonly start: Buffer;
-  /** End of the range, excluded. An empty buffer means no upper limit. */
-  readonly end: Buffer;
-}
 
 /** Minimum number of rows to request from a shard, even if the scan needs fewer. */
 const SHARD_ROWS_MIN = 16;
@@ -28,7 +23,7 @@ interface Cursor {
 }
 
 /**
- * Reads a key range from all shards at `readTs`.
+ * Reads a key range at `readTs`. Asks one shard if the range lies within one hash tag, and all shards otherwise.
  * @returns the first `limit` rows; `more` is true if the range has more rows
  */
 export async function scanShards(
@@ -38,8 +33,11 @@ export async function scanShards(
   options: { readonly limit: number; readonly readTs: Timestamp; readonly timeoutUs: number },
 ): Promise<{ rows: Row[]; more: boolean }> {
   const { limit, readTs, timeoutUs } = options;
-  const share = Math.min(SHARD_ROWS_MAX, Math.max(SHARD_ROWS_MIN, Math.ceil((2 * limit) / shardCount)));
-  const cursors = Array.from({ length: shardCount }, (_, shard): Cursor => ({
+  const shards = isWithinOneTag(range)
+    ? [shardOf(range.start, shardCount)]
+    : Array.from({ length: shardCount }, (_, shard) => shard);
+  const share = Math.min(SHARD_ROWS_MAX, Math.max(SHARD_ROWS_MIN, Math.ceil((2 * limit) / shards.length)));
+  const cursors = shards.map((shard): Cursor => ({
     shard,
     rows: [],
     taken: 0,

@@ -1,6 +1,9 @@
+import type { Row } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Routing } from './routing';
+import { scanShards } from './scan';
+import type { ScanRange } from './scan-range';
 import type { ShardRouter } from './shard-router';
 
 /** Value of a key at a timestamp, with the timestamp of its last change. */
@@ -28,7 +31,9 @@ export class SnapshotReader {
     const byShard = new Map<ShardId, number[]>();
     keys.forEach((key, index) => {
       const shard = this.routing.shardOf(key);
-      byShard.set(shard, [...(byShard.get(shard) ?? []), index]);
+      const indexes = byShard.get(shard);
+      if (indexes === undefined) byShard.set(shard, [index]);
+      else indexes.push(index);
     });
     const found = new Array<VersionedValue>(keys.length);
     await Promise.all(
@@ -39,6 +44,17 @@ export class SnapshotReader {
       }),
     );
     return found;
+  }
+
+  /** Reads the first `limit` rows of a range. */
+  async scan(
+    range: ScanRange,
+    limit: number,
+    readTs: Timestamp,
+    timeoutUs: number,
+  ): Promise<{ rows: Row[]; more: boolean }> {
+    const { shardCount } = await this.routing.ready();
+    return scanShards(this.router, shardCount, range, { limit, readTs, timeoutUs });
   }
 
   private async readShard(

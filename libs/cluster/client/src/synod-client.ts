@@ -1,6 +1,6 @@
 import type { ClusterRecord, Coordination, NodeRegistration } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import type { ShardId, TxnHandle } from '@synod/two-phase-commit';
+import type { ShardId, Timestamp, TxnHandle } from '@synod/two-phase-commit';
 import { Committer, type AttemptOutcome } from './committer';
 import { DirectClient } from './direct-client';
 import { KeyValueClient } from './key-value-client';
@@ -59,7 +59,7 @@ export class SynodClient<C extends Coordination = Coordination> {
     this.committer = new Committer(ports, this.routing);
     const reader = new SnapshotReader(this.routing, this.router);
     const { routing, router, timestamps, committer } = this;
-    this.transactions = new TransactionClient(ports, { routing, reader, timestamps, committer });
+    this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer });
     this.direct = new DirectClient(ports, routing, router, timestamps);
     this.recent = new RecentReader(ports, routing, router, cache);
     this.kv = new KeyValueClient({ routing, router, reader, timestamps, direct: this.direct, recent: this.recent });
@@ -73,6 +73,11 @@ export class SynodClient<C extends Coordination = Coordination> {
   /** Runs `work` as a transaction. Returns the result of `work`, the timestamp of the transaction and the number of attempts. */
   execute<T>(work: (transaction: Transaction) => Promise<T>, options?: TransactionOptions): Promise<Committed<T>> {
     return this.transactions.run(work, options);
+  }
+
+  /** Runs `work` as a read-only transaction, and returns the result of `work`. See `TransactionClient.read`. */
+  async snapshot<T>(work: (transaction: Transaction) => Promise<T>, at?: Timestamp, timeoutUs?: number): Promise<T> {
+    return (await this.transactions.read(work, at, timeoutUs)).value;
   }
 
   /** Returns the final outcome of a transaction after an `OutcomeUnknownError`. See `TransactionClient.outcome`. */

@@ -9,6 +9,9 @@ const COORDINATOR = '/synod.txn.v1.TransactionCoordinator/Exchange';
 const T1 = 'txn-coordinator-1:2700';
 const T2 = 'txn-coordinator-2:2701';
 
+/** Key on another shard than `n`. A transaction that writes both keys needs a coordinator. */
+const FAR = 'x-far';
+
 interface Sent {
   readonly kind: string;
   readonly server: string;
@@ -40,6 +43,7 @@ const add = (client: SynodClient, key: string, amount: number): Promise<number> 
   client.transaction(async (transaction) => {
     const sum = Number((await transaction.get(key))?.toString() ?? 0) + amount;
     transaction.put(key, String(sum));
+    transaction.put(FAR, key);
     return sum;
   });
 
@@ -92,6 +96,7 @@ describe('transaction', () => {
       // During the first run, another transaction changes `n`. The resulting conflict causes a second run, which writes other keys.
       if (++runs === 1) await add(client, 'n', 100);
       transaction.put(runs === 1 ? 'x' : 'y', 'mine');
+      transaction.put(FAR, 'mine');
       transaction.put('n', String(before + 1));
       return before + 1;
     });
@@ -184,7 +189,7 @@ describe('a lost commit', () => {
 
   it('is asked about at another coordinator when its own died', async () => {
     const { cluster, client, sent, road } = bench();
-    await cluster.time.until(client.transaction(async (txn) => txn.put('warm', 'up')));
+    await cluster.time.until(add(client, 'n', 0));
     const first = sent[0]!.server;
     road.down = () => {
       cluster.network.kill(first);
@@ -199,7 +204,9 @@ describe('a lost commit', () => {
   it('is thrown as unknown, with what it takes to ask again, when nobody can tell', async () => {
     const { cluster, client, road } = bench();
     road.down = () => 'lost';
-    const work = client.transaction(async (transaction) => transaction.put('n', '1'), { settleUs: 10_000_000 });
+    const work = client.transaction(async (transaction) => ['n', FAR].forEach((key) => transaction.put(key, '1')), {
+      settleUs: 10_000_000,
+    });
     const error = await cluster.time.until(work.catch((caught: unknown) => caught));
     expect(error).toBeInstanceOf(OutcomeUnknownError);
     expect(error).toMatchObject({ kind: 'outcome-unknown', attempt: 1 });
@@ -213,7 +220,7 @@ describe('a lost commit', () => {
     const { cluster, client, sent } = bench();
     cluster.network.kill(T1);
     cluster.network.kill(T2);
-    const put = client.transaction(async (transaction) => transaction.put('n', '1'), {
+    const put = client.transaction(async (transaction) => ['n', FAR].forEach((key) => transaction.put(key, '1')), {
       timeoutUs: 2_000_000,
       settleUs: 1_000_000,
     });
@@ -223,4 +230,100 @@ describe('a lost commit', () => {
     expect(['unavailable', 'outcome-unknown']).toContain((error as SynodError).kind);
     expect(sent.length).toBeGreaterThan(0);
   });
+});
+
+/** Returns a cluster without coordinators, and the kinds of all requests that the client sends to shards. */
+function withoutCoordinators() {
+  const cluster = new MemoryCluster();
+  const asked: string[] = [];
+  cluster.network.fate = ({ protocol, direction, message }) => {
+    if (protocol.includes('Storage') && direction === 'up') asked.push((message as { body: Sent }).body.kind);
+    return 'delivered';
+  };
+  return { cluster, time: cluster.time, client: cluster.client(), asked };
+}
+
+describe('a transaction on one shard', () => {
+  it('needs one request for concurrent reads, one for the commit, and no coordinator', async () => {
+    const { time, client, asked } = withoutCoordinators();
+    await time.until(
+      client.transaction((txn) =>
+        Promise.all(['{t}a', '{t}b'].map(async (key) => txn.put(key, (await txn.get(key)) ?? '1'))),
+      ),
+    );
+    expect(asked).toEqual(['read', 'commit-one-phase']);
+  });
+
+  it('records its abort after a refusal that is not final', async () => {
+    const { cluster, time, client, asked } = withoutCoordinators();
+    const attempt = { txn: { id: 'holder', anchor: 0 }, attempt: 1, priority: 1n };
+    cluster.shards[shardOf(Buffer.from('n'), 8)]!.state.prepare(
+      { attempt, reads: [{ key: 'n', version: 0n }], writes: [] },
+      1n,
+    );
+    const put = client.transaction(async (txn) => txn.put('n', '1'), { maxAttempts: 1 });
+    await expect(time.until(put)).rejects.toMatchObject({ kind: 'conflict' });
+    expect(asked).toEqual(['commit-one-phase', 'decide']);
+  });
+});
+
+describe('a scan in a transaction', () => {
+  it("includes the transaction's own writes, page by page", async () => {
+    const { time, client } = withoutCoordinators();
+    await time.until(Promise.all(['{t}a', '{t}c', '{t}e'].map((key) => client.kv.put(key, 'old'))));
+    const pages = client.transaction(async (txn) => {
+      txn.delete('{t}c');
+      for (const key of ['{t}b', '{t}e']) txn.put(key, 'new');
+      const first = await txn.scan({ prefix: '{t}', limit: 2 });
+      const second = await txn.scan({ prefix: '{t}', after: first.after! });
+      return [first, second].map(({ rows }) => rows.map(({ key, value }) => [key, value].join('=')));
+    });
+    expect(await time.until(pages)).toEqual([['{t}a=old', '{t}b=new'], ['{t}e=new']]);
+  });
+
+  it.each([
+    [{ prefix: 'cart/{t}' }, 1],
+    [{ start: '{t}a', end: '{t}b' }, 1],
+    [{ start: '{t}a', end: '{u}' }, 8],
+    [{ start: '{t}a' }, 8],
+    [{ prefix: '{t' }, 8],
+    [{ prefix: '{}{t}' }, 8],
+  ])('over %j asks %i of 8 shards', async (range, count) => {
+    const { time, client, asked } = withoutCoordinators();
+    await time.until(client.transaction((txn) => txn.scan(range)));
+    expect(asked).toHaveLength(count);
+  });
+
+  it('must stay within one tag if the transaction writes', async () => {
+    const { time, client } = withoutCoordinators();
+    const work = client.transaction((txn) => txn.scan({ prefix: 'a' }).then(() => txn.put('a', '1')));
+    await expect(time.until(work)).rejects.toThrow('ranges[0] spans several hash tags');
+  });
+
+  it('is limited to 100 ranges if the transaction writes', async () => {
+    const { time, client } = withoutCoordinators();
+    const work = client.transaction(async (txn) => {
+      await Promise.all(Array.from({ length: 101 }, (_, index) => txn.scan({ prefix: `{t}${index}` })));
+      txn.put('a', '1');
+    });
+    await expect(time.until(work)).rejects.toThrow('ranges has 101 entries: a transaction has at most 100');
+  });
+});
+
+it('a snapshot reads the past, and neither a snapshot nor a scan reads the future', async () => {
+  const { time, client } = withoutCoordinators();
+  const { ts } = await time.until(client.execute(async (txn) => txn.put('a', 'old')));
+  await time.until(client.kv.put('a', 'new'));
+  const readAt = (at?: bigint) => time.until(client.snapshot((txn) => txn.get('a'), at)).then(String);
+  expect([await readAt(ts - 1n), await readAt(ts), await readAt()]).toEqual(['undefined', 'old', 'new']);
+  await expect(readAt(ts + 100n)).rejects.toMatchObject({ kind: 'invalid-argument' });
+  await expect(time.until(client.kv.scan({ readTs: ts + 100n }))).rejects.toThrow('the oracle has only reached');
+});
+
+it('a transaction cannot be used after its end', async () => {
+  const { time, client } = withoutCoordinators();
+  const leaked = await time.until(client.transaction(async (txn) => txn));
+  expect(() => leaked.put('a', '1')).toThrow('the transaction has ended');
+  await expect(leaked.get('a')).rejects.toMatchObject({ kind: 'failed-precondition' });
+  await expect(leaked.scan({})).rejects.toMatchObject({ kind: 'failed-precondition' });
 });

@@ -1,12 +1,15 @@
 import { invariant } from '@synod/invariant';
-import type { ReadVersion, Write } from '@synod/messages';
+import { checkTransaction, type Footprint, type Write } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { Backoff } from './backoff';
 import type { AttemptOutcome, Committer } from './committer';
+import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
 import type { ClientPorts } from './ports';
+import { readTimestamp } from './read-timestamp';
 import type { Routing } from './routing';
+import type { ShardRouter } from './shard-router';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from './timestamp-client';
 import { BufferedTransaction, type Transaction } from './transaction';
@@ -59,9 +62,10 @@ export class TransactionClient {
     private readonly ports: ClientPorts,
     private readonly parts: {
       readonly routing: Routing;
+      readonly router: ShardRouter;
       readonly reader: SnapshotReader;
       readonly timestamps: TimestampClient;
-      readonly committer: Committer;
+      readonly committer: Pick<Committer, 'commit' | 'outcome'>;
     },
   ) {}
 
@@ -88,15 +92,15 @@ export class TransactionClient {
     for (let attempt = 1; ; attempt++) {
       const readTs = await this.parts.timestamps.next();
       lineage.priority ??= readTs;
-      const transaction = new BufferedTransaction(this.parts.reader, readTs, deadlineUs - clock.monotonicUs());
-      const value = await work(transaction);
-      const { reads, writes } = transaction;
+      const { value, footprint } = await this.attempt(work, readTs, deadlineUs - clock.monotonicUs());
+      const { writes } = footprint;
       // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
       if (writes.length === 0) return { value, ts: readTs, attempts: attempt, settled: lineage.settled };
 
       const named = await this.name(lineage, attempt, writes);
+      checkTransaction({ attempt: named, ...footprint });
       const commitUs = Math.max(0, deadlineUs - clock.monotonicUs());
-      const ended = await this.commit(lineage, named, reads, writes, { commitUs, settleUs });
+      const ended = await this.commit(lineage, named, footprint, { commitUs, settleUs });
       if (ended.outcome.state === 'committed') {
         invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${lineage.id}: ${attempt}`);
         return { value, ts: ended.outcome.commitTs, attempts: attempt, settled: lineage.settled, txn: named.txn };
@@ -108,11 +112,45 @@ export class TransactionClient {
   }
 
   /**
+   * Runs `work` once, as a read-only transaction. Such a transaction takes no locks and never conflicts.
+   * @param at past timestamp at which to read; by default the present
+   * @throws {SynodError} `invalid-argument` if `at` lies in the future; `failed-precondition` if `work` writes
+   */
+  async read<T>(
+    work: (transaction: Transaction) => Promise<T>,
+    at?: Timestamp,
+    timeoutUs: number = DEFAULTS.timeoutUs,
+  ): Promise<Committed<T>> {
+    const ts = await readTimestamp(this.parts.timestamps, at, 'the read timestamp');
+    const { value, footprint } = await this.attempt(work, ts, timeoutUs);
+    if (footprint.writes.length === 0) return { value, ts, attempts: 1, settled: 0 };
+    throw new SynodError('failed-precondition', 'a read-only transaction cannot write; nothing was written');
+  }
+
+  /**
    * Returns the final outcome of a transaction after an `OutcomeUnknownError`. Aborts the transaction if it has no decision yet.
    * @throws {SynodError} if no coordinator returned the outcome in time
    */
   outcome(txn: TxnHandle, attempt: number, timeoutUs: number = DEFAULTS.settleUs): Promise<AttemptOutcome> {
     return this.parts.committer.outcome(txn, attempt, timeoutUs);
+  }
+
+  private async attempt<T>(
+    work: (transaction: Transaction) => Promise<T>,
+    readTs: Timestamp,
+    timeoutUs: number,
+  ): Promise<{ value: T; footprint: Footprint }> {
+    const transaction = new BufferedTransaction(this.parts.reader, readTs, timeoutUs);
+    try {
+      return { value: await work(transaction), footprint: transaction.footprint() };
+    } finally {
+      transaction.end();
+    }
+  }
+
+  private staysAtAnchor({ anchor }: TxnHandle, { reads, ranges, writes }: Footprint): boolean {
+    const atAnchor = (key: Buffer): boolean => this.parts.routing.shardOf(key) === anchor;
+    return [...writes, ...reads].every(({ key }) => atAnchor(key)) && ranges.every(({ start }) => atAnchor(start));
   }
 
   private async name(lineage: Lineage, attempt: number, writes: readonly Write[]): Promise<TxnAttempt> {
@@ -129,12 +167,13 @@ export class TransactionClient {
   private async commit(
     lineage: Lineage,
     attempt: TxnAttempt,
-    reads: readonly ReadVersion[],
-    writes: readonly Write[],
+    footprint: Footprint,
     { commitUs, settleUs }: { readonly commitUs: number; readonly settleUs: number },
   ): Promise<AttemptOutcome> {
     try {
-      return await this.parts.committer.commit(attempt, reads, writes, commitUs);
+      if (this.staysAtAnchor(attempt.txn, footprint))
+        return await commitAtAnchor(this.parts.router, attempt, footprint, commitUs);
+      return await this.parts.committer.commit(attempt, footprint, commitUs);
     } catch (error) {
       // Invariant `unknown-is-never-reported-as-aborted`: if the transaction may have committed, ask for its outcome instead of running it
       // again.

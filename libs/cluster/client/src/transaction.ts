@@ -1,8 +1,24 @@
-import { type ReadVersion, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX, type Write } from '@synod/messages';
-import { compareBytes, SynodError } from '@synod/runtime';
+import {
+  type Footprint,
+  type ReadRange,
+  type ReadVersion,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_KEYS_MAX,
+  type Write,
+} from '@synod/messages';
+import { compareBytes, successor, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, valueBytes, type Bytes } from './limits';
+import { checkRangeTags, contains, limitOf, rangeOf, type RangeOptions } from './scan-range';
 import type { SnapshotReader, VersionedValue } from './snapshot-reader';
+
+/** Page of a scan in a transaction. */
+export interface TransactionPage {
+  /** Rows in key order. */
+  readonly rows: readonly { readonly key: Buffer; readonly value: Buffer }[];
+  /** Value of `after` for the next page; undefined if the range has no more rows. */
+  readonly after: Buffer | undefined;
+}
 
 /** Running transaction. The user's function receives it as an argument. */
 export interface Transaction {
@@ -12,6 +28,11 @@ export interface Transaction {
   get(key: Bytes): Promise<Buffer | undefined>;
   /** Returns the values of several keys, in the order of the keys. */
   getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]>;
+  /**
+   * Returns one page of a range, including the writes of this transaction. The limit counts stored rows only. If the transaction writes
+   * anything, the range must lie within one hash tag.
+   */
+  scan(options: RangeOptions): Promise<TransactionPage>;
   /** Buffers a write in memory. The write takes effect when the transaction commits. */
   put(key: Bytes, value: Bytes): void;
   delete(key: Bytes): void;
@@ -26,6 +47,10 @@ export class BufferedTransaction implements Transaction {
   private readonly versions = new Map<string, ReadVersion>();
   private readonly buffered = new Map<string, Write>();
   private bytes = 0;
+  private readonly ranges: ReadRange[] = [];
+  /** Reads that were requested together and have not been sent yet. */
+  private round: { readonly keys: Buffer[]; readonly values: Promise<VersionedValue[]> } | undefined;
+  private ended = false;
 
   constructor(
     private readonly reader: SnapshotReader,
@@ -34,13 +59,31 @@ export class BufferedTransaction implements Transaction {
   ) {}
 
   async get(key: Bytes): Promise<Buffer | undefined> {
-    return (await this.getMany([key]))[0];
+    this.checkOpen();
+    const bytes = keyBytes(key);
+    const text = name(bytes);
+    return (this.buffered.get(text) ?? (await (this.seen.get(text) ?? this.fetch(bytes, text)))).value;
   }
 
-  async getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]> {
-    const wanted = keys.map(keyBytes);
-    this.fetch(wanted.filter((key) => !this.buffered.has(name(key)) && !this.seen.has(name(key))));
-    return Promise.all(wanted.map((key) => this.valueOf(key)));
+  getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]> {
+    return Promise.all(keys.map((key) => this.get(key)));
+  }
+
+  async scan(options: RangeOptions): Promise<TransactionPage> {
+    this.checkOpen();
+    const { readTs } = this;
+    const range = rangeOf(options);
+    const own = [...this.buffered.values()];
+    const { rows: stored, more } = await this.reader.scan(range, limitOf(options), readTs, this.timeoutUs);
+    const after = more ? stored.at(-1)?.key : undefined;
+    // Changes beyond this page are no conflict.
+    const read = { start: range.start, end: after === undefined ? range.end : successor(after) };
+    this.ranges.push({ ...read, readTs, rowCount: stored.length });
+    const merged = new Map(
+      [...stored, ...own.filter(({ key }) => contains(read, key))].map((row) => [name(row.key), row]),
+    );
+    const rows = [...merged.values()].flatMap(({ key, value }) => (value === undefined ? [] : [{ key, value }]));
+    return { rows: rows.sort(byKey), after };
   }
 
   put(key: Bytes, value: Bytes): void {
@@ -51,42 +94,59 @@ export class BufferedTransaction implements Transaction {
     this.write({ key: keyBytes(key), value: undefined });
   }
 
-  /** Keys that the transaction has read, with their versions. The commit fails if a key has a newer version. */
-  get reads(): ReadVersion[] {
-    return [...this.versions.values()];
+  /** Makes all further reads and writes fail. */
+  end(): void {
+    this.ended = true;
   }
 
-  /** Buffered writes, in key order. */
-  get writes(): Write[] {
-    return [...this.buffered.values()].sort((a, b) => compareBytes(a.key, b.key));
+  /**
+   * Returns the reads and writes so far. The writes are in key order.
+   * @throws {SynodError} `invalid-argument` if the transaction writes and has scanned beyond one hash tag
+   */
+  footprint(): Footprint {
+    const writes = [...this.buffered.values()].sort(byKey);
+    if (writes.length > 0) checkRangeTags(this.ranges);
+    return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
   }
 
-  private async valueOf(key: Buffer): Promise<Buffer | undefined> {
-    const own = this.buffered.get(name(key));
-    if (own !== undefined) return own.value;
-    return (await this.seen.get(name(key)))?.value;
-  }
-
-  /** Starts to read keys from the shards. */
-  private fetch(keys: readonly Buffer[]): void {
-    if (keys.length === 0) return;
-    const distinct = [...new Map(keys.map((key) => [name(key), key])).values()];
-    this.checkKeys(distinct.length);
-    const round = this.reader.read(distinct, this.readTs, this.timeoutUs);
-    distinct.forEach((key, index) => {
-      const value = round.then((values) => {
+  /** Reads a key from its shard. Keys that the caller requests without waiting in between share one request for each shard. */
+  private fetch(key: Buffer, text: string): Promise<VersionedValue> {
+    this.checkRoomForKey();
+    this.round ??= { keys: [], values: Promise.resolve().then(() => this.sendRound()) };
+    const index = this.round.keys.push(key) - 1;
+    const value = this.round.values.then(
+      (values) => {
         const found = values[index] as VersionedValue;
-        this.versions.set(name(key), { key, version: found.version });
+        this.versions.set(text, { key, version: found.version });
         return found;
-      });
-      value.catch(() => this.seen.delete(name(key))); // It may be asked for again.
-      this.seen.set(name(key), value);
-    });
+      },
+      (error: unknown) => {
+        this.seen.delete(text); // The caller may ask for the key again.
+        throw error;
+      },
+    );
+    this.seen.set(text, value);
+    return value;
+  }
+
+  private sendRound(): Promise<VersionedValue[]> {
+    const keys = this.round?.keys ?? [];
+    this.round = undefined;
+    return this.reader.read(keys, this.readTs, this.timeoutUs);
+  }
+
+  private checkOpen(): void {
+    if (!this.ended) return;
+    throw new SynodError(
+      'failed-precondition',
+      'the transaction has ended; await all of its calls before its function returns',
+    );
   }
 
   private write(write: Write): void {
+    this.checkOpen();
     const before = this.buffered.get(name(write.key));
-    if (before === undefined) this.checkKeys(1);
+    if (before === undefined) this.checkRoomForKey();
     const bytes = this.bytes - sizeOf(before) + sizeOf(write);
     if (bytes > TRANSACTION_BYTES_MAX) {
       throw new SynodError(
@@ -98,8 +158,8 @@ export class BufferedTransaction implements Transaction {
     this.buffered.set(name(write.key), write);
   }
 
-  private checkKeys(more: number): void {
-    const count = this.seen.size + this.buffered.size + more;
+  private checkRoomForKey(): void {
+    const count = this.seen.size + this.buffered.size + 1;
     if (count <= TRANSACTION_KEYS_MAX) return;
     throw new SynodError('invalid-argument', `the transaction uses ${count} keys: at most ${TRANSACTION_KEYS_MAX}`);
   }
@@ -112,4 +172,8 @@ function name(key: Buffer): string {
 
 function sizeOf(write: Write | undefined): number {
   return write === undefined ? 0 : write.key.length + (write.value?.length ?? 0);
+}
+
+function byKey(a: Write, b: Write): number {
+  return compareBytes(a.key, b.key);
 }

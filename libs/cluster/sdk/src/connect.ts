@@ -7,7 +7,7 @@ import { CoordinationKeys } from './coordination';
 import { ClusterJobs } from './jobs';
 import { StoredKeyValues } from './key-values';
 import { QueuedLocks } from './locks';
-import { runTransaction } from './transactions';
+import { runOneShot, runSnapshot, runTransaction } from './transactions';
 
 /** Addresses of the consensus members that `synod up` starts on this machine. */
 const LOCAL_ENDPOINTS = ['127.0.0.1:2379', '127.0.0.1:2389', '127.0.0.1:2399'];
@@ -40,6 +40,8 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
     coordination: new CoordinationKeys(client.coordination),
     jobs,
     transaction: (work, options = {}) => runTransaction(client, work, options),
+    snapshot: (work, options = {}) => runSnapshot(client, work, options),
+    execute: (transaction, options = {}) => runOneShot(client, transaction, options),
     status: async (options = {}) => {
       const { nodes, cluster, shards } = await bounded(options, 'unavailable', () => client.status());
       return {

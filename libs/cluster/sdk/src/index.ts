@@ -4,7 +4,16 @@ export { SynodError, type ErrorKind } from '@synod/runtime';
 export type { Bytes, CallOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
 export type { GetOptions, KeyRange, KeyValue, KeyValues } from './api/key-values';
-export type { Transaction, TransactionOptions } from './api/transactions';
+export type {
+  Condition,
+  OneShot,
+  OneShotResult,
+  Operation,
+  Snapshot,
+  SnapshotOptions,
+  Transaction,
+  TransactionOptions,
+} from './api/transactions';
 export type { Lock, LockOptions, Locks } from './api/locks';
 export type {
   Coordination,

@@ -2,7 +2,7 @@ import type { SynodClient } from '@synod/client';
 import type { GetOptions, KeyRange, KeyValue, KeyValues } from './api/key-values';
 import type { Bytes, CallOptions } from './api/options';
 import { bounded } from './bounded';
-import { jsonOf, textOf, toJson } from './values';
+import { entryOf, jsonOf, textOf, toJson } from './values';
 
 /** Implements `Synod.kv`. */
 export class StoredKeyValues implements KeyValues {
@@ -59,7 +59,7 @@ export class StoredKeyValues implements KeyValues {
       const next = await bounded(options, 'unavailable', () => rows.next());
       if (next.done === true) return;
       const { key, value } = next.value;
-      yield { key: key.toString(), keyBytes: key, value: value.toString(), bytes: value };
+      yield entryOf(key, value);
     }
   }
 }

@@ -1,8 +1,16 @@
-import type { SynodClient, Transaction as ClientTransaction } from '@synod/client';
+import { oneShot, type SynodClient, type Transaction as ClientTransaction } from '@synod/client';
+import type { KeyRange, KeyValue } from './api/key-values';
 import type { Bytes } from './api/options';
-import type { Transaction, TransactionOptions } from './api/transactions';
+import type {
+  OneShot,
+  OneShotResult,
+  Snapshot,
+  SnapshotOptions,
+  Transaction,
+  TransactionOptions,
+} from './api/transactions';
 import { bounded } from './bounded';
-import { jsonOf, textOf, toJson } from './values';
+import { entryOf, jsonOf, textOf, toJson } from './values';
 
 /** Implements `Synod.transaction`. */
 export function runTransaction<T>(
@@ -10,10 +18,39 @@ export function runTransaction<T>(
   work: (tx: Transaction) => Promise<T>,
   options: TransactionOptions,
 ): Promise<T> {
+  return runAttempts(client, (transaction) => work(new TextTransaction(transaction)), options);
+}
+
+/** Implements `Synod.snapshot`. */
+export function runSnapshot<T>(
+  client: SynodClient,
+  work: (snapshot: Snapshot) => Promise<T>,
+  options: SnapshotOptions,
+): Promise<T> {
+  return bounded(options, 'unavailable', () =>
+    client.snapshot((transaction) => work(new TextTransaction(transaction)), options.at),
+  );
+}
+
+/** Implements `Synod.execute`. */
+export async function runOneShot(
+  client: SynodClient,
+  transaction: OneShot,
+  options: TransactionOptions,
+): Promise<OneShotResult> {
+  const { succeeded, gets } = await runAttempts(client, oneShot(transaction), options);
+  return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), value)) };
+}
+
+function runAttempts<T>(
+  client: SynodClient,
+  work: (transaction: ClientTransaction) => Promise<T>,
+  options: TransactionOptions,
+): Promise<T> {
   const { signal, timeoutMs, attemptsMax } = options;
   const run = (transaction: ClientTransaction): Promise<T> => {
     signal?.throwIfAborted();
-    return work(new TextTransaction(transaction));
+    return work(transaction);
   };
   return bounded(options, 'outcome-unknown', () =>
     client.transaction(run, {
@@ -27,6 +64,10 @@ export function runTransaction<T>(
 class TextTransaction implements Transaction {
   constructor(private readonly transaction: ClientTransaction) {}
 
+  get timestamp(): bigint {
+    return this.transaction.readTs;
+  }
+
   async get(key: Bytes): Promise<string | undefined> {
     return textOf(key, await this.transaction.get(key));
   }
@@ -37,6 +78,15 @@ class TextTransaction implements Transaction {
 
   async getJson<T>(key: Bytes): Promise<T | undefined> {
     return jsonOf<T>(key, await this.transaction.get(key));
+  }
+
+  async *entries(range: KeyRange = {}): AsyncGenerator<KeyValue> {
+    let page = await this.transaction.scan(range);
+    for (;;) {
+      for (const { key, value } of page.rows) yield entryOf(key, value);
+      if (page.after === undefined) return;
+      page = await this.transaction.scan({ ...range, after: page.after });
+    }
   }
 
   put(key: Bytes, value: Bytes): void {

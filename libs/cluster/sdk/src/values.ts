@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/runtime';
+import type { KeyValue } from './api/key-values';
 import type { Bytes } from './api/options';
 
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -45,4 +46,8 @@ export function toJson(key: Bytes, value: unknown): string {
 
 function nameOf(key: Bytes): string {
   return JSON.stringify(Buffer.from(key).toString());
+}
+
+export function entryOf(key: Buffer, value: Buffer): KeyValue {
+  return { key: key.toString(), keyBytes: key, value: value.toString(), bytes: value };
 }

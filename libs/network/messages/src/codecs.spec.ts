@@ -14,6 +14,8 @@ const committed = { state: 'committed', attempt: 2, commitTs: TS } as const;
 const aborted = { state: 'aborted', attempt: 1 } as const;
 const work = {
   shard: 7,
+  alone: true,
+  ranges: [{ start: Buffer.from('{a}'), end: Buffer.from('{a~'), readTs: TS, rowCount: 3 }],
   attempt,
   reads: [
     { key: Buffer.from([0, 255]), version: 0n },
@@ -30,9 +32,9 @@ const storageRequests: StorageRequest[] = [
   { kind: 'read', shard: 0, keys: [Buffer.from('a'), Buffer.from([0])], readTs: TS },
   { kind: 'scan', shard: 1, start: Buffer.from('a'), end: Buffer.from('b'), limit: 10, readTs: TS },
   { kind: 'prepare', ...work },
-  { kind: 'commit-one-phase', ...work },
-  { kind: 'decide', shard: 63, txn, proposal: committed, participants: [1, 63] },
-  { kind: 'decide', shard: 63, txn, proposal: aborted, participants: [] },
+  { kind: 'commit-one-phase', afterTs: TS, ...work },
+  { kind: 'decide', shard: 63, txn, proposal: committed },
+  { kind: 'decide', shard: 63, txn, proposal: aborted },
   { kind: 'status', shard: 63, txn },
   { kind: 'resolve', shard: 3, txn, outcome: aborted },
 ];
@@ -47,7 +49,7 @@ const storageResponses: StorageResponse[] = [
   },
   { kind: 'scan', rows: [{ key: Buffer.from('k'), value: Buffer.from('v'), version: TS }], more: true },
   { kind: 'prepared', prepTs: TS },
-  { kind: 'conflict', reason: 'k is locked' },
+  { kind: 'conflict', reason: 'k is locked', final: true },
   { kind: 'record', record: { state: 'none' } },
   { kind: 'record', record: committed },
   { kind: 'resolved' },
@@ -56,7 +58,7 @@ const storageResponses: StorageResponse[] = [
 
 const coordinatorRequests: CoordinatorRequest[] = [
   { kind: 'begin' },
-  { kind: 'commit', attempt, reads: work.reads, writes: work.writes },
+  { kind: 'commit', attempt, reads: work.reads, ranges: work.ranges, writes: work.writes },
   { kind: 'outcome', txn, attempt: 3 },
 ];
 

@@ -9,13 +9,11 @@ import {
   attemptToWire,
   errorFromWire,
   errorToWire,
+  footprintFromWire,
+  footprintToWire,
   handleFromWire,
   outcomeFromWire,
-  readVersionFromWire,
-  readVersionToWire,
   recordToWire,
-  writeFromWire,
-  writeToWire,
 } from './wire';
 
 export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, CoordinatorResponse>;
@@ -44,14 +42,7 @@ function requestToWire({ id, body }: Numbered<CoordinatorRequest>): txnV1.Reques
     case 'begin':
       return { id, begin: {} };
     case 'commit':
-      return {
-        id,
-        commit: {
-          attempt: attemptToWire(body.attempt),
-          reads: body.reads.map(readVersionToWire),
-          writes: body.writes.map(writeToWire),
-        },
-      };
+      return { id, commit: { attempt: attemptToWire(body.attempt), ...footprintToWire(body) } };
     case 'outcome':
       return { id, outcome: { txn: body.txn, attempt: body.attempt } };
   }
@@ -62,13 +53,8 @@ function requestFromWire(message: txnV1.Request__Output): CoordinatorRequest {
     case 'begin':
       return { kind: 'begin' };
     case 'commit': {
-      const { attempt, reads, writes } = required(message.commit, 'commit');
-      return {
-        kind: 'commit',
-        attempt: attemptFromWire(attempt),
-        reads: reads.map(readVersionFromWire),
-        writes: writes.map(writeFromWire),
-      };
+      const commit = required(message.commit, 'commit');
+      return { kind: 'commit', attempt: attemptFromWire(commit.attempt), ...footprintFromWire(commit) };
     }
     case 'outcome': {
       const { txn, attempt } = required(message.outcome, 'outcome');

@@ -1,18 +1,13 @@
 import type { RemoteError } from '@synod/runtime';
 import type { Decision, Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
-import type { ReadVersion, Write } from './transaction';
+import type { Footprint } from './transaction';
 
 /** Request that a client sends to a transaction coordinator. */
 export type CoordinatorRequest =
   /** Requests a read timestamp. A transaction that reads at this timestamp sees all commits that were acknowledged before this request was sent. */
   | { readonly kind: 'begin' }
   /** Commits one attempt of a transaction. A repeated request has the same outcome, even at another coordinator. */
-  | {
-      readonly kind: 'commit';
-      readonly attempt: TxnAttempt;
-      readonly reads: readonly ReadVersion[];
-      readonly writes: readonly Write[];
-    }
+  | ({ readonly kind: 'commit'; readonly attempt: TxnAttempt } & Footprint)
   /** Requests the final outcome of a transaction. If there is no decision yet, the coordinator tries to abort the transaction. */
   | { readonly kind: 'outcome'; readonly txn: TxnHandle; readonly attempt: number };
 

@@ -27,7 +27,7 @@ export {
 } from './mutation';
 export { mutationFromWire } from './mutation-codec';
 // Types and limits of transactions.
-export type { ReadVersion, Write } from './transaction';
+export type { Footprint, ReadRange, ReadVersion, Write } from './transaction';
 export {
   BATCH_OPERATIONS_MAX,
   checkAttemptNumber,
@@ -41,8 +41,10 @@ export {
   checkValue,
   KEY_BYTES_MAX,
   SCAN_ROWS_MAX,
+TIMESTAMP_MAX,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
+  TRANSACTION_RANGES_MAX,
   VALUE_BYTES_MAX,
 } from './limits';
 // Requests that services send to each other, and their codecs.

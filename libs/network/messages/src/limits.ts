@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { type Mutation, mutationBytes } from './mutation';
-import type { ReadVersion, Write } from './transaction';
+import type { Footprint, ReadRange } from './transaction';
 
 // Limits of the sharded store. A shard rejects larger requests. Clients and coordinators check the limits before they send a request, to
 // report the mistake early.
@@ -13,6 +13,8 @@ export const VALUE_BYTES_MAX = 1 << 20;
 export const TRANSACTION_BYTES_MAX = 8 << 20;
 /** Maximum number of reads plus writes in a transaction. */
 export const TRANSACTION_KEYS_MAX = 10_000;
+/** Maximum number of ranges that a writing transaction may scan. */
+export const TRANSACTION_RANGES_MAX = 100;
 /** Maximum number of rows that one scan may request. */
 export const SCAN_ROWS_MAX = 10_000;
 /** Maximum number of gets or mutations in one request. */
@@ -22,7 +24,7 @@ const TXN_ID = /^[0-9a-f]{32}$/;
 /** Highest shard number. In the store, a shard number has two bytes. */
 const SHARD_MAX = 0xffff;
 const ATTEMPT_MAX = 0xffff_ffff;
-const TIMESTAMP_MAX = 0x7fff_ffff_ffff_ffffn;
+export const TIMESTAMP_MAX = 0x7fff_ffff_ffff_ffffn;
 
 /** Checks the size of a key. @throws {SynodError} `invalid-argument`; the message contains the name of the field */
 export function checkKey(key: Uint8Array, field: string): void {
@@ -97,12 +99,8 @@ export function checkAttemptNumber(attempt: number, field: string): void {
  * Checks the ids, keys and values of a transaction.
  * @throws {SynodError} `invalid-argument`; the message contains the name of the field
  */
-export function checkTransaction(transaction: {
-  readonly attempt: TxnAttempt;
-  readonly reads: readonly ReadVersion[];
-  readonly writes: readonly Write[];
-}): void {
-  const { attempt, reads, writes } = transaction;
+export function checkTransaction(transaction: Footprint & { readonly attempt: TxnAttempt }): void {
+  const { attempt, reads, ranges, writes } = transaction;
   checkHandle(attempt.txn);
   checkAttemptNumber(attempt.attempt, 'attempt.attempt');
   checkTimestamp(attempt.priority, 'attempt.priority');
@@ -110,6 +108,7 @@ export function checkTransaction(transaction: {
   if (keys > TRANSACTION_KEYS_MAX) {
     throw invalid(`reads and writes name ${keys} keys: a transaction has at most ${TRANSACTION_KEYS_MAX}`);
   }
+  checkRanges(ranges);
   checkDistinctKeys(reads, 'reads');
   checkDistinctKeys(writes, 'writes');
   reads.forEach(({ version }, index) => checkTimestamp(version, `reads[${index}].version`));
@@ -122,6 +121,22 @@ export function checkTransaction(transaction: {
   if (bytes > TRANSACTION_BYTES_MAX) {
     throw invalid(`reads and writes have ${bytes} bytes: a transaction has at most ${TRANSACTION_BYTES_MAX}`);
   }
+}
+
+function checkRanges(ranges: readonly ReadRange[]): void {
+  if (ranges.length > TRANSACTION_RANGES_MAX) {
+    throw invalid(`ranges has ${ranges.length} entries: a transaction has at most ${TRANSACTION_RANGES_MAX}`);
+  }
+  // The bound right after the longest key has one more byte than that key.
+  const bytesMax = KEY_BYTES_MAX + 1;
+  ranges.forEach((range, index) => {
+    checkTimestamp(range.readTs, `ranges[${index}].readTs`);
+    for (const bound of ['start', 'end'] as const) {
+      const { length } = range[bound];
+      if (length < 1 || length > bytesMax)
+        throw invalid(`ranges[${index}].${bound} has ${length} bytes: 1 to ${bytesMax}`);
+    }
+  });
 }
 
 function checkDistinctKeys(items: readonly { readonly key: Buffer }[], field: string): void {

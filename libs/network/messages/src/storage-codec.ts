@@ -11,14 +11,12 @@ import {
   attemptToWire,
   errorFromWire,
   errorToWire,
+  footprintFromWire,
+  footprintToWire,
   handleFromWire,
   outcomeFromWire,
-  readVersionFromWire,
-  readVersionToWire,
   recordFromWire,
   recordToWire,
-  writeFromWire,
-  writeToWire,
 } from './wire';
 
 export type StorageProtocol = RequestProtocol<StorageRequest, StorageResponse>;
@@ -56,7 +54,7 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
       };
     }
     case 'read':
-      return { id, read: { shard: body.shard, keys: [...body.keys], readTs: body.readTs.toString() } };
+      return { id, read: { shard: body.shard, keys: [...body.keys], readTs: wireInt64(body.readTs) } };
     case 'scan': {
       const { shard, start, end, limit, readTs } = body;
       return { id, scan: { shard, start, end, limit, readTs: readTs.toString() } };
@@ -64,10 +62,10 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
     case 'prepare':
       return { id, prepare: workToWire(body) };
     case 'commit-one-phase':
-      return { id, commitOnePhase: workToWire(body) };
+      return { id, commitOnePhase: { afterTs: wireInt64(body.afterTs), ...workToWire(body) } };
     case 'decide': {
-      const { shard, txn, proposal, participants } = body;
-      return { id, decide: { shard, txn, proposal: recordToWire(proposal), participants: [...participants] } };
+      const { shard, txn, proposal } = body;
+      return { id, decide: { shard, txn, proposal: recordToWire(proposal) } };
     }
     case 'status':
       return { id, status: { shard: body.shard, txn: body.txn } };
@@ -113,16 +111,17 @@ function requestBodyFromWire(message: storageV1.Request__Output): StorageRequest
     }
     case 'prepare':
       return { kind: 'prepare', ...workFromWire(required(message.prepare, 'prepare')) };
-    case 'commitOnePhase':
-      return { kind: 'commit-one-phase', ...workFromWire(required(message.commitOnePhase, 'commit_one_phase')) };
+    case 'commitOnePhase': {
+      const commit = required(message.commitOnePhase, 'commit_one_phase');
+      return { kind: 'commit-one-phase', afterTs: BigInt(commit.afterTs), ...workFromWire(commit) };
+    }
     case 'decide': {
-      const { shard, txn, proposal, participants } = required(message.decide, 'decide');
+      const { shard, txn, proposal } = required(message.decide, 'decide');
       return {
         kind: 'decide',
         shard,
         txn: handleFromWire(txn),
         proposal: outcomeFromWire(proposal),
-        participants,
       };
     }
     case 'status': {
@@ -142,22 +141,12 @@ function requestBodyFromWire(message: storageV1.Request__Output): StorageRequest
 
 type Work = Omit<Extract<StorageRequest, { kind: 'prepare' }>, 'kind'>;
 
-function workToWire({ shard, attempt, reads, writes }: Work): storageV1.PrepareRequest {
-  return {
-    shard,
-    attempt: attemptToWire(attempt),
-    reads: reads.map(readVersionToWire),
-    writes: writes.map(writeToWire),
-  };
+function workToWire(work: Work): storageV1.PrepareRequest {
+  return { shard: work.shard, attempt: attemptToWire(work.attempt), alone: work.alone, ...footprintToWire(work) };
 }
 
-function workFromWire({ shard, attempt, reads, writes }: storageV1.PrepareRequest__Output): Work {
-  return {
-    shard,
-    attempt: attemptFromWire(attempt),
-    reads: reads.map(readVersionFromWire),
-    writes: writes.map(writeFromWire),
-  };
+function workFromWire(work: storageV1.PrepareRequest__Output): Work {
+  return { shard: work.shard, attempt: attemptFromWire(work.attempt), alone: work.alone, ...footprintFromWire(work) };
 }
 
 function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>): storageV1.Response {
@@ -175,9 +164,9 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
     case 'scan':
       return { id, scan: { rows: body.rows.map(rowToWire), more: body.more } };
     case 'prepared':
-      return { id, prepared: { prepTs: body.prepTs.toString() } };
+      return { id, prepared: { prepTs: wireInt64(body.prepTs) } };
     case 'conflict':
-      return { id, conflict: { reason: body.reason } };
+      return { id, conflict: { reason: body.reason, final: body.final } };
     case 'record':
       return { id, record: recordToWire(body.record) };
     case 'resolved':
@@ -214,7 +203,7 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     case 'prepared':
       return { kind: 'prepared', prepTs: BigInt(required(message.prepared, 'prepared').prepTs) };
     case 'conflict':
-      return { kind: 'conflict', reason: required(message.conflict, 'conflict').reason };
+      return { kind: 'conflict', ...required(message.conflict, 'conflict') };
     case 'record':
       return { kind: 'record', record: recordFromWire(message.record) };
     case 'resolved':

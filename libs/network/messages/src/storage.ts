@@ -1,7 +1,15 @@
 import type { RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, ShardId, Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { BatchResult, MutationBatch } from './mutation';
-import type { ReadVersion, Write } from './transaction';
+import type { Footprint } from './transaction';
+
+/** Request for a shard's vote on a transaction attempt. A repeated request has no further effect. */
+interface VoteRequest extends Footprint {
+  readonly shard: ShardId;
+  readonly attempt: TxnAttempt;
+  /** True if the attempt holds no locks at other shards while this request runs. The request may then wait for older transactions. */
+  readonly alone: boolean;
+}
 
 /** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent`. */
 export type StorageRequest =
@@ -29,34 +37,12 @@ export type StorageRequest =
       readonly limit: number;
       readonly readTs: Timestamp;
     }
-  /**
-   * Phase 1 of two-phase commit at one shard: validates the reads, takes the locks, gets the prepare timestamp and logs the writes. A
-   * repeated request for the same attempt has no further effect.
-   */
-  | {
-      readonly kind: 'prepare';
-      readonly shard: ShardId;
-      readonly attempt: TxnAttempt;
-      readonly reads: readonly ReadVersion[];
-      readonly writes: readonly Write[];
-    }
-  /** Commits a transaction in one request. All keys of the transaction must be in this shard. */
-  | {
-      readonly kind: 'commit-one-phase';
-      readonly shard: ShardId;
-      readonly attempt: TxnAttempt;
-      readonly reads: readonly ReadVersion[];
-      readonly writes: readonly Write[];
-    }
-  /** Asks the anchor shard to store a decision, unless the transaction already has one. The response contains the stored decision. */
-  | {
-      readonly kind: 'decide';
-      readonly shard: ShardId;
-      readonly txn: TxnHandle;
-      readonly proposal: Decision;
-      /** Shards of the transaction; empty if they are unknown. */
-      readonly participants: readonly ShardId[];
-    }
+  /** Phase 1 of two-phase commit at one shard: validates the reads, takes the locks and logs the writes. */
+  | ({ readonly kind: 'prepare' } & VoteRequest)
+  /** Commits a transaction at its anchor shard, at a timestamp above `afterTs`. All other participants must have voted yes. */
+  | ({ readonly kind: 'commit-one-phase'; readonly afterTs: Timestamp } & VoteRequest)
+  /** Asks the anchor shard to record an abort, unless the attempt is already decided. The response contains the stored decision. */
+  | { readonly kind: 'decide'; readonly shard: ShardId; readonly txn: TxnHandle; readonly proposal: Decision }
   /** Reads the decision record of a transaction linearizably. `shard` is the shard that stores the record (the anchor). */
   | { readonly kind: 'status'; readonly shard: ShardId; readonly txn: TxnHandle }
   /** Phase 2 of two-phase commit at one shard: applies or drops the writes of the transaction, and releases the locks. */
@@ -92,8 +78,8 @@ export type StorageResponse =
    * transaction on its own.
    */
   | { readonly kind: 'prepared'; readonly prepTs: Timestamp }
-  /** Vote of a shard to abort, in phase 1. Another transaction has changed or locked one of the keys. */
-  | { readonly kind: 'conflict'; readonly reason: string }
+  /** Vote of a shard to abort, because a key has changed or is locked. Unless `final` is true, another copy of the request may succeed. */
+  | { readonly kind: 'conflict'; readonly reason: string; readonly final: boolean }
   /** Current decision record of a transaction. */
   | { readonly kind: 'record'; readonly record: DecisionRecord }
   | { readonly kind: 'resolved' }

@@ -12,3 +12,20 @@ export interface Write {
   readonly key: Buffer;
   readonly value: Buffer | undefined;
 }
+
+/** Range of keys that a transaction has scanned. The transaction can commit only if the range still has the same rows. */
+export interface ReadRange {
+  readonly start: Buffer;
+  /** End of the range, excluded. */
+  readonly end: Buffer;
+  readonly readTs: Timestamp;
+  /** Number of keys that existed in the range at `readTs`. */
+  readonly rowCount: number;
+}
+
+/** Reads and writes of a transaction attempt, on all shards or on one shard. */
+export interface Footprint {
+  readonly reads: readonly ReadVersion[];
+  readonly ranges: readonly ReadRange[];
+  readonly writes: readonly Write[];
+}

@@ -2,10 +2,10 @@ import { required } from './required';
 import type { storageV1 } from './gen/types';
 import type { ErrorKind, RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
-import type { ReadVersion, Write } from './transaction';
+import type { Footprint } from './transaction';
+import { wireInt64 } from './wire-int64';
 
-// The functions in this file convert between domain values and the messages in protos/synod/storage/v1/storage.proto. In these messages,
-// 64-bit integers are decimal strings.
+// The functions in this file convert between domain values and the messages in protos/synod/storage/v1/storage.proto.
 
 export function handleFromWire(handle: storageV1.TxnHandle__Output | null | undefined): TxnHandle {
   const { id, anchor } = required(handle, 'txn');
@@ -13,7 +13,7 @@ export function handleFromWire(handle: storageV1.TxnHandle__Output | null | unde
 }
 
 export function attemptToWire({ txn, attempt, priority }: TxnAttempt): storageV1.TxnAttempt {
-  return { txn, attempt, priority: priority.toString() };
+  return { txn, attempt, priority: wireInt64(priority) };
 }
 
 export function attemptFromWire(message: storageV1.TxnAttempt__Output | null | undefined): TxnAttempt {
@@ -21,20 +21,25 @@ export function attemptFromWire(message: storageV1.TxnAttempt__Output | null | u
   return { txn: handleFromWire(txn), attempt, priority: BigInt(priority) };
 }
 
-export function readVersionToWire({ key, version }: ReadVersion): storageV1.ReadVersion {
-  return { key, version: version.toString() };
+export function footprintToWire({ reads, ranges, writes }: Footprint): Pick<storageV1.PrepareRequest, keyof Footprint> {
+  return {
+    reads: reads.map(({ key, version }) => ({ key, version: wireInt64(version) })),
+    ranges: ranges.map((range) => ({ ...range, readTs: wireInt64(range.readTs) })),
+    writes: writes.map(({ key, value }) => (value === undefined ? { key } : { key, value })),
+  };
 }
 
-export function readVersionFromWire({ key, version }: storageV1.ReadVersion__Output): ReadVersion {
-  return { key, version: BigInt(version) };
-}
-
-export function writeToWire({ key, value }: Write): storageV1.Write {
-  return value === undefined ? { key } : { key, value };
-}
-
-export function writeFromWire({ key, value, _value }: storageV1.Write__Output): Write {
-  return { key, value: _value === undefined ? undefined : value };
+export function footprintFromWire(message: Pick<storageV1.PrepareRequest__Output, keyof Footprint>): Footprint {
+  return {
+    reads: message.reads.map(({ key, version }) => ({ key, version: BigInt(version) })),
+    ranges: message.ranges.map(({ start, end, readTs, rowCount }) => ({
+      start,
+      end,
+      readTs: BigInt(readTs),
+      rowCount,
+    })),
+    writes: message.writes.map(({ key, value }) => ({ key, value })),
+  };
 }
 
 export function recordToWire(record: DecisionRecord): storageV1.TxnRecord {
@@ -42,7 +47,7 @@ export function recordToWire(record: DecisionRecord): storageV1.TxnRecord {
     case 'none':
       return { state: 'STATE_NONE' };
     case 'committed':
-      return { state: 'STATE_COMMITTED', attempt: record.attempt, commitTs: record.commitTs.toString() };
+      return { state: 'STATE_COMMITTED', attempt: record.attempt, commitTs: wireInt64(record.commitTs) };
     case 'aborted':
       return { state: 'STATE_ABORTED', attempt: record.attempt };
   }

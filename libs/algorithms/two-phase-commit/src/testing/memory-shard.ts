@@ -1,7 +1,7 @@
 import { UNDECIDED, type Decision, type DecisionRecord } from '../decision';
 import { commitOnePhase, decide, prepare, resolve, type PrepareOutcome, type Work } from '../participant';
 import { WORKING, type Change, type Lock, type ParticipantState, type ShardView } from '../shard-view';
-import { sameTxn, txnName, type Key, type ShardId, type Timestamp, type TxnHandle } from '../types';
+import { covers, txnName, type Key, type ShardId, type Timestamp, type TxnHandle } from '../types';
 
 /** Committed version of a key's value. */
 export interface MemoryVersion<V> {
@@ -14,7 +14,6 @@ export class MemoryShard<V> implements ShardView {
   private readonly participations = new Map<string, ParticipantState>();
   private readonly decisions = new Map<string, Decision>();
   private readonly intents = new Map<Key, { readonly lock: Lock; readonly value: V }>();
-  private readonly shared = new Map<Key, readonly Lock[]>();
   private readonly history = new Map<Key, readonly MemoryVersion<V>[]>();
 
   constructor(readonly id: ShardId) {}
@@ -36,7 +35,14 @@ export class MemoryShard<V> implements ShardView {
   }
 
   sharedLocks(key: Key): readonly Lock[] {
-    return this.shared.get(key) ?? [];
+    return [...this.participations.values()]
+      .filter((state) => state.phase === 'prepared')
+      .filter(({ shared, ranges }) => shared.includes(key) || ranges.some((range) => covers(range, key)))
+      .map(({ lock }) => lock);
+  }
+
+  keysWithIntents(): Iterable<Key> {
+    return this.intents.keys();
   }
 
   versions(key: Key): readonly MemoryVersion<V>[] {
@@ -55,7 +61,7 @@ export class MemoryShard<V> implements ShardView {
 
   /** Whether all keys of the shard are unlocked. */
   get quiet(): boolean {
-    return this.intents.size === 0 && this.shared.size === 0;
+    return this.intents.size === 0 && [...this.participations.values()].every(({ phase }) => phase !== 'prepared');
   }
 
   prepare(work: Work<V>, prepTs: Timestamp): PrepareOutcome {
@@ -85,7 +91,6 @@ export class MemoryShard<V> implements ShardView {
     for (const [key, value] of this.participations) copy.participations.set(key, value);
     for (const [key, value] of this.decisions) copy.decisions.set(key, value);
     for (const [key, value] of this.intents) copy.intents.set(key, value);
-    for (const [key, value] of this.shared) copy.shared.set(key, value);
     for (const [key, value] of this.history) copy.history.set(key, value);
     return copy;
   }
@@ -97,7 +102,7 @@ export class MemoryShard<V> implements ShardView {
         [...map].sort(([a], [b]) => (a < b ? -1 : 1)),
         (_key, value: unknown) => (typeof value === 'bigint' ? `@${value}` : value),
       );
-    return [this.participations, this.decisions, this.intents, this.shared, this.history].map(part).join('|');
+    return [this.participations, this.decisions, this.intents, this.history].map(part).join('|');
   }
 
   private apply(changes: readonly Change<V>[]): void {
@@ -115,18 +120,9 @@ export class MemoryShard<V> implements ShardView {
       case 'put-intent':
         this.intents.set(change.key, { lock: change.lock, value: change.value });
         return;
-      case 'put-shared-lock':
-        this.shared.set(change.key, [...this.sharedLocks(change.key), change.lock]);
-        return;
       case 'drop-intent':
         this.intents.delete(change.key);
         return;
-      case 'drop-shared-lock': {
-        const rest = this.sharedLocks(change.key).filter((lock) => !sameTxn(lock.txn, change.txn));
-        if (rest.length === 0) this.shared.delete(change.key);
-        else this.shared.set(change.key, rest);
-        return;
-      }
       case 'commit-intent': {
         const intent = this.intents.get(change.key);
         if (intent === undefined) throw new Error(`no intent on ${change.key}`);

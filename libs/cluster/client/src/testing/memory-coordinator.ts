@@ -22,7 +22,7 @@ export function serveMemoryCoordinator(cluster: MemoryCluster, nodeId: string, a
         return commit(cluster, request);
       case 'outcome': {
         const proposal: Decision = { state: 'aborted', attempt: request.attempt };
-        return outcome(decide(cluster, request.txn, proposal, []), false, 'decided when it was asked about');
+        return outcome(decide(cluster, request.txn, proposal), false, 'decided when it was asked about');
       }
     }
   };
@@ -37,7 +37,15 @@ function commit(cluster: MemoryCluster, { attempt, reads, writes }: Commit): Coo
   const of = <T extends { readonly key: Buffer }>(shard: ShardId, items: readonly T[]): T[] =>
     items.filter(({ key }) => shardOf(key, cluster.shardCount) === shard);
   const votes = shards.map((shard) =>
-    ask(cluster, shard, { kind: 'prepare', shard, attempt, reads: of(shard, reads), writes: of(shard, writes) }),
+    ask(cluster, shard, {
+      kind: 'prepare',
+      shard,
+      attempt,
+      alone: false,
+      ranges: [],
+      reads: of(shard, reads),
+      writes: of(shard, writes),
+    }),
   );
   const no = votes.find((vote) => vote.kind === 'conflict');
   const commitTs = votes.reduce(
@@ -49,19 +57,14 @@ function commit(cluster: MemoryCluster, { attempt, reads, writes }: Commit): Coo
       ? { state: 'committed', attempt: attempt.attempt, commitTs }
       : { state: 'aborted', attempt: attempt.attempt };
   const decided = votes.find((vote) => vote.kind === 'record')?.record;
-  const record = decided !== undefined && decided.state !== 'none' ? decided : decide(cluster, txn, proposal, shards);
+  const record = decided !== undefined && decided.state !== 'none' ? decided : decide(cluster, txn, proposal);
   for (const shard of shards) ask(cluster, shard, { kind: 'resolve', shard, txn, outcome: record });
   const conflict = outcomeOf(attempt.attempt, record) === 'aborted';
   return outcome(record, conflict, no?.reason ?? '');
 }
 
-function decide(
-  cluster: MemoryCluster,
-  txn: Commit['attempt']['txn'],
-  proposal: Decision,
-  participants: ShardId[],
-): Decision {
-  const answer = ask(cluster, txn.anchor, { kind: 'decide', shard: txn.anchor, txn, proposal, participants });
+function decide(cluster: MemoryCluster, txn: Commit['attempt']['txn'], proposal: Decision): Decision {
+  const answer = ask(cluster, txn.anchor, { kind: 'decide', shard: txn.anchor, txn, proposal });
   if (answer.kind !== 'record' || answer.record.state === 'none')
     throw new Error(`decide was answered with ${answer.kind}`);
   return answer.record;

@@ -1,13 +1,20 @@
 import { unreachable } from '@synod/invariant';
 import type { Row, StorageRequest, StorageResponse } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { Key, PrepareOutcome, ShardId, Timestamp, Work } from '@synod/two-phase-commit';
+import {
+  isFinal,
+  type Key,
+  type PrepareOutcome,
+  type ShardId,
+  type Timestamp,
+  type Work,
+} from '@synod/two-phase-commit';
 import { MemoryShard } from '@synod/two-phase-commit/testing';
 
 type Value = Buffer | undefined;
 type Asked<K extends StorageRequest['kind']> = Extract<StorageRequest, { kind: K }>;
 
-/** Test double of a shard. If a lock blocks a request, the request fails immediately with `unavailable` or `conflict`. */
+/** Test double of a shard, without range locks. If a lock blocks a request, the request fails immediately with `unavailable` or `conflict`. */
 export class ShardDouble {
   readonly state: MemoryShard<Value>;
 
@@ -42,7 +49,7 @@ export class ShardDouble {
       case 'commit-one-phase':
         return answer(state.commitOnePhase(workOf(request), this.nextTs()));
       case 'decide':
-        return { kind: 'record', record: state.decide(request.txn, request.proposal, request.participants) };
+        return { kind: 'record', record: state.decide(request.txn, request.proposal) };
       case 'status':
         return { kind: 'record', record: state.decision(request.txn) };
       case 'resolve':
@@ -93,7 +100,7 @@ function answer(outcome: PrepareOutcome): StorageResponse {
     case 'decided':
       return { kind: 'record', record: outcome.record };
     case 'refused':
-      return { kind: 'conflict', reason: outcome.refusal.kind };
+      return { kind: 'conflict', reason: outcome.refusal.kind, final: isFinal(outcome.refusal) };
   }
 }
 

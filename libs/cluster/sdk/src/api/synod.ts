@@ -3,7 +3,14 @@ import type { Jobs } from './jobs';
 import type { KeyValues } from './key-values';
 import type { Locks } from './locks';
 import type { CallOptions } from './options';
-import type { Transaction, TransactionOptions } from './transactions';
+import type {
+  OneShot,
+  OneShotResult,
+  Snapshot,
+  SnapshotOptions,
+  Transaction,
+  TransactionOptions,
+} from './transactions';
 
 /** Options of `connect`. */
 export interface ConnectOptions extends CallOptions {
@@ -70,6 +77,24 @@ export interface Synod extends AsyncDisposable {
    * ```
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
+  /**
+   * Runs `work` once, as a read-only transaction. A snapshot takes no locks and never conflicts.
+   * @throws {SynodError} `invalid-argument` if `options.at` lies in the future
+   */
+  snapshot<T>(work: (snapshot: Snapshot) => Promise<T>, options?: SnapshotOptions): Promise<T>;
+  /**
+   * Checks conditions and runs one of two lists of operations, all in one transaction.
+   * @example
+   * ```ts
+   * const { succeeded, entries } = await synod.execute({
+   *   conditions: [{ key: 'seat/7', exists: false }],
+   *   then: [{ put: 'seat/7', value: 'ada' }, { put: 'ticket/ada', value: '7' }],
+   *   else: [{ get: 'seat/7' }],
+   * });
+   * console.log(succeeded ? 'booked' : `taken by ${entries[0]?.value}`);
+   * ```
+   */
+  execute(transaction: OneShot, options?: TransactionOptions): Promise<OneShotResult>;
   status(options?: CallOptions): Promise<ClusterStatus>;
   /** Returns the counters of this connection, without asking the cluster. */
   metrics(): ClientMetrics;

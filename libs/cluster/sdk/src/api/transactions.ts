@@ -1,11 +1,23 @@
+import type { KeyRange, KeyValue } from './key-values';
 import type { Bytes, CallOptions } from './options';
 
-/** Running transaction. All its reads see the store at the same moment. Its writes take effect together, or not at all. */
-export interface Transaction {
-  /** Returns a value as text, including the writes of this transaction; undefined if the key does not exist. */
+/** Read-only view of the store at one moment. After the transaction has ended, all calls fail with `failed-precondition`. */
+export interface Snapshot {
+  /** Moment that the reads show. Pass the timestamp to `Synod.snapshot` to read the same moment again. */
+  readonly timestamp: bigint;
+  /** Returns a value as text; undefined if the key does not exist. Concurrent reads are batched. */
   get(key: Bytes): Promise<string | undefined>;
   getBytes(key: Bytes): Promise<Uint8Array | undefined>;
   getJson<T = unknown>(key: Bytes): Promise<T | undefined>;
+  /**
+   * Yields the keys of a range in byte order, with their values. If the transaction writes anything, the range must lie within one hash
+   * tag, such as the prefix `{cart}/`. A concurrent insert into the range then counts as a conflict.
+   */
+  entries(range?: KeyRange): AsyncIterable<KeyValue>;
+}
+
+/** Running transaction. Reads see one snapshot and the transaction's own writes. The writes take effect together, or not at all. */
+export interface Transaction extends Snapshot {
   /** Buffers a write, which takes effect when the transaction commits. */
   put(key: Bytes, value: Bytes): void;
   putJson(key: Bytes, value: unknown): void;
@@ -17,4 +29,35 @@ export interface Transaction {
 export interface TransactionOptions extends CallOptions {
   /** Maximum number of times that the function runs; 100 by default. */
   readonly attemptsMax?: number;
+}
+
+/** Options of `Synod.snapshot`. */
+export interface SnapshotOptions extends CallOptions {
+  /** Value of `timestamp` from an earlier snapshot or transaction. By default, the snapshot shows the present. */
+  readonly at?: bigint;
+}
+
+/** Test of one key in a one-shot transaction. */
+export type Condition =
+  { readonly key: Bytes; readonly equals: Bytes } | { readonly key: Bytes; readonly exists: boolean };
+
+/** Read or write of one key in a one-shot transaction. */
+export type Operation =
+  { readonly get: Bytes } | { readonly put: Bytes; readonly value: Bytes } | { readonly delete: Bytes };
+
+/** Transaction in the form of data, for `Synod.execute`. */
+export interface OneShot {
+  readonly conditions?: readonly Condition[];
+  /** Operations to run if all conditions hold. */
+  readonly then?: readonly Operation[];
+  /** Operations to run if a condition does not hold. */
+  readonly else?: readonly Operation[];
+}
+
+/** Result of `Synod.execute`. */
+export interface OneShotResult {
+  /** Whether all conditions held. */
+  readonly succeeded: boolean;
+  /** One entry for each `get` that ran, in order; undefined for a key that does not exist. */
+  readonly entries: readonly (KeyValue | undefined)[];
 }

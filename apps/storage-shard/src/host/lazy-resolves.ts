@@ -1,0 +1,50 @@
+import type { Cancel, Timers } from '@synod/runtime';
+import { type Decision, type Lock, outcomeOf, sameTxn, type TxnHandle } from '@synod/two-phase-commit';
+import type { Leadership } from './leadership';
+
+interface Pending {
+  readonly txn: TxnHandle;
+  readonly outcome: Decision;
+}
+
+/** Delays phase 2 of transactions until the shard writes a log entry anyway. The clients of these transactions already have their answers. */
+export class LazyResolves {
+  /** Outcomes that have arrived and are not applied yet. */
+  private readonly pending = new Set<Pending>();
+  private readonly delayed: (() => void)[] = [];
+  private cancelTimer: Cancel | undefined;
+
+  constructor(
+    private readonly leadership: Leadership,
+    private readonly timers: Timers,
+    private readonly delayUs: number,
+  ) {}
+
+  /** Logs the outcome of a transaction at the next `flush`, or after the maximum delay. Returns when the locks are released. */
+  async resolve(txn: TxnHandle, outcome: Decision): Promise<void> {
+    const pending = { txn, outcome };
+    this.pending.add(pending);
+    this.cancelTimer ??= this.timers.after(this.delayUs, () => this.flush());
+    try {
+      await new Promise<void>((proceed) => this.delayed.push(proceed));
+      await this.leadership.propose({ kind: 'resolve', txn, outcome });
+    } finally {
+      this.pending.delete(pending);
+    }
+  }
+
+  /** Reports whether the outcome that releases a lock has already arrived. */
+  releases(lock: Lock): boolean {
+    return [...this.pending].some(
+      ({ txn, outcome }) => sameTxn(txn, lock.txn) && outcomeOf(lock.attempt, outcome) !== 'undecided',
+    );
+  }
+
+  /** Proposes the delayed outcomes in this event-loop turn, behind the commands that the caller is proposing. */
+  flush(): void {
+    if (this.cancelTimer === undefined) return;
+    this.cancelTimer();
+    this.cancelTimer = undefined;
+    for (const proceed of this.delayed.splice(0)) proceed();
+  }
+}

@@ -1,0 +1,148 @@
+import type { StorageRequest } from '@synod/messages';
+import {
+  aborted,
+  committed,
+  handleOf,
+  onePhaseOf,
+  prepareOf,
+  readOf,
+  resolveOf,
+  type TxnSketch,
+} from '../testing/requests';
+import { ShardBench } from '../testing/shard-bench';
+import { watch } from '../testing/watch';
+
+const COMMITTED = { kind: 'record', record: { state: 'committed' } };
+const writes = { '0/a': 'x' };
+
+let bench: ShardBench;
+beforeEach(() => void (bench = new ShardBench(2)));
+
+const prepare = (sketch: TxnSketch) => bench.ask(prepareOf(0, { anchor: 1, ...sketch }));
+const abortOf = (txn: string) => resolveOf(0, handleOf(txn, 1), aborted());
+
+function putOf(key: string): StorageRequest & { kind: 'mutate' } {
+  const mutations = [{ kind: 'put', key: Buffer.from(key), value: Buffer.from('put') } as const];
+  return { kind: 'mutate', shard: 0, session: bench.now(), sequence: 1, wait: false, mutations };
+}
+
+describe('the cost of a transaction', () => {
+  it('the prepares of one turn share a log entry, and need no timestamp', async () => {
+    await bench.time.until(
+      Promise.all(['a', 'b', 'c'].map((txn) => bench.send(prepareOf(0, { txn, writes: { [`0/${txn}`]: 'x' } })))),
+    );
+    expect([bench.host(0).inDoubtCount, bench.group(0).instance, bench.clock]).toEqual([3, 1, 0n]);
+  });
+
+  it('a stale read is refused for good, without a log entry', async () => {
+    await bench.ask(putOf('0/a'));
+    expect(await bench.ask(onePhaseOf(0, { txn: 't', reads: { '0/a': 0n }, writes }))).toMatchObject({
+      kind: 'conflict',
+      final: true,
+    });
+    expect(bench.group(0).instance).toBe(1);
+  });
+
+  it('a refusal is not final if the replica may be behind the reader', async () => {
+    expect(await prepare({ txn: 't', reads: { '0/a': 9n } })).toMatchObject({ kind: 'conflict', final: false });
+  });
+
+  it('a resolve shares the next log entry of its shard', async () => {
+    await prepare({ txn: 't', writes });
+    const resolved = watch(bench.send(abortOf('t')));
+    await bench.time.advance(5_000);
+    await bench.ask(putOf('0/b'));
+    expect([resolved.done, bench.group(0).instance]).toEqual([true, 2]);
+  });
+
+  it('a delayed resolve is logged as soon as a read needs the key', async () => {
+    await prepare({ txn: 't', writes });
+    void bench.send(resolveOf(0, handleOf('t', 1), committed(bench.now())));
+    const read = watch(bench.send(readOf(0, ['0/a'], bench.now())));
+    await bench.time.advance(2_000);
+    expect(read.value).toMatchObject({ values: [{ value: Buffer.from('x') }] });
+  });
+
+  it('a younger transaction waits for a delayed resolve instead of aborting', async () => {
+    await prepare({ txn: 'old', writes });
+    void bench.send(abortOf('old'));
+    expect(await prepare({ txn: 'young', priority: 2n, writes })).toMatchObject({ kind: 'prepared' });
+  });
+});
+
+it('an anchor does not commit if the oracle is behind another participant', async () => {
+  await expect(bench.ask({ ...onePhaseOf(0, { txn: 't', writes }), afterTs: 99n })).rejects.toThrow(
+    'timestamps below 99',
+  );
+});
+
+describe('the queue of a contended key', () => {
+  it('serves transactions without other locks by age, even behind an older holder', async () => {
+    await prepare({ txn: 'holder', writes });
+    const served: bigint[] = [];
+    const waiting = [4n, 2n, 3n].map(async (priority) => {
+      expect(await bench.send(onePhaseOf(0, { txn: `t${priority}`, priority, alone: true, writes }))).toMatchObject(
+        COMMITTED,
+      );
+      served.push(priority);
+    });
+    await bench.time.advance(200_000);
+    await bench.time.until(Promise.all([bench.send(abortOf('holder')), ...waiting]));
+    expect(served).toEqual([2n, 3n, 4n]);
+  });
+
+  it('keeps younger readers from starving a mutation', async () => {
+    const reads = { '0/a': 0n };
+    await prepare({ txn: 'first', reads });
+    const put = bench.send({ ...putOf('0/a'), wait: true });
+    expect(await prepare({ txn: 'second', priority: bench.now(), reads })).toEqual({
+      kind: 'conflict',
+      reason: 'an older write waits for key "0/a"',
+      final: false,
+    });
+    await bench.ask(abortOf('first'));
+    expect(await bench.time.until(put)).toMatchObject({ results: [{ outcome: 'written' }] });
+  });
+});
+
+describe('a scanned range', () => {
+  let scanner: TxnSketch;
+  beforeEach(async () => {
+    await bench.ask(onePhaseOf(0, { txn: 'fill', writes: { '0/m1': '1', '0/m2': '2' } }));
+    const range = { start: Buffer.from('0/m'), end: Buffer.from('0/n'), readTs: bench.now(), rowCount: 2 };
+    scanner = { txn: 'scanner', priority: 2n, ranges: [range], writes: { '0/m9': 'own' } };
+  });
+
+  it.each([
+    ['an insert', { '0/m3': 'x' }],
+    ['an update', { '0/m1': 'x' }],
+    ['a deletion', { '0/m1': undefined }],
+    ['a move', { '0/m1': undefined, '0/m3': '1' }],
+  ])('fails validation after %s, and so does a repeat', async (_what, change) => {
+    await bench.ask(onePhaseOf(0, { txn: 'other', writes: change }));
+    for (let copy = 0; copy < 2; copy++)
+      expect(await bench.ask(onePhaseOf(0, scanner))).toMatchObject({ kind: 'conflict', final: false });
+  });
+
+  it('commits after changes outside the range', async () => {
+    await bench.ask(onePhaseOf(0, { txn: 'other', writes: { '0/l': 'x', '0/n': 'x' } }));
+    expect(await bench.ask(onePhaseOf(0, scanner))).toMatchObject(COMMITTED);
+    expect(await bench.ask(readOf(0, ['0/m9'], bench.now()))).toMatchObject({
+      values: [{ value: Buffer.from('own') }],
+    });
+  });
+
+  it('conflicts with an undecided insert', async () => {
+    await prepare({ txn: 'other', writes: { '0/m3': 'x' } });
+    expect(await prepare(scanner)).toMatchObject({ kind: 'conflict' });
+  });
+
+  it('blocks inserts until the decision, at the next leader too', async () => {
+    await prepare(scanner);
+    await bench.failOver(0);
+    expect(await bench.ask(putOf('0/m3'))).toMatchObject({ results: [{ outcome: 'locked' }] });
+    expect(await prepare({ txn: 'young', priority: 3n, writes: { '0/m3': 'x' } })).toMatchObject({ kind: 'conflict' });
+    await bench.ask(abortOf('scanner'));
+    expect(await bench.ask(putOf('0/m3'))).toMatchObject({ results: [{ outcome: 'written' }] });
+  });
+});

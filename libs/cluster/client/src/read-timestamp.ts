@@ -1,0 +1,19 @@
+import { checkTimestamp } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+
+/**
+ * Returns the timestamp for a snapshot: the timestamp that a user has asked for, or else a new one.
+ * @throws {SynodError} `invalid-argument` if `asked` lies in the future, where later writes could still change the snapshot
+ */
+export async function readTimestamp(
+  oracle: { next(): Promise<Timestamp> },
+  asked: Timestamp | undefined,
+  field: string,
+): Promise<Timestamp> {
+  const now = await oracle.next();
+  if (asked === undefined) return now;
+  checkTimestamp(asked, field);
+  if (asked > now) throw new SynodError('invalid-argument', `${field} is ${asked}: the oracle has only reached ${now}`);
+  return asked;
+}
