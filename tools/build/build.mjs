@@ -12,7 +12,7 @@ import { importNames, projectsBelow } from './projects.mjs';
 export { WORKSPACE };
 
 /** Packages that stay outside the bundle, because they look for native code next to their own files. */
-const UNBUNDLED = ['bcrypt', 'esbuild', 'lmdb'];
+const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'lmdb'];
 
 /** Returns the esbuild options of all bundles in this workspace. */
 export function bundleOptions(overrides) {

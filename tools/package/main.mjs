@@ -90,7 +90,9 @@ function manifest() {
       './package.json': './package.json',
     },
     // The bundles contain all other packages. These find their native code next to their own files.
-    dependencies: Object.fromEntries(['bcrypt', 'esbuild', 'lmdb'].map((name) => [name, dependencies[name]])),
+    dependencies: Object.fromEntries(
+      ['bcrypt', 'classic-level', 'esbuild', 'lmdb'].map((name) => [name, dependencies[name]]),
+    ),
   };
 }
 

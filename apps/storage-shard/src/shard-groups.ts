@@ -4,7 +4,9 @@ import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 
 /** Prefix byte of all shard keys in the node's store. 0x00 and 0x01 are used for other data. */
-const SHARD_ROWS = 0x02;
+export const SHARD_ROWS = 0x02;
+/** Size of a shard's prefix: `SHARD_ROWS`, then the shard's number. */
+export const SHARD_PREFIX_BYTES = 3;
 
 /** Returns the id of a shard's Paxos group. */
 export function groupOf(shard: ShardId): GroupId {

@@ -1,25 +1,14 @@
-import path from 'node:path';
 import { consensusTls, EtcdCoordination } from '@synod/metadata';
 import { GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
-import {
-  DataFolder,
-  Metrics,
-  openTls,
-  type Running,
-  type ServiceContext,
-  ServiceLog,
-  StatusServer,
-} from '@synod/service-kit';
-import { openStore } from '@synod/store';
+import { Metrics, openTls, type Running, type ServiceContext, ServiceLog, StatusServer } from '@synod/service-kit';
 import { readConfig } from './config';
+import { openNodeStorage } from './disk/node-storage';
 import { StorageNode } from './node';
 import { exposeNode } from './node-metrics';
 import { storageService } from './service';
 
 const SERVICE = 'storage-shard';
-/** Version of the data folder's format. */
-const FORMAT = 1;
 /** Maximum time for calls in progress to finish when the service stops. */
 const DRAIN_MS = 1_000;
 /** Interval of the check that every shard has a leader. */
@@ -32,7 +21,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const identity = { service: SERVICE, node: config.nodeId };
   const log = new ServiceLog(identity, config.logLevel, context.output);
   const metrics = new Metrics(identity);
-  const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
+  const storage = await openNodeStorage({ folder: config.dataDir, nodeId: config.nodeId, log, failed: end });
+  const { data, store } = storage;
   const ports = {
     clock: systemClock,
     timers: systemTimers,
@@ -53,7 +43,6 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     { ...ports, channels },
     { endpoints: config.consensus, identity: 'service', credentials: config.consensusCredentials },
   );
-  const store = await openStore({ folder: path.join(data.folder, 'store') });
   const { incarnation, clusterId } = data.version;
   const node = new StorageNode({
     nodeId: config.nodeId,
@@ -105,9 +94,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       peerChannels.close();
       bulkChannels.close();
       if (config.httpListen !== undefined) await status.stop();
-      await store.flush();
-      await store.close();
-      await data.release();
+      await storage.close();
     },
   };
 }

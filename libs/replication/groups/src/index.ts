@@ -30,7 +30,7 @@ export {
 } from './options';
 export { lostLogError } from './startup-errors';
 export { ReplicaHost } from './replica-host';
-export { stateDigest, writeGroupState, type GroupState } from './group-states';
+export { groupKeyOf, stateDigest, writeGroupState, type GroupState } from './group-states';
 export { writeBootstrapLog } from './bootstrap-log';
 export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './offline-group';
 export type { Identity } from './peer-link';

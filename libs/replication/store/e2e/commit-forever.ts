@@ -1,13 +1,13 @@
 // Child process of kill.e2e.spec.ts. Commits numbered transactions to the store of a folder until it is killed. Flushes the store now and
 // then, and prints the highest durable number.
 import { writeSync } from 'node:fs';
-import type { StoreTransaction } from '@synod/runtime';
-import { openStore } from '@synod/store';
+import type { PointStore, PointTransaction } from '@synod/runtime';
+import { LevelStore, openStore } from '@synod/store';
 
 const KEYS_PER_TRANSACTION = 120;
 
 /** Writes and removes values of different sizes, so that LMDB frees and reuses pages of every kind. */
-function churn(tx: StoreTransaction, number: number): void {
+function churn(tx: PointTransaction, number: number): void {
   for (let key = 0; key < 20; key += 1) {
     const name = Buffer.from(`z/${(number * 31 + key * 7_919) % 3_000}`);
     if ((number + key) % 3 === 0) tx.remove(name);
@@ -15,8 +15,8 @@ function churn(tx: StoreTransaction, number: number): void {
   }
 }
 
-async function main(folder: string): Promise<void> {
-  const store = await openStore({ folder });
+async function main(engine: string, folder: string): Promise<void> {
+  const store: PointStore = await (engine === 'LMDB' ? openStore({ folder }) : LevelStore.open({ folder }));
   let number = Number(store.get(Buffer.from('number')) ?? -1);
   for (;;) {
     for (let i = 0; i < 30; i += 1) {
@@ -36,4 +36,4 @@ async function main(folder: string): Promise<void> {
   }
 }
 
-void main(process.argv[2] ?? '');
+void main(process.argv[2] ?? '', process.argv[3] ?? '');

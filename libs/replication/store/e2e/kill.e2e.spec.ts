@@ -1,22 +1,30 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildSync } from 'esbuild';
-import { checkStorePages, openStore } from '@synod/store';
+import { type PointStore, readRange } from '@synod/runtime';
+import { checkStorePages, LevelStore, openStore } from '@synod/store';
 
 const KEYS_PER_TRANSACTION = 120;
 
 let folder = '';
-/** Compiled program for the child process. It is placed inside the repository so that Node can resolve LMDB's native module. */
+/** Compiled program for the child process. It is placed inside the repository so that Node can resolve the native modules. */
 const program = join(__dirname, '../../../../dist/e2e/commit-forever.cjs');
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'synod-store-'));
   const entryPoints = [join(__dirname, 'commit-forever.ts')];
   const tsconfig = join(__dirname, '../tsconfig.json');
-  buildSync({ entryPoints, outfile: program, bundle: true, platform: 'node', external: ['lmdb'], tsconfig });
+  buildSync({
+    entryPoints,
+    outfile: program,
+    bundle: true,
+    platform: 'node',
+    external: ['classic-level', 'lmdb'],
+    tsconfig,
+  });
 });
 
 afterAll(async () => {
@@ -28,8 +36,10 @@ afterAll(async () => {
  * Runs the child process, and kills it after it has reported `count` flushes.
  * @returns number of the last transaction that the child process reported as durable
  */
-async function runAndKill(count: number): Promise<number> {
-  const child = spawn(process.execPath, [program, folder], { stdio: ['ignore', 'pipe', 'inherit'] });
+async function runAndKill(engine: string, count: number): Promise<number> {
+  const child = spawn(process.execPath, [program, engine, join(folder, engine)], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   let durable = -1;
   let seen = 0;
   for await (const line of createInterface({ input: child.stdout })) {
@@ -40,22 +50,44 @@ async function runAndKill(count: number): Promise<number> {
   return durable;
 }
 
-it('after each kill -9, the store holds every flushed transaction, and no transaction in part', async () => {
-  for (const count of [1, 5, 12]) {
-    const durable = await runAndKill(count);
-    // Killing the process must not corrupt the store file.
-    await checkStorePages(folder);
-    const store = await openStore({ folder });
-    const number = Number(store.get(Buffer.from('number')));
-    expect(number).toBeGreaterThanOrEqual(durable);
-    const keysOf = new Map<number, number>();
-    for (const { key, value } of store.range({ start: Buffer.from('0'), end: Buffer.from('n') })) {
-      const of = Number(key.toString().split('/')[1]);
-      if (!value.equals(Buffer.alloc(100, of))) throw new Error(`${key.toString()} holds what was not written`);
-      keysOf.set(of, (keysOf.get(of) ?? 0) + 1);
-    }
-    expect(keysOf.size).toBe(number + 1);
-    expect(new Set(keysOf.values())).toEqual(new Set([KEYS_PER_TRANSACTION]));
-    await store.close();
+/** Opens a store after checking all its files for corruption. */
+async function openChecked(engine: string, folder: string): Promise<PointStore> {
+  if (engine === 'LMDB') return checkStorePages(folder).then(() => openStore({ folder }));
+  const store = await LevelStore.open({ folder });
+  await store.scrub(() => Promise.resolve());
+  return store;
+}
+
+async function expectWholeTransactions(store: PointStore, durable: number): Promise<void> {
+  const number = Number(store.get(Buffer.from('number')));
+  expect(number).toBeGreaterThanOrEqual(durable);
+  const keysOf = new Map<number, number>();
+  for (const { key, value } of await readRange(store, { start: Buffer.from('0'), end: Buffer.from('n') })) {
+    const of = Number(key.toString().split('/')[1]);
+    if (!value.equals(Buffer.alloc(100, of))) throw new Error(`${key.toString()} holds what was not written`);
+    keysOf.set(of, (keysOf.get(of) ?? 0) + 1);
   }
+  expect(keysOf.size).toBe(number + 1);
+  expect(new Set(keysOf.values())).toEqual(new Set([KEYS_PER_TRANSACTION]));
+  await store.close();
+}
+
+it.each([
+  ['LMDB', [1, 5, 12]],
+  ['LevelDB', [1, 3]],
+])('after each kill -9, %s holds every flushed transaction, and no transaction in part', async (engine, counts) => {
+  for (const count of counts) {
+    const durable = await runAndKill(engine, count);
+    await expectWholeTransactions(await openChecked(engine, join(folder, engine)), durable);
+  }
+});
+
+it('LevelDB stops when the disk takes no more data, and keeps every flushed transaction', async () => {
+  const full = join(folder, 'full');
+  const limited = ['-c', 'ulimit -f 4000 && exec "$@"', 'bash', process.execPath, program, 'LevelDB', full];
+  const { stdout, stderr } = spawnSync('bash', limited, { encoding: 'utf8' });
+  expect(stderr).toMatch(/the store cannot be written: .*File too large; check the disk of .*full and its free space/);
+  const durable = Number(stdout.trim().split('\n').at(-1));
+  expect(durable).toBeGreaterThan(0);
+  await expectWholeTransactions(await openChecked('LevelDB', full), durable);
 });

@@ -1,3 +1,4 @@
+export { LevelStore, type LevelStoreOptions } from './level/level-store';
 export { LmdbStore, openStore, type StoreOptions, type StoreUsage } from './lmdb-store';
 export { checkStorePages } from './store-check';
 

@@ -3,6 +3,7 @@ import { type Entry, type KeyRange, STORE_KEY_BYTES_MAX } from '@synod/runtime';
 import { Change } from './change';
 import type { Memtable } from './memtable';
 import { checkPagesFrom } from './scrub-step';
+import type { Engine } from './write-buffer';
 
 /** Faster replacement for the `binary` encoding of lmdb-js. Values are copied, because lmdb-js reuses its read buffer. */
 const KEYS = {
@@ -30,21 +31,14 @@ export interface BaseSnapshot {
 }
 
 /** Persistent storage layer to which the memtables are flushed. In production, this is LMDB. */
-export interface StoreBase {
-  get(key: Uint8Array): Buffer | undefined;
+export interface StoreBase extends Engine {
   /** Returns all entries of a range, read on demand. Ignores `range.limit`. */
   range(range: KeyRange): Iterable<Entry>;
   /** Returns a view of the newest committed version. The view must be closed after use. */
   snapshot(): BaseSnapshot;
-  /**
-   * Writes the changes of several memtables in one transaction, oldest memtable first. The promise resolves once the changes are visible
-   * and durable.
-   */
-  write(tables: readonly Memtable[]): Promise<void>;
   usage(): { readonly fileBytes: number; readonly inUseBytes: number };
   /** Checks some of the pages on disk. See `LmdbStore.checkPages`. */
   checkPages(from: Buffer | undefined): Buffer | undefined;
-  close(): Promise<void>;
 }
 
 /**

@@ -42,11 +42,9 @@ describe('A store with slow writes', () => {
     await base.release();
     expect(flushed).toEqual([0]);
     expect(content(store)).toBe(shown);
-    await base.release(); // Up to four waiting memtables are written together.
-    expect(flushed).toEqual([0, 1, 2, 3, 4]);
-    await base.release();
+    await base.release(); // Small waiting memtables are written together.
     expect(flushed).toEqual([0, 1, 2, 3, 4, 5]);
-    expect(base.writes).toEqual([1, 4, 1]);
+    expect(base.writes).toEqual([1, 5]);
     expect(content(store)).toBe(shown);
     expect(store.pendingBytes).toBe(0);
   });
@@ -80,7 +78,7 @@ describe('A store with slow writes', () => {
     put(store, 'sealed', '1');
     void store.flush();
     put(store, 'active', '1');
-    const pending = store.pendingBytes;
+    const usage = store.usage();
     const work = (): void =>
       store.transaction((tx) => {
         for (const key of ['sealed', 'active', 'new']) {
@@ -92,7 +90,7 @@ describe('A store with slow writes', () => {
       });
     expect(work).toThrow('no');
     expect(content(store)).toBe('active=1 sealed=1');
-    expect(store.pendingBytes).toBe(pending);
+    expect(store.usage()).toEqual(usage);
     await base.release();
     expect(content(store)).toBe('active=1 sealed=1');
   });

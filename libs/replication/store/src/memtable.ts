@@ -8,7 +8,7 @@ const NO_BLOCK = Buffer.alloc(0);
 const FNV_PRIME = 0x0100_0193;
 
 /**
- * Table of store changes that LMDB does not contain yet. Source: O'Neil et al., "The Log-Structured Merge-Tree", 1996, §2 (the C0 tree).
+ * Table of store changes that the engine does not contain yet. Source: O'Neil et al., "The Log-Structured Merge-Tree", 1996, §2 (the C0 tree).
  *
  * Differs from the paper: the table is a list of changes with a hash index. Keys are sorted only when a range is read. A change therefore
  * needs neither a string nor a buffer of its own.

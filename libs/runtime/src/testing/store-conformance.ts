@@ -1,35 +1,47 @@
 import { compareBytes, successor } from '../byte-order';
-import { STORE_KEY_BYTES_MAX, type Entry } from '../point-store';
+import { type Entry, type PointSnapshot, type PointStore, readRange, STORE_KEY_BYTES_MAX } from '../point-store';
 import { type KeyRange, type Store, type StoreReader } from '../store';
 
 /** Store for one contract test, and a function that simulates a power cut. */
-export interface StoreBench {
+export interface StoreBench<S = Store> {
   /** Store without any keys. */
-  readonly store: Store;
+  readonly store: S;
   /**
    * Simulates a power cut. After the power cut, the test must use the returned store instead of `store`. A simulated store may lose
    * transactions that were not flushed. A real store loses nothing.
    */
-  readonly powerCut: () => Promise<Store>;
+  readonly powerCut: () => Promise<S>;
 }
 
 /** Function that runs one test on a new store. */
-export type RunOnStore = (scenario: (bench: StoreBench) => Promise<void> | void) => Promise<void>;
+export type RunOnStore<S = Store> = (scenario: (bench: StoreBench<S>) => Promise<void> | void) => Promise<void>;
+
+/** Defines the contract tests of the `PointStore` interface. The spec of each implementation calls this function. */
+export function describePointStore(name: string, run: RunOnStore<PointStore>): void {
+  const on: On<PointStore> = (fact, scenario) => it(fact, () => run(scenario));
+  describe(`${name} as a PointStore`, () => {
+    describeEntries(on);
+    describeAtomicity(on);
+    describeFlushes(on);
+    on('each snapshot equals a sorted map of its moment, during later writes and flushes', ({ store }) =>
+      playSnapshots(store),
+    );
+  });
+}
 
 /** Defines the contract tests of the `Store` interface. The spec of each implementation calls this function. */
 export function describeStore(name: string, run: RunOnStore): void {
   const on: On = (fact, scenario) => it(fact, () => run(scenario));
+  describePointStore(name, run);
   describe(`${name} as a Store`, () => {
-    describeEntries(on);
     describeRanges(on);
     describeTransactions(on);
     describeSnapshots(on);
-    describeFlushes(on);
     on('the store equals a sorted map under 1,000 random transactions', ({ store }) => playAgainstSortedMap(store));
   });
 }
 
-type On = (fact: string, scenario: (bench: StoreBench) => Promise<void> | void) => void;
+type On<S = Store> = (fact: string, scenario: (bench: StoreBench<S>) => Promise<void> | void) => void;
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 const LAST = Buffer.alloc(STORE_KEY_BYTES_MAX + 1, 0xff);
@@ -39,13 +51,13 @@ function keysOf(entries: Iterable<Entry>): string[] {
   return Array.from(entries, ({ key }) => key.toString('latin1'));
 }
 
-function fill(store: Store, ...keys: readonly string[]): void {
+function fill(store: PointStore, ...keys: readonly string[]): void {
   store.transaction((tx) => {
     for (const key of keys) tx.put(bytes(key), bytes(`${key}!`));
   });
 }
 
-function describeEntries(on: On): void {
+function describeEntries(on: On<PointStore>): void {
   on('get returns the last value put, and nothing for a removed or missing key', ({ store }) => {
     fill(store, 'a', 'b', 'c');
     store.transaction((tx) => {
@@ -69,7 +81,7 @@ function describeEntries(on: On): void {
     for (let look = 0; look < 2; look += 1) {
       expect(store.get(bytes('\0'))).toEqual(bytes(''));
       expect(store.get(long)?.equals(large)).toBe(true);
-      const found = Array.from(store.range(everything), ({ key, value }) => [key.length, value.length]);
+      const found = Array.from(await readRange(store, everything), ({ key, value }) => [key.length, value.length]);
       expect(found).toEqual([
         [1, 0],
         [STORE_KEY_BYTES_MAX, large.length],
@@ -96,15 +108,15 @@ function describeEntries(on: On): void {
       value.fill(0x7a);
     });
     const got = store.get(bytes('key'));
-    const [entry] = store.range(everything);
+    const [entry] = await readRange(store, everything);
     fill(store, ...Array.from({ length: 200 }, (_, i) => `other${i}`));
-    keysOf(store.range(everything));
+    keysOf(await readRange(store, everything));
     store.transaction((tx) => tx.put(bytes('key'), bytes('VALUE')));
     expect(got).toEqual(bytes('value'));
     expect(entry).toEqual({ key: bytes('key'), value: bytes('value') });
     for (let look = 0; look < 2; look += 1) {
       const read = store.get(bytes('key'));
-      const [first, second] = store.range(everything);
+      const [first, second] = await readRange(store, everything);
       expect([read, first?.value, second?.value]).toEqual([bytes('VALUE'), bytes('VALUE'), bytes('other0!')]);
       for (const buffer of [read, first?.key, first?.value, second?.key, second?.value]) buffer?.fill(0);
       expect(store.get(bytes('key'))).toEqual(bytes('VALUE'));
@@ -197,12 +209,42 @@ function describeRanges(on: On): void {
     expect(pairs).toEqual(['aa', 'ab', 'ac', 'ba', 'bb', 'bc', 'ca', 'cb', 'cc']);
   });
 
+  on('a range read of a closed store fails', async ({ store }) => {
+    await store.close();
+    expect(thrownBy(() => keysOf(store.range(everything)))).toBeDefined();
+  });
+
   on('a transaction that commits during a range read of the store breaks an invariant', ({ store }) => {
     fill(store, 'a', 'b', 'c');
     const walk = (): void => {
       for (const { key } of store.range(everything)) store.transaction((tx) => tx.remove(key));
     };
     expect(thrownBy(walk)).toEqual(expect.objectContaining({ invariant: 'range-reads-one-version' }));
+  });
+}
+
+function describeAtomicity(on: On<PointStore>): void {
+  on('a transaction that throws changes nothing', async ({ store }) => {
+    fill(store, 'a');
+    const failure = new Error('no');
+    const work = (): void =>
+      store.transaction((tx) => {
+        tx.put(bytes('b'), bytes('b'));
+        tx.remove(bytes('a'));
+        throw failure;
+      });
+    expect(thrownBy(work)).toBe(failure);
+    expect(keysOf(await readRange(store, everything))).toEqual(['a']);
+    fill(store, 'c');
+    expect(keysOf(await readRange(store, everything))).toEqual(['a', 'c']);
+  });
+
+  on('nested transactions, and uses of a finished one, are rejected', async ({ store }) => {
+    const nested = (): void => store.transaction(() => store.transaction((tx) => tx.put(bytes('a'), bytes('a'))));
+    expect(thrownBy(nested)).toBeDefined();
+    const late = store.transaction((tx) => tx);
+    expect(thrownBy(() => late.put(bytes('a'), bytes('a')))).toBeDefined();
+    expect(keysOf(await readRange(store, everything))).toEqual([]);
   });
 }
 
@@ -220,29 +262,6 @@ function describeTransactions(on: On): void {
     });
     expect(result).toBe('result');
     expect(keysOf(store.range(everything))).toEqual(['b', 'bb', 'c']);
-  });
-
-  on('a transaction that throws changes nothing', ({ store }) => {
-    fill(store, 'a');
-    const failure = new Error('no');
-    const work = (): void =>
-      store.transaction((tx) => {
-        tx.put(bytes('b'), bytes('b'));
-        tx.remove(bytes('a'));
-        throw failure;
-      });
-    expect(thrownBy(work)).toBe(failure);
-    expect(keysOf(store.range(everything))).toEqual(['a']);
-    fill(store, 'c');
-    expect(keysOf(store.range(everything))).toEqual(['a', 'c']);
-  });
-
-  on('nested transactions, and uses of a finished one, are rejected', ({ store }) => {
-    const nested = (): void => store.transaction(() => store.transaction((tx) => tx.put(bytes('a'), bytes('a'))));
-    expect(thrownBy(nested)).toBeDefined();
-    const late = store.transaction((tx) => tx);
-    expect(thrownBy(() => late.put(bytes('a'), bytes('a')))).toBeDefined();
-    expect(keysOf(store.range(everything))).toEqual([]);
   });
 
   on('a transaction may remove and put while it reads a range', ({ store }) => {
@@ -330,7 +349,7 @@ function describeSnapshots(on: On): void {
   });
 }
 
-function describeFlushes(on: On): void {
+function describeFlushes(on: On<PointStore>): void {
   on('flushed transactions survive a power cut, and no transaction survives in part', async ({ store, powerCut }) => {
     const writeRound = (round: number): void =>
       store.transaction((tx) => {
@@ -343,7 +362,7 @@ function describeFlushes(on: On): void {
     const again = await powerCut();
     const rounds = Number(again.get(bytes('rounds')));
     expect(rounds).toBeGreaterThanOrEqual(5);
-    expect(keysOf(again.range(everything))).toHaveLength(1 + rounds * 20);
+    expect(keysOf(await readRange(again, everything))).toHaveLength(1 + rounds * 20);
   });
 
   on('an empty store can be flushed, and the same state twice', async ({ store }) => {
@@ -351,7 +370,7 @@ function describeFlushes(on: On): void {
     fill(store, 'a');
     await Promise.all([store.flush(), store.flush()]);
     await store.flush();
-    expect(keysOf(store.range(everything))).toEqual(['a']);
+    expect(keysOf(await readRange(store, everything))).toEqual(['a']);
   });
 
   on('transactions commit during a flush', async ({ store }) => {
@@ -361,17 +380,49 @@ function describeFlushes(on: On): void {
       fill(store, `during${round}`);
       await flushed;
     }
-    expect(keysOf(store.range(everything))).toHaveLength(40);
+    expect(keysOf(await readRange(store, everything))).toHaveLength(40);
   });
 
   on('every call on a closed store fails', async ({ store }) => {
     fill(store, 'a');
     await store.close();
     expect(thrownBy(() => store.get(bytes('a')))).toBeDefined();
-    expect(thrownBy(() => keysOf(store.range(everything)))).toBeDefined();
+    expect(thrownBy(() => store.snapshot())).toBeDefined();
     expect(thrownBy(() => fill(store, 'b'))).toBeDefined();
     await expect(store.flush()).rejects.toBeDefined();
   });
+}
+
+/** Runs random transactions. Reads each snapshot a few transactions after it was taken. */
+async function playSnapshots(store: PointStore): Promise<void> {
+  const below = xorshift(20_261_225);
+  const randomKey = (): string => String.fromCharCode(...Array.from({ length: 1 + below(2) }, () => 0x55 * below(4)));
+  const model = new Map<string, Buffer>();
+  const open: [PointSnapshot, Map<string, Buffer>][] = [];
+  for (let round = 0; round < 200; round += 1) {
+    store.transaction((tx) => {
+      for (const key of Array.from({ length: below(6) }, randomKey)) {
+        if (below(2) === 0 && model.delete(key)) tx.remove(bytes(key));
+        else {
+          model.set(key, bytes(`${round}`));
+          tx.put(bytes(key), bytes(`${round}`));
+        }
+        expect(tx.get(bytes(key))).toEqual(model.get(key));
+      }
+    });
+    if (below(10) === 0) await store.flush();
+    open.push([store.snapshot(), new Map(model)]);
+    for (const [snapshot, expected] of open.splice(0, below(5) === 0 ? open.length : 0)) {
+      const [start, end, limit] = [randomKey(), randomKey(), below(12)];
+      const found: Entry[] = [];
+      for await (const entry of snapshot.range({ start: bytes(start), end: bytes(end), limit })) found.push(entry);
+      const keys = [...expected.keys()].filter((key) => key >= start && key < end).sort();
+      expect(found).toEqual(keys.slice(0, limit).map((key) => ({ key: bytes(key), value: expected.get(key) })));
+      expect(snapshot.get(bytes(start))).toEqual(expected.get(start));
+      snapshot.release();
+      snapshot.release();
+    }
+  }
 }
 
 /** Runs random reads and writes on the store and on a sorted map, and compares the results. */

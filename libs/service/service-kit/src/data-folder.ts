@@ -27,6 +27,12 @@ export interface Version {
   readonly settingAside?: string;
 }
 
+/** Node that wants to open a data folder. */
+interface Owner extends Pick<Version, 'service' | 'nodeId' | 'format'> {
+  /** Oldest format that the node can migrate. Default: `format`. */
+  readonly oldestFormat?: number;
+}
+
 const FILE = 'VERSION';
 const LOCK = 'LOCK';
 /** Subfolder for the certificates that the service generates for itself. They stay in place when the data folder is quarantined. */
@@ -71,13 +77,12 @@ export class DataFolder {
    * - The folder belongs to another service, node or format.
    * - The folder contains files, but no VERSION file.
    */
-  static async open(options: { folder: string; service: string; nodeId: string; format: number }): Promise<DataFolder> {
-    const { service, nodeId, format } = options;
+  static async open(options: Owner & { readonly folder: string }): Promise<DataFolder> {
     const folder = path.resolve(options.folder);
     await createFolder(folder);
     const lock = await lockFolder(folder, LOCK);
     try {
-      return await DataFolder.read(folder, lock, { service, nodeId, format });
+      return await DataFolder.read(folder, lock, options);
     } catch (error) {
       await lock.release();
       throw error;
@@ -114,11 +119,7 @@ export class DataFolder {
     }
   }
 
-  private static async read(
-    folder: string,
-    lock: FolderLock,
-    wanted: Pick<Version, 'service' | 'nodeId' | 'format'>,
-  ): Promise<DataFolder> {
+  private static async read(folder: string, lock: FolderLock, wanted: Owner): Promise<DataFolder> {
     const found = await readVersion(folder);
     if (found !== undefined) {
       checkOwner(folder, found, wanted);
@@ -133,7 +134,8 @@ export class DataFolder {
         `${folder} holds files (${foreignFiles[0]} …) but no VERSION: it is not a data folder; use an empty one`,
       );
     }
-    const version: Version = { ...wanted, incarnation: drawIncarnation() };
+    const { service, nodeId, format } = wanted;
+    const version: Version = { service, nodeId, format, incarnation: drawIncarnation() };
     await writeVersion(folder, version);
     return new DataFolder(folder, lock, version, true);
   }
@@ -181,6 +183,12 @@ export class DataFolder {
     throw rejection(
       `${this.folder} has ${before.length} quarantines already (${before.join(', ')}); check the disk, and move these folders away`,
     );
+  }
+
+  /** Stores the folder's new format after a migration. */
+  async recordFormat(format: number): Promise<void> {
+    this.current = { ...this.current, format };
+    await writeVersion(this.folder, this.current);
   }
 
   /** Stores a description of the corruption in the VERSION file, for the next start of the node. */
@@ -300,11 +308,11 @@ function rejection(message: string): SynodError {
   return new SynodError('failed-precondition', message);
 }
 
-function checkOwner(folder: string, found: Version, wanted: Pick<Version, 'service' | 'nodeId' | 'format'>): void {
+function checkOwner(folder: string, found: Version, wanted: Owner): void {
   if (found.service !== wanted.service) {
     throw rejection(`${folder} is a data folder of ${found.service}, not of ${wanted.service}; use another --data-dir`);
   }
-  if (found.format !== wanted.format) {
+  if (found.format > wanted.format || found.format < (wanted.oldestFormat ?? wanted.format)) {
     throw rejection(
       `${folder} has format ${found.format}, this release reads ${wanted.format}; start the release that wrote it`,
     );

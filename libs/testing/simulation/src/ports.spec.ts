@@ -1,5 +1,5 @@
-import { describeDisk, describeRandom, describeStore, describeTime } from '@synod/runtime/testing';
-import type { Disk, Store } from '@synod/runtime';
+import { describeDisk, describePointStore, describeRandom, describeStore, describeTime } from '@synod/runtime/testing';
+import type { Disk, PointStore } from '@synod/runtime';
 import { CALM } from './shape';
 import type { NodePorts } from './sim-node';
 import { World } from './world';
@@ -34,10 +34,19 @@ describe.each([1, 2])('with fate %i', (fate) => {
       ({ disk, powerCut }) => scenario({ store: disk, powerCut }),
     );
   });
+
+  describePointStore('SimStore with slow ranges', async (scenario) => {
+    const world = new World({ seed: 2000 + fate });
+    await throughLives(
+      world,
+      (ports) => ports.pointStore,
+      ({ disk, powerCut }) => scenario({ store: disk, powerCut }),
+    );
+  });
 });
 
 /** Runs a scenario that uses the disk or the store of a node. The scenario continues after a power cut of this node. */
-async function throughLives<P extends Disk | Store>(
+async function throughLives<P extends Disk | PointStore>(
   world: World,
   portOf: (ports: NodePorts) => P,
   scenario: (bench: { readonly disk: P; powerCut(): Promise<P> }) => Promise<void> | void,

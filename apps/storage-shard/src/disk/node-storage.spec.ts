@@ -1,0 +1,86 @@
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DataFolder } from '@synod/service-kit';
+import { LevelStore, openStore } from '@synod/store';
+import { RowKeys } from '../state/shard-rows';
+import { type NodeStorage, openNodeStorage } from './node-storage';
+
+const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
+/** Rows as format 1 wrote them. Shard 8 is in the second slot. */
+const FORMER_ROWS = {
+  '00 73686172642d37': '000000000009',
+  '020007 01 6100000000000000f8 fffffffffffffffa': '01 6f6c64',
+  '020007 01 6100000000000000f8 fffffffffffffff8': '00',
+  '020007 01 6100000000000000f8 fffffffffffffff6': '01 6e6577',
+  '020007 02 61': 'abcd',
+  'fe020008 01 6162636465666768ff0000000000000000f7 fffffffffffffffe': `01 ${'78'.repeat(600)}`,
+};
+const log = { debug: jest.fn(), info: jest.fn(), warn: jest.fn(), error: jest.fn() };
+let folder = '';
+const open = (failed: (error: unknown) => void = jest.fn()): Promise<NodeStorage> =>
+  openNodeStorage({ folder, nodeId: 's1', log, failed });
+const openAsFormerRelease = (): Promise<DataFolder> =>
+  DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 1 });
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-storage-'));
+  await (await openAsFormerRelease()).release();
+  const lmdb = await openStore({ folder: join(folder, 'store') });
+  lmdb.transaction((tx) => Object.entries(FORMER_ROWS).forEach(([key, value]) => tx.put(hex(key), hex(value))));
+  await lmdb.close();
+});
+
+afterEach(() => rmSync(folder, { recursive: true }));
+
+async function expectMigrated(): Promise<void> {
+  const storage = await open();
+  const { store } = storage;
+  const read = async (prefix: string, key: string, ts: bigint): Promise<string | undefined> =>
+    (await new RowKeys(hex(prefix)).versions.readAt(store, Buffer.from(key), ts))?.value?.toString();
+  expect(await Promise.all([4n, 5n, 7n, 9n].map((ts) => read('020007', 'a', ts)))).toEqual([
+    undefined,
+    'old',
+    undefined,
+    'new',
+  ]);
+  expect(await read('fe020008', 'abcdefgh', 1n)).toBe('x'.repeat(600));
+  expect(['00 73686172642d37', '020007 02 61', '77'].map((key) => store.get(hex(key))?.toString('hex'))).toEqual([
+    '000000000009',
+    'abcd',
+    undefined,
+  ]);
+  expect(existsSync(join(folder, 'store'))).toBe(false);
+  await storage.close();
+}
+
+it('a folder of format 1 is migrated with all versions, and the earlier release rejects it afterwards', async () => {
+  await expectMigrated();
+  expect(log.info).toHaveBeenCalledWith('migrated rows', { copied: 6, total: 6, percent: 100 });
+  await expect(openAsFormerRelease()).rejects.toThrow('has format 2');
+});
+
+it('a migration that stopped before its commit starts again from nothing', async () => {
+  jest.spyOn(DataFolder.prototype, 'recordFormat').mockRejectedValueOnce(new Error('crash'));
+  await expect(open()).rejects.toThrow('crash');
+  const draft = await LevelStore.open({ folder: join(folder, 'level') });
+  draft.transaction((tx) => tx.put(hex('77'), hex('77')));
+  await draft.close();
+  await expectMigrated();
+});
+
+it('the remains of the LMDB store are ignored after the commit of a migration', async () => {
+  await expectMigrated();
+  await (await openStore({ folder: join(folder, 'store') })).close();
+  await expectMigrated();
+});
+
+it('the scrub stops a node with a damaged block, and the node does not start again', async () => {
+  await expectMigrated();
+  const table = join(folder, 'level', readdirSync(join(folder, 'level')).find((name) => name.endsWith('.ldb')) ?? '');
+  writeFileSync(table, readFileSync(table, 'latin1').replace('old', 'odd'), 'latin1');
+  let opening!: Promise<NodeStorage>;
+  expect(await new Promise((failed) => void (opening = open(failed)))).toMatchObject({ kind: 'corrupt' });
+  await (await opening).close();
+  await expect(open()).rejects.toThrow(/offset 0 of \d+\.ldb has a wrong checksum; this node stays down/);
+});

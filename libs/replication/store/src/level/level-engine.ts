@@ -1,0 +1,164 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ClassicLevel, type Snapshot } from 'classic-level';
+import { crc32, type Disk, type Entry, type ForwardRange, openDisk, STORE_KEY_BYTES_MAX, SynodError } from '@synod/runtime';
+import type { Change } from '../change';
+import type { Memtable } from '../memtable';
+import type { Engine } from '../write-buffer';
+import { checkBlocks } from './table-check';
+
+const SETTINGS = {
+  keyEncoding: 'buffer',
+  valueEncoding: 'buffer',
+  // LevelDB reads uncompressed blocks straight from the page cache, without a cache of its own.
+  compression: false,
+  // A larger buffer causes fewer compactions. LevelDB keeps up to two buffers in memory.
+  writeBufferSize: 32 << 20,
+  maxFileSize: 8 << 20,
+} as const;
+
+const CHECKSUM_BYTES = 4;
+/** Amount of data that a range read fetches from LevelDB at a time, in bytes. */
+const READ_AHEAD_BYTES = 64 << 10;
+/** Prefix of the watermark keys. The prefix sorts after every key that a caller can write. */
+const WATERMARKS = Buffer.alloc(STORE_KEY_BYTES_MAX + 1, 0xff);
+const WATERMARK_BYTES = 6;
+const EMPTY = Buffer.alloc(0);
+
+/**
+ * LevelDB with two safeguards. Only this file uses classic-level.
+ *
+ * Invariant `rows-are-checked`: every row ends with a checksum of its key and value, and every read verifies the checksum. classic-level
+ * never verifies LevelDB's block checksums, and a compaction gives damaged data a new, valid block checksum.
+ *
+ * Invariant `store-is-a-prefix`: each batch writes a numbered watermark and removes the previous watermark. Watermark 0 stays forever. A
+ * lost batch therefore leaves a surplus watermark, or none with the number 0.
+ */
+export class LevelEngine implements Engine {
+  private readonly db: ClassicLevel<Uint8Array, Buffer>;
+  private readonly disk: Disk;
+  /** Number of the last batch written. */
+  private watermark = 0;
+
+  constructor(
+    private readonly folder: string,
+    private readonly onCorruption: (corruption: SynodError) => void,
+  ) {
+    this.db = new ClassicLevel(folder, SETTINGS);
+    this.disk = openDisk(folder);
+  }
+
+  /** Opens LevelDB, and checks that no batch before the last one is missing. */
+  async open(): Promise<void> {
+    try {
+      await this.db.open();
+      const keys = await this.db.keys<Buffer>({ gte: WATERMARKS }).all();
+      const numbers = keys.map((key) => key.readUIntBE(WATERMARKS.length, WATERMARK_BYTES));
+      this.watermark = numbers.at(-1) ?? 0;
+      if (numbers.length === 0 || (numbers.length === 2 && numbers[0] === 0)) return;
+      throw this.corrupt(`batches before batch ${this.watermark} are missing`);
+    } catch (error) {
+      await this.db.close();
+      throw this.explain(error);
+    }
+  }
+
+  get(key: Uint8Array, snapshot?: Snapshot): Buffer | undefined {
+    try {
+      const row = snapshot === undefined ? this.db.getSync(key) : this.db.getSync(key, { snapshot });
+      return row && this.verifiedValue(key, row);
+    } catch (error) {
+      throw this.explain(error);
+    }
+  }
+
+  async *range({ start, end }: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry> {
+    const lt = WATERMARKS.compare(end) < 0 ? WATERMARKS : end;
+    try {
+      for await (const [key, row] of this.db.iterator({ gte: start, lt, snapshot, highWaterMarkBytes: READ_AHEAD_BYTES })) {
+        yield { key: key as Buffer, value: this.verifiedValue(key, row) };
+      }
+    } catch (error) {
+      throw this.explain(error);
+    }
+  }
+
+  snapshot(): Snapshot {
+    return this.db.snapshot();
+  }
+
+  async write(tables: readonly Memtable[]): Promise<void> {
+    const batch = this.db.batch();
+    for (const table of tables) {
+      for (const change of table.latestChanges()) {
+        if (change.isRemoval) batch.del(change.key());
+        else batch.put(change.key(), rowOf(change));
+      }
+    }
+    if (this.watermark === 0) batch.put(watermarkKey(0), EMPTY);
+    else batch.del(watermarkKey(this.watermark));
+    batch.put(watermarkKey(++this.watermark), EMPTY);
+    try {
+      // LevelDB may start a new journal file at any write. It syncs neither the old file nor the name of the new file.
+      await batch.write({ sync: true });
+      await this.disk.syncDirectory('');
+    } catch (error) {
+      throw this.explain(error);
+    }
+  }
+
+  /** Verifies all blocks of the current table files. Yields the size of each verified block. */
+  async *checkTables(): AsyncGenerator<number> {
+    for (const [, number = ''] of this.db.getProperty('leveldb.sstables').matchAll(/^ (\d+):/gm)) {
+      const name = `${number.padStart(6, '0')}.ldb`;
+      const file = await readFile(join(this.folder, name)).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') throw this.explain(error);
+      });
+      if (file === undefined) continue; // A compaction has replaced the file.
+      for (const { offset, size, isIntact } of checkBlocks(file)) {
+        if (!isIntact) throw this.corrupt(`the block at offset ${offset} of ${name} has a wrong checksum`);
+        yield size;
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return this.db.close();
+  }
+
+  private verifiedValue(key: Uint8Array, row: Buffer): Buffer {
+    const value = row.subarray(0, -CHECKSUM_BYTES);
+    if (row.length >= CHECKSUM_BYTES && row.readUInt32LE(value.length) === crc32(value, crc32(key))) return value;
+    throw this.corrupt(`the row with key ${Buffer.from(key).toString('hex', 0, 64)} has a wrong checksum`);
+  }
+
+  /** Converts an error of classic-level into a `SynodError`. */
+  private explain(error: unknown): SynodError {
+    if (error instanceof SynodError) return error;
+    const { message } = ((error as Error).cause ?? error) as Error;
+    if (message.startsWith('Corruption')) return this.corrupt(message);
+    const advice = `check the disk of ${this.folder} and its free space, then start the node again`;
+    return new SynodError('unavailable', `${message}; ${advice}`, { cause: error });
+  }
+
+  private corrupt(finding: string): SynodError {
+    const corruption = new SynodError('corrupt', `store: ${this.folder}: ${finding}`);
+    this.onCorruption(corruption);
+    return corruption;
+  }
+}
+
+/** Returns the value of a put, followed by the checksum. */
+function rowOf(change: Change): Buffer {
+  const value = change.value();
+  const row = Buffer.allocUnsafe(value.length + CHECKSUM_BYTES);
+  row.set(value);
+  row.writeUInt32LE(crc32(change.keyAndValue()), value.length);
+  return row;
+}
+
+function watermarkKey(number: number): Buffer {
+  const key = Buffer.concat([WATERMARKS], WATERMARKS.length + WATERMARK_BYTES);
+  key.writeUIntBE(number, WATERMARKS.length, WATERMARK_BYTES);
+  return key;
+}

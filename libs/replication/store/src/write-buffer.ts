@@ -1,0 +1,193 @@
+import { type PointReader, type PointTransaction, STORE_KEY_BYTES_MAX, SynodError } from '@synod/runtime';
+import { Memtable, randomKeyHash } from './memtable';
+
+/** Size at which a memtable is full, in bytes. A full memtable is written without waiting for a flush. */
+const TABLE_BYTES_MAX = 1 << 20;
+/** Size at which one write to the engine takes no further memtables, in bytes. */
+const WRITE_BYTES_MAX = 4 << 20;
+
+/** Database below the memtables: LMDB or LevelDB. */
+export interface Engine extends PointReader {
+  /** Writes memtables atomically, oldest first. The promise resolves once the changes are visible and durable. */
+  write(tables: readonly Memtable[]): Promise<void>;
+  close(): Promise<void>;
+}
+
+/**
+ * Collects the changes of a store in memtables, and writes them to the engine in the background. Commits never wait for the disk.
+ * Invariant `tables-hold-whole-transactions`: each transaction is in a single memtable. Memtables are written atomically, oldest first. A
+ * crash therefore never leaves half a transaction.
+ */
+export class WriteBuffer {
+  private readonly hashOf = randomKeyHash();
+  /** Newest memtable. All transactions write to it. */
+  private active = new Memtable(this.hashOf);
+  /** Memtables that no longer change, newest first. Reads use them until the engine contains their changes. */
+  private readonly sealed: Memtable[] = [];
+  /** Promise that resolves once all sealed memtables are written. After a failed write, this promise and all later ones reject. */
+  private written: Promise<void> = Promise.resolve();
+  private failure: SynodError | undefined;
+  private inTransaction = false;
+  private isClosed = false;
+  /** Number of transactions that have changed the store. */
+  version = 0;
+
+  /** @param onWritten called after each write to the engine, with the duration of the write */
+  constructor(
+    private readonly engine: Engine,
+    private readonly onWritten?: (seconds: number) => void,
+  ) {}
+
+  /** All memtables, newest first. */
+  get tables(): Memtable[] {
+    return [this.active, ...this.sealed];
+  }
+
+  /** Memory of all memtables, in bytes. */
+  get pendingBytes(): number {
+    return this.sealed.reduce((sum, table) => sum + table.memoryBytes, this.active.memoryBytes);
+  }
+
+  get(key: Uint8Array): Buffer | undefined {
+    this.checkUsable();
+    const change = this.active.get(key);
+    return change === undefined ? lookUp(key, this.sealed, this.engine) : change.copyValue();
+  }
+
+  transaction<T>(work: (transaction: BufferedTransaction) => T): T {
+    this.checkUsable();
+    if (this.inTransaction) throw new SynodError('failed-precondition', 'transactions of a store do not nest');
+    const sizeBefore = this.active.size;
+    const transaction = new BufferedTransaction(this.active, this);
+    this.inTransaction = true;
+    let result: T;
+    try {
+      result = work(transaction);
+    } catch (error) {
+      this.active.truncate(sizeBefore);
+      throw error;
+    } finally {
+      transaction.end();
+      this.inTransaction = false;
+    }
+    if (this.active.size > sizeBefore) this.version += 1;
+    if (this.active.memoryBytes >= TABLE_BYTES_MAX) void this.seal();
+    return result;
+  }
+
+  /**
+   * Returns the memtables for a snapshot, newest first. Later transactions do not change them. The engine may already contain some of
+   * their changes. The overlap is harmless, because reads use the memtables first.
+   */
+  freeze(): Memtable[] {
+    this.checkUsable();
+    if (this.inTransaction) throw new SynodError('failed-precondition', 'a transaction of the store is in progress');
+    void this.seal();
+    return [...this.sealed];
+  }
+
+  async flush(): Promise<void> {
+    this.checkUsable();
+    await this.seal();
+  }
+
+  /** Writes all memtables, then closes the engine. */
+  async close(): Promise<void> {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    try {
+      await this.seal();
+    } finally {
+      await this.engine.close();
+    }
+  }
+
+  /** Throws if the store is closed or a write has failed. */
+  checkUsable(): void {
+    if (this.isClosed) throw new SynodError('unavailable', 'the store is closed');
+    if (this.failure !== undefined) throw this.failure;
+  }
+
+  /** Starts a new memtable. The promise resolves once all earlier memtables are written. */
+  private seal(): Promise<void> {
+    if (this.active.size === 0) return this.written;
+    const table = this.active;
+    this.active = new Memtable(this.hashOf);
+    this.sealed.unshift(table);
+    this.written = this.written.then(() => this.write(table));
+    // Prevent an unhandled rejection here. Every flush and every later call report the failure.
+    this.written.catch(() => undefined);
+    return this.written;
+  }
+
+  /** Writes `table` and some newer memtables. Does nothing if `table` was already written. */
+  private async write(table: Memtable): Promise<void> {
+    if (this.sealed.at(-1) !== table) return;
+    let bytes = 0;
+    const newest = this.sealed.findLastIndex(({ memoryBytes }) => (bytes += memoryBytes) >= WRITE_BYTES_MAX);
+    const together = this.sealed.slice(Math.max(0, newest));
+    const startedMs = performance.now();
+    try {
+      await this.engine.write(together.toReversed());
+      this.onWritten?.((performance.now() - startedMs) / 1_000);
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause);
+      this.failure = new SynodError('outcome-unknown', `the store cannot be written: ${why}`, { cause });
+      throw this.failure;
+    }
+    this.sealed.length -= together.length;
+  }
+}
+
+/** Transaction that changes the newest memtable directly. */
+export class BufferedTransaction implements PointTransaction {
+  private isOpen = true;
+
+  constructor(
+    private readonly table: Memtable,
+    private readonly reader: PointReader,
+  ) {}
+
+  get(key: Uint8Array): Buffer | undefined {
+    this.checkOpen();
+    return this.reader.get(key);
+  }
+
+  put(key: Uint8Array, value: Uint8Array): void {
+    this.change(key, value);
+  }
+
+  remove(key: Uint8Array): void {
+    this.change(key, undefined);
+  }
+
+  end(): void {
+    this.isOpen = false;
+  }
+
+  checkOpen(): void {
+    if (!this.isOpen) throw new SynodError('failed-precondition', 'the transaction is over');
+  }
+
+  private change(key: Uint8Array, value: Uint8Array | undefined): void {
+    this.checkOpen();
+    checkKey(key);
+    this.table.set(key, value);
+  }
+}
+
+/** Finds the newest value of a key in the memtables or in the engine. */
+export function lookUp(key: Uint8Array, tables: readonly Memtable[], engine: PointReader): Buffer | undefined {
+  checkKey(key);
+  for (const table of tables) {
+    const change = table.get(key);
+    if (change !== undefined) return change.copyValue();
+  }
+  return engine.get(key);
+}
+
+function checkKey({ length }: Uint8Array): void {
+  if (length === 0 || length > STORE_KEY_BYTES_MAX) {
+    throw new SynodError('invalid-argument', `a key takes 1 to ${STORE_KEY_BYTES_MAX} bytes, not ${length}`);
+  }
+}
