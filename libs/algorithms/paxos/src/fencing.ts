@@ -2,7 +2,7 @@ import { compareBallots, type Ballot } from './ballot';
 import type { Value } from './messages';
 
 /** First bytes of a command that contains a fencing ballot. The next eight bytes are the ballot. Commands of clients never start with byte 0. */
-const TAG = Uint8Array.of(0x00, 0x66, 0x6e, 0x63);
+const TAG = [0x00, 0x66, 0x6e, 0x63];
 const BALLOT_BYTES = TAG.length + 8;
 
 /**
@@ -12,9 +12,8 @@ const BALLOT_BYTES = TAG.length + 8;
 export function withFencingBallot(commands: readonly Uint8Array[], { round, replica }: Ballot): Value {
   const prefix = new Uint8Array(BALLOT_BYTES);
   prefix.set(TAG);
-  const view = new DataView(prefix.buffer, TAG.length);
-  view.setUint32(0, round);
-  view.setUint32(4, replica);
+  writeUint32(prefix, TAG.length, round);
+  writeUint32(prefix, TAG.length + 4, replica);
   return [prefix, ...commands];
 }
 
@@ -24,8 +23,7 @@ export function withFencingBallot(commands: readonly Uint8Array[], { round, repl
  */
 export function fencingBallotOf([prefix]: Value): Ballot | undefined {
   if (prefix?.length !== BALLOT_BYTES || !TAG.every((byte, index) => prefix[index] === byte)) return undefined;
-  const view = new DataView(prefix.buffer, prefix.byteOffset + TAG.length);
-  return { round: view.getUint32(0), replica: view.getUint32(4) };
+  return { round: readUint32(prefix, TAG.length), replica: readUint32(prefix, TAG.length + 4) };
 }
 
 /**
@@ -36,4 +34,15 @@ export function fencingBallotOf([prefix]: Value): Ballot | undefined {
 export function isFenced(value: Value, term: Ballot): boolean {
   const ballot = fencingBallotOf(value);
   return ballot !== undefined && compareBallots(ballot, term) < 0;
+}
+
+/** Writes a big-endian integer. A `DataView` would be slow here, because V8 must first move the small array out of its heap. */
+function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  for (let index = 0; index < 4; index++) bytes[at + index] = value >>> (24 - 8 * index);
+}
+
+function readUint32(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let index = 0; index < 4; index++) value = value * 256 + (bytes[at + index] ?? 0);
+  return value;
 }

@@ -17,46 +17,52 @@ const NO_EFFECTS: Effects = Object.freeze({
   reached: NONE,
 });
 
+type Lists = { readonly [K in keyof Effects]: Effects[K][number][] };
+
 /** Collects the effects of one step. All parts of a replica write to the same outbox. */
 export class Outbox {
-  private gathered: { -readonly [K in keyof Effects]?: Effects[K][number][] } | undefined;
+  private gathered: Lists | undefined;
 
   /** Sends a message immediately, without waiting for the disk. Any records that the message depends on must already be durable. */
   sendNow(to: ReplicaId, message: Message): void {
-    ((this.gathered ??= {}).sendNow ??= []).push({ to, message });
+    this.lists.sendNow.push({ to, message });
   }
 
   /** Sends a message only after all earlier log records are on disk. */
   send(to: ReplicaId, message: Message): void {
-    ((this.gathered ??= {}).send ??= []).push({ to, message });
+    this.lists.send.push({ to, message });
   }
 
   persist(record: ReplicaRecord): void {
-    ((this.gathered ??= {}).persist ??= []).push(record);
+    this.lists.persist.push(record);
   }
 
   chosen(delivery: Delivery): void {
-    ((this.gathered ??= {}).chosen ??= []).push(delivery);
+    this.lists.chosen.push(delivery);
   }
 
   settle(settled: Settled): void {
-    ((this.gathered ??= {}).settled ??= []).push(settled);
+    this.lists.settled.push(settled);
   }
 
   needsSnapshot(from: ReplicaId): void {
-    ((this.gathered ??= {}).needsSnapshot ??= []).push(from);
+    this.lists.needsSnapshot.push(from);
   }
 
   reached(state: RareState): void {
-    const reached = ((this.gathered ??= {}).reached ??= []);
+    const { reached } = this.lists;
     if (!reached.includes(state)) reached.push(state);
   }
 
   /** Returns the effects collected since the last call. The returned object never changes afterwards. */
   take(): Effects {
-    if (this.gathered === undefined) return NO_EFFECTS;
-    const effects = { ...NO_EFFECTS, ...this.gathered };
+    const effects = this.gathered ?? NO_EFFECTS;
     this.gathered = undefined;
     return effects;
+  }
+
+  private get lists(): Lists {
+    this.gathered ??= { sendNow: [], persist: [], send: [], chosen: [], settled: [], needsSnapshot: [], reached: [] };
+    return this.gathered;
   }
 }
