@@ -1,7 +1,7 @@
 import { nodeKey, nodesPrefix, prefixRange } from '@synod/metadata';
 import { oracleProtocol } from '@synod/messages';
 import { type Disk, RequestStream, type SynodError } from '@synod/runtime';
-import type { NodeId } from '@synod/groups';
+import type { LeaseOptions, NodeId } from '@synod/groups';
 import { calmBut, type NodePorts, type SimNode, World } from '@synod/simulation';
 import { ConsensusNode } from './node';
 import { EtcdError } from './state/errors';
@@ -45,6 +45,7 @@ class Cluster {
   readonly tokens = new Map<string, string>();
   readonly incarnations: Map<string, string>;
   initialMembers: readonly string[];
+  leases: LeaseOptions | undefined;
   /** Names of machines whose nodes join the running cluster. */
   readonly joining = new Set<string>();
 
@@ -82,6 +83,7 @@ class Cluster {
       advertised: { address: `${name}:2379` },
       ports: { ...ports, disk: folderOf(ports.disk, incarnation) },
       store: ports.store,
+      ...(this.leases && { leases: this.leases }),
       peerTransport: ports.transport,
       clientTransport: ports.transport,
       failed: (error) => (this.removed.has(name) ? (made.failure = String(error)) : this.world.fail(error)),
@@ -317,6 +319,26 @@ it('that are cut off from the others reject requests with a reason', async () =>
   const alone = cluster.node('n1').host.put(put('a', '1'), 'client');
   await expect(cluster.settle(alone)).rejects.toThrow(EtcdError);
   expect(await cluster.settle(cluster.node('n1').host.range(get('a'), true))).toMatchObject({ count: 0n });
+});
+
+it('a leader with a lease answers reads alone, but issues a timestamp only after a majority has confirmed it', async () => {
+  const cluster = new Cluster(7);
+  cluster.leases = { maxClockDriftPpm: 200 };
+  const leader = await cluster.bootstrapped();
+  const { world } = cluster;
+  await world.run(() => leader.timestamps.isHolder);
+  const before = await cluster.settle(leader.timestamps.next());
+  await world.run(world.now + 50_000);
+  const followers = cluster.nodes.filter(({ name }) => name !== leader.nodeId);
+  for (const follower of followers) follower.pause();
+
+  const answered: string[] = [];
+  const timestamp = leader.timestamps.next().finally(() => answered.push('timestamp'));
+  void leader.host.readBarrier().then(() => answered.push('read'));
+  await world.run(world.now + 100_000);
+  expect(answered).toEqual(['read']);
+  followers[0]!.resume();
+  expect(await cluster.settle(timestamp)).toBeGreaterThan(before);
 });
 
 it('are all registered, and only the leader issues timestamps', async () => {

@@ -1,4 +1,4 @@
-import { type Coordination, NodeDirectory, Registration } from '@synod/metadata';
+import { NodeDirectory, Registration } from '@synod/metadata';
 import { type Cancel, NodeRemoved, type Random, type Timers, type Traffic } from '@synod/runtime';
 import { type GroupMember, lostLogError, type NodeId, peerProtocol, ReplicaHost } from '@synod/groups';
 import { BackgroundTasks } from './background-task';
@@ -29,7 +29,7 @@ export class ConsensusNode {
   readonly membership: Membership;
   readonly host: CoordinationHost;
   /** In-process coordination client. It may write Synod's internal keys. */
-  readonly coordination: Coordination;
+  readonly coordination: LocalCoordination;
   readonly timestamps: TimestampService;
   private readonly links: LeaderLinks;
   private readonly registration: Registration;
@@ -78,6 +78,7 @@ export class ConsensusNode {
     this.timestamps = new TimestampService({
       ports,
       coordination,
+      group,
       clientTransport,
       peerTransport,
       otherLeader: () => this.otherLeader,

@@ -541,6 +541,16 @@ export const MUTANTS: readonly Mutant[] = [
     seed: 1,
   },
   {
+    name: 'oracle-trusts-a-lease',
+    area: 'consensus',
+    breaks: 'A majority confirms the oracle before each answer, even if the leader holds a lease.',
+    file: 'apps/consensus/src/requests/timestamp-service.ts',
+    find: 'group.quorumBarrier()',
+    replace: 'group.readBarrier()',
+    killedBy: ['tenure-by-quorum'],
+    seed: 1,
+  },
+  {
     name: 'timestamp-window-not-logged',
     area: 'consensus',
     breaks: 'Timestamps stay below a bound that is already in the log.',

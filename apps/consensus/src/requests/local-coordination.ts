@@ -32,6 +32,11 @@ export class LocalCoordination implements Coordination {
     return read(this.host.range(rangeRequest(key, rangeEnd), false, 'service'));
   }
 
+  /** Reads a key from this member's store, without asking the leader. The result may be stale. */
+  async localEntry(key: Buffer): Promise<CoordinationEntry | undefined> {
+    return (await read(this.host.range(rangeRequest(key, POINT), true, 'service'))).entries[0];
+  }
+
   async transaction(request: {
     readonly compare: readonly Compare[];
     readonly success: readonly Operation[];

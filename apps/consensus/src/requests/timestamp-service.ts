@@ -1,6 +1,6 @@
-import { type Coordination, TimestampOracle } from '@synod/metadata';
+import { type CoordinationEntry, oracleKey, TimestampOracle } from '@synod/metadata';
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
-import type { NodeId } from '@synod/groups';
+import type { NodeId, ReconfigurableGroup } from '@synod/groups';
 import {
   type Clock,
   type Log,
@@ -12,6 +12,7 @@ import {
   type Transport,
 } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
+import type { LocalCoordination } from './local-coordination';
 
 /** Maximum number of requests for timestamps that are processed at the same time. */
 const INFLIGHT_MAX = 16_384;
@@ -19,7 +20,8 @@ const FORWARDED_TIMEOUT_US = 5_000_000;
 
 export interface TimestampServiceOptions {
   readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly random: Random; readonly log: Log };
-  readonly coordination: Coordination;
+  readonly coordination: LocalCoordination;
+  readonly group: Pick<ReconfigurableGroup<unknown>, 'quorumBarrier'>;
   readonly clientTransport: Transport;
   readonly peerTransport: Transport;
   /** Returns the leader if it is known and is another member; undefined otherwise. */
@@ -33,11 +35,14 @@ export interface TimestampServiceOptions {
 export class TimestampService implements BackgroundTask {
   private readonly protocol = oracleProtocol();
   private readonly oracle: TimestampOracle;
+  /** The oracle's record at one log position. The record cannot change until this member applies another entry. */
+  private cached: { readonly applied: number; readonly record: CoordinationEntry | undefined } | undefined;
   /** Connection to the leader that received the last forwarded request. */
   private forwarding: RequestStream<TimestampRequest, TimestampResponse> | undefined;
 
   constructor(private readonly options: TimestampServiceOptions) {
-    this.oracle = new TimestampOracle({ ...options.ports, coordination: options.coordination });
+    const { ports, coordination } = options;
+    this.oracle = new TimestampOracle({ ...ports, coordination, readByQuorum: () => this.readByQuorum() });
   }
 
   /** Whether this member issues the timestamps. May still be true for a short time after another member has taken over. */
@@ -88,10 +93,21 @@ export class TimestampService implements BackgroundTask {
 
   private async answer({ count }: TimestampRequest): Promise<TimestampResponse & { readonly kind: 'timestamps' }> {
     try {
-      return { kind: 'timestamps', ...(await this.oracle.timestamps(count)) };
+      const { first } = await this.oracle.timestamps(count);
+      return { kind: 'timestamps', first, count };
     } catch (error) {
       throw this.withHint(error);
     }
+  }
+
+  private async readByQuorum(): Promise<CoordinationEntry | undefined> {
+    const barrier = await this.options.group.quorumBarrier();
+    if (barrier.kind !== 'ready')
+      throw new SynodError(barrier.kind, 'no majority has confirmed that this member leads; try again');
+    const { applied } = barrier;
+    if (this.cached?.applied !== applied)
+      this.cached = { applied, record: await this.options.coordination.localEntry(oracleKey()) };
+    return this.cached.record;
   }
 
   /** Adds the leader's client address to a `not-leader` error. */

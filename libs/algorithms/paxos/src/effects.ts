@@ -19,6 +19,8 @@ export type Input =
   | { readonly kind: 'change'; readonly token: number; readonly configuration: Configuration }
   /** Requests a linearizable read. Exactly one `settled` effect with the same `token` reports the result. */
   | { readonly kind: 'read'; readonly token: number }
+  /** Same as `read`, but a majority must confirm the leader even if the leader holds a lease. */
+  | { readonly kind: 'quorum-read'; readonly token: number }
   /**
    * Asks the leader to transfer leadership to another member. Requests of clients may wait during the transfer. Exactly one `settled`
    * effect with the same `token` reports the result.

@@ -2,6 +2,7 @@ import type { Ballot, Instance, ReplicaId } from './ballot';
 import type { LeaderLease } from './leader-lease';
 import { NO_ANSWERS, type Answers, type Members } from './members';
 import type { Membership } from './membership';
+import type { Message } from './messages';
 import type { ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 import type { Requests } from './requests';
@@ -17,7 +18,7 @@ interface Round {
   confirmations: Answers;
   ticks: number;
   /** Duration of the requested lease in microseconds; undefined if the leader requests no lease. */
-  readonly holdUs?: number;
+  readonly holdUs: number | undefined;
 }
 
 /**
@@ -74,10 +75,10 @@ export class ReadIndex {
     if (nowUs === undefined || !this.requests.hasReads) return false;
     const leasedUntilUs = this.lease?.endUs(nowUs);
     if (leasedUntilUs === undefined) return false;
-    for (const token of this.requests.takeReads()) {
+    for (const token of this.requests.takeLeaseReads()) {
       this.outbox.settle({ token, outcome: 'read-ready', instance: chosenThrough, leasedUntilUs });
+      this.outbox.reached('paxos.read-by-lease');
     }
-    this.outbox.reached('paxos.read-by-lease');
     return this.lease?.isAging(nowUs) === true;
   }
 
@@ -90,7 +91,7 @@ export class ReadIndex {
       members: this.membership.current,
       confirmations: NO_ANSWERS,
       ticks: 0,
-      ...(asks ? { holdUs: this.lease.holdUs } : {}),
+      holdUs: asks ? this.lease.holdUs : undefined,
     };
     if (asks) this.lease.request(this.rounds, leaseAtUs);
     this.send(this.round);
@@ -138,11 +139,10 @@ export class ReadIndex {
     return this.lease === undefined ? undefined : this.rounds;
   }
 
-  private send({ number, members, confirmations, holdUs }: Round): void {
-    const asks = holdUs === undefined ? {} : { holdUs };
-    for (const to of members.others) {
-      if (members.answered(confirmations, to)) continue;
-      this.outbox.sendNow(to, { kind: 'confirm', ballot: this.ballot, round: number, ...asks });
-    }
+  private send({ number: round, members, confirmations, holdUs }: Round): void {
+    const { ballot } = this;
+    const message: Message =
+      holdUs === undefined ? { kind: 'confirm', ballot, round } : { kind: 'confirm', ballot, round, holdUs };
+    for (const to of members.others) if (!members.answered(confirmations, to)) this.outbox.sendNow(to, message);
   }
 }

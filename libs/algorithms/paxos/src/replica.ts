@@ -136,6 +136,10 @@ export class Replica {
         if (this.current.kind === 'follower') this.outbox.settle({ token: input.token, outcome: 'not-leader' });
         else this.requests.read(input.token);
         break;
+      case 'quorum-read':
+        if (this.current.kind === 'follower') this.outbox.settle({ token: input.token, outcome: 'not-leader' });
+        else this.requests.readByQuorum(input.token);
+        break;
       case 'transfer':
         this.transfer(input.token, input.to);
         break;

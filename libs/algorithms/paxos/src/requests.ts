@@ -11,6 +11,8 @@ export interface WaitingProposal {
 export class Requests {
   private proposals: WaitingProposal[] = [];
   private reads: number[] = [];
+  /** Reads that a lease must not answer. */
+  private quorumReads: number[] = [];
 
   constructor(
     private readonly limits: Pick<ReplicaLimits, 'queueMax'>,
@@ -24,8 +26,11 @@ export class Requests {
   }
 
   read(token: number): void {
-    if (this.reads.length >= this.limits.queueMax) this.outbox.settle({ token, outcome: 'overloaded' });
-    else this.reads.push(token);
+    this.enqueueRead(this.reads, token);
+  }
+
+  readByQuorum(token: number): void {
+    this.enqueueRead(this.quorumReads, token);
   }
 
   get hasProposals(): boolean {
@@ -33,7 +38,7 @@ export class Requests {
   }
 
   get hasReads(): boolean {
-    return this.reads.length > 0;
+    return this.reads.length > 0 || this.quorumReads.length > 0;
   }
 
   get firstProposal(): WaitingProposal | undefined {
@@ -46,6 +51,11 @@ export class Requests {
 
   /** Removes all waiting reads from the queue and returns them. They share one read-index round. */
   takeReads(): readonly number[] {
+    return [...this.takeLeaseReads(), ...this.quorumReads.splice(0)];
+  }
+
+  /** Removes and returns the waiting reads that a lease may answer. */
+  takeLeaseReads(): readonly number[] {
     const { reads } = this;
     this.reads = [];
     return reads;
@@ -54,9 +64,13 @@ export class Requests {
   /** Rejects all waiting requests, because this replica is not the leader. */
   rejectAll(): void {
     for (const { token } of this.proposals) this.outbox.settle({ token, outcome: 'not-leader' });
-    for (const token of this.reads) this.outbox.settle({ token, outcome: 'not-leader' });
-    if (this.reads.length > 0) this.outbox.reached('paxos.reads-rejected');
     this.proposals = [];
-    this.reads = [];
+    if (this.hasReads) this.outbox.reached('paxos.reads-rejected');
+    for (const token of this.takeReads()) this.outbox.settle({ token, outcome: 'not-leader' });
+  }
+
+  private enqueueRead(queue: number[], token: number): void {
+    if (queue.length >= this.limits.queueMax) this.outbox.settle({ token, outcome: 'overloaded' });
+    else queue.push(token);
   }
 }

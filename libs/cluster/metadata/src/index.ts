@@ -16,6 +16,7 @@ export {
   nodeCodec,
   nodeKey,
   nodesPrefix,
+  oracleKey,
   placementCodec,
   placementKey,
   prefixRange,

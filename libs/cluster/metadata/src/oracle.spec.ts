@@ -44,7 +44,8 @@ class Bench {
     };
     const coordination = slowLine(this.store, this.time, delays);
     const log = { ...silentLog, warn: (message: string) => this.warnings.push(message) };
-    return new TimestampOracle({ coordination, clock: this.time, timers: this.time, random, log });
+    const readByQuorum = async () => (await coordination.range(oracleKey())).entries[0];
+    return new TimestampOracle({ coordination, readByQuorum, clock: this.time, timers: this.time, random, log });
   }
 
   async started(delays?: (call: string) => Delays): Promise<TimestampOracle> {

@@ -71,6 +71,11 @@ export class TimestampOracle {
   constructor(
     private readonly ports: {
       readonly coordination: Coordination;
+      /**
+       * Reads the oracle's record after a majority has confirmed that the read is current. Invariant `tenure-by-quorum`: the read must not
+       * rely on a leader lease, or a wrong clock could make timestamps go back.
+       */
+      readonly readByQuorum: () => Promise<CoordinationEntry | undefined>;
       readonly clock: Clock;
       readonly timers: Timers;
       readonly random: Random;
@@ -172,8 +177,7 @@ export class TimestampOracle {
   }
 
   private async read(term: OracleTerm): Promise<OracleRecord> {
-    const { entries } = await this.ports.coordination.range(oracleKey());
-    return this.noteRecord(term, entries[0]);
+    return this.noteRecord(term, await this.ports.readByQuorum());
   }
 
   /**
@@ -209,6 +213,7 @@ export class TimestampOracle {
    */
   private noteRecord(term: OracleTerm, entry: CoordinationEntry | undefined): OracleRecord {
     if (entry === undefined) return { holder: 'nobody: the record was deleted', bound: 0n };
+    if (entry.modRevision === term.modRevision) return term; // The record has not changed, so skip parsing it.
     const record = oracleCodec.decode(entry);
     if (record.holder === term.holder && entry.modRevision > term.modRevision) {
       term.bound = record.bound;

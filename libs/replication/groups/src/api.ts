@@ -158,6 +158,8 @@ export interface Group<R> {
 export interface ReconfigurableGroup<R> extends Group<R> {
   /** Members of the group, according to the log entries that this replica has applied. */
   readonly configuration: GroupConfiguration;
+  /** Same as `readBarrier`, but always asks a majority and never trusts a lease. The result therefore depends on no clock. */
+  quorumBarrier(): Promise<BarrierResult>;
   /** Proposes the next configuration. Each change may add or remove one voter (decision 0010). The promise never rejects. */
   change(next: GroupConfiguration): Promise<ChangeResult>;
   /** Returns the last log instance that a member is known to have. Returns undefined if this replica does not lead. */

@@ -179,6 +179,13 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     return new Promise((resolve) => this.readers.push(resolve));
   }
 
+  quorumBarrier(): Promise<BarrierResult> {
+    if (this.stopped || this.replica.role === 'follower') return Promise.resolve(this.notLeader());
+    const token = this.nextToken++;
+    this.push({ kind: 'quorum-read', token });
+    return new Promise((resolve) => this.reads.set(token, [resolve]));
+  }
+
   transferLeadership(to: NodeId): Promise<TransferResult> {
     if (this.stopped || this.replica.role !== 'leader') return Promise.resolve(this.notLeader());
     const member = this.configuration.members.find(({ nodeId }) => nodeId === to);

@@ -1,11 +1,14 @@
 import type { Draws, World } from '@synod/simulation';
-import type { FaultSetting } from './machine';
+import { Broken } from '../broken';
+import type { FaultSetting, Machine } from './machine';
 
 const SECOND_US = 1_000_000;
 /** Shortest and longest suspension of a leader. Every suspension is longer than a lease and an election together. */
 const FREEZE_US = { min: SECOND_US, max: 2.5 * SECOND_US };
 /** Minimum and maximum time for which a suspended leader stays isolated after it resumes. */
 const ALONE_US = { min: SECOND_US / 2, max: 1.5 * SECOND_US };
+/** Time between cutting a leader off and suspending it. The leader's lease usually outlasts this time. */
+const AWAKE_US = 5_000;
 
 /** Suspends leaders that are cut off from the other members. A leader that resumes must notice that its lease has expired. */
 export function freezeLeaders(world: World, draws: Draws, { leader, machines, withinUs }: FaultSetting): void {
@@ -18,7 +21,7 @@ export function freezeLeaders(world: World, draws: Draws, { leader, machines, wi
     ];
     world.after(startUs, () => {
       const frozen = leader();
-      if (frozen === undefined || world.now >= endUs) return;
+      if (frozen === undefined || world.now + AWAKE_US >= endUs) return;
       const { name, node } = frozen;
       const others = machines.filter((other) => other.name !== name);
       const directions = others.flatMap((other) => [
@@ -26,10 +29,22 @@ export function freezeLeaders(world: World, draws: Draws, { leader, machines, wi
         { from: other.name, to: name },
       ]);
       world.network.cut(directions);
-      node.pause();
+      forbidTimestamps(world, frozen);
+      world.after(AWAKE_US, () => node.pause());
       world.probes.sometimes('leader-frozen');
       world.after(forUs, () => node.resume());
       world.after(forUs + aloneUs, () => world.network.uncut(directions));
     });
   }
+}
+
+/** Asks a leader that was just cut off for a timestamp. Fails the run if the leader answers before it is suspended. */
+function forbidTimestamps(world: World, { name, member }: Machine): void {
+  if (member === undefined || member.membership.members.filter(({ learner }) => !learner).length < 3) return;
+  const untilUs = world.now + AWAKE_US;
+  const answered = (): void => {
+    if (world.now <= untilUs)
+      world.fail(new Broken('invariant', 'tenure-by-quorum', `${name} issued a timestamp alone`));
+  };
+  member.timestamps.next().then(answered, () => undefined);
 }
