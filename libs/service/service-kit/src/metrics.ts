@@ -1,6 +1,7 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { RpcObserver } from '@synod/rpc';
 import { MetricSet, type Reading } from './metric-set';
+import { StreamTraffic } from './stream-traffic';
 
 /** Prometheus metrics of a service. The metrics describe gRPC calls, the Node.js process, and the service itself. */
 export class Metrics extends MetricSet {
@@ -40,29 +41,7 @@ export class Metrics extends MetricSet {
       labelNames: ['method'],
       registers,
     }));
-    const batches = new Counter({
-      name: 'synod_stream_batches_total',
-      help: 'Batches on the streams between nodes, by protocol and direction (sent, received).',
-      labelNames: ['method', 'direction'],
-      registers,
-    });
-    const messages = new Counter({
-      name: 'synod_stream_messages_total',
-      help: 'Messages in those batches.',
-      labelNames: ['method', 'direction'],
-      registers,
-    });
-    const bytes = new Counter({
-      name: 'synod_stream_bytes_total',
-      help: 'Bytes of those batches.',
-      labelNames: ['method', 'direction'],
-      registers,
-    });
-    const batch = (direction: string) => (method: string, messageCount: number, byteCount: number) => {
-      batches.inc({ method, direction });
-      messages.inc({ method, direction }, messageCount);
-      bytes.inc({ method, direction }, byteCount);
-    };
+    const traffic = new StreamTraffic(this.registry);
     // Functions that update the metrics of a finished call, by method and status. They are cached, because finding a metric by its labels
     // takes longer than updating it.
     const ended = new Map<string, (elapsed: number) => void>();
@@ -83,8 +62,8 @@ export class Metrics extends MetricSet {
       },
       streamOpened: (method) => streams.inc({ method }),
       streamClosed: (method) => streams.dec({ method }),
-      batchSent: batch('sent'),
-      batchReceived: batch('received'),
+      batchSent: traffic.recorder('sent'),
+      batchReceived: traffic.recorder('received'),
     };
   }
 
