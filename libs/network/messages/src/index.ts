@@ -41,7 +41,7 @@ export {
   checkValue,
   KEY_BYTES_MAX,
   SCAN_ROWS_MAX,
-TIMESTAMP_MAX,
+  TIMESTAMP_MAX,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
   TRANSACTION_RANGES_MAX,
@@ -54,3 +54,5 @@ export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
 export { storageProtocol, type StorageProtocol } from './storage-codec';
 export { oracleProtocol, type OracleProtocol } from './oracle-codec';
 export { coordinatorProtocol, type CoordinatorProtocol } from './coordinator-codec';
+export { WireReader } from './wire-reader';
+export { WireWriter } from './wire-writer';

@@ -1,4 +1,5 @@
 import protobuf from 'protobufjs';
+import { DELIMITED, VARINT } from './wire-reader';
 
 const FIRST_BYTES = 4_096;
 /** Maximum size of a buffer that is kept for the next message, in bytes. */
@@ -22,8 +23,13 @@ export class WireWriter {
 
   /** Encodes a message into a new buffer. */
   encode(type: protobuf.Type, message: object): Buffer {
+    return this.build(() => type.encode(message, this as unknown as protobuf.Writer));
+  }
+
+  /** Runs an encoder that uses this writer, and returns its output in a new buffer. */
+  build(writeFields: () => void): Buffer {
     try {
-      type.encode(message, this as unknown as protobuf.Writer);
+      writeFields();
       const encoded = Buffer.allocUnsafe(this.size);
       this.buffer.copy(encoded, 0, 0, this.size);
       return encoded;
@@ -32,6 +38,16 @@ export class WireWriter {
       if (this.starts.length > 0) this.starts = [];
       if (this.capacity > KEPT_BYTES_MAX) this.resize(FIRST_BYTES);
     }
+  }
+
+  /** Writes an integer field, including its tag. */
+  number(field: number, value: number): this {
+    return this.uint32(field * 8 + VARINT).int64(value);
+  }
+
+  /** Writes the tag for a nested message, a string or bytes. */
+  delimited(field: number): this {
+    return this.uint32(field * 8 + DELIMITED);
   }
 
   bool(value: boolean): this {

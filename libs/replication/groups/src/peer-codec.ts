@@ -1,8 +1,9 @@
-import { messageCodec, type peerV1, required } from '@synod/messages';
+import { messageCodec, type peerV1, required, WireReader, WireWriter } from '@synod/messages';
 import { unreachable } from '@synod/invariant';
 import type { Message, ReleasedLeases, Value } from '@synod/paxos';
 import type { Codec } from '@synod/runtime';
 import { ballotFromWire, ballotToWire } from './ballot-codec';
+import { isFrequent, readFrequent, writeFrequent } from './frequent-messages';
 import type { LedGroup, PeerMessage } from './peer-messages';
 import type { PeerProtocol } from './peer-link';
 
@@ -15,7 +16,33 @@ export function peerProtocol(): PeerProtocol {
   };
 }
 
-function batchCodec(name: 'synod.peer.v1.ExchangeRequest' | 'synod.peer.v1.ExchangeResponse'): Codec<PeerMessage> {
+type BatchName = 'synod.peer.v1.ExchangeRequest' | 'synod.peer.v1.ExchangeResponse';
+
+/** Returns a codec that handles frequent messages by hand, and leaves everything else to the generated codec. */
+function batchCodec(name: BatchName): Codec<PeerMessage> {
+  const generated = generatedCodec(name);
+  const rare = messageCodec('synod.peer.v1.PeerMessage');
+  const writer = new WireWriter();
+  const write = (message: PeerMessage): void => {
+    writer.delimited(1);
+    if (isFrequent(message)) writeFrequent(writer.fork(), message).ldelim();
+    else writer.bytes(rare.encode(toWire(message)));
+  };
+  return {
+    encode: (batch) => writer.build(() => batch.forEach(write)),
+    decode: (bytes) => {
+      const reader = WireReader.of(bytes);
+      const batch: PeerMessage[] = [];
+      for (let next = reader.delimited(1); next !== undefined; next = reader.delimited(1)) {
+        batch.push(readFrequent(next) ?? fromWire(rare.decode(next.copy())));
+      }
+      return reader.isAtEnd ? batch : generated.decode(bytes);
+    },
+  };
+}
+
+/** Returns the codec that protobufjs generates. It accepts unknown fields, and fields in any order. */
+export function generatedCodec(name: BatchName): Codec<PeerMessage> {
   const codec = messageCodec(name);
   return {
     encode: (batch) => codec.encode({ messages: batch.map(toWire) }),
