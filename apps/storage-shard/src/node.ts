@@ -212,6 +212,7 @@ export class StorageNode {
       store,
       logLimits,
       peerProtocol: peerProtocol(),
+      announcements: 'lazy',
       walFolder: 'wal',
       failed,
       ...(times === undefined ? {} : { times }),

@@ -9,7 +9,7 @@ import { withFencingBallot } from './fencing';
 import { NO_ANSWERS, type Answers, type Members } from './members';
 import type { Membership } from './membership';
 import type { Message, Value } from './messages';
-import type { LeaseTerms, ReplicaLimits } from './options';
+import type { Announcements, LeaseTerms, ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 import { RetryTimer } from './retry-timer';
 import type { PhaseOneResult } from './phase-one';
@@ -27,6 +27,7 @@ export interface LeaderParts {
   readonly outbox: Outbox;
   /** Duration of leader leases. If `undefined`, leases are disabled and a majority confirms every read. */
   readonly leases: LeaseTerms | undefined;
+  readonly announcements: Announcements;
 }
 
 /** Value that this leader has proposed but not yet delivered. */
@@ -68,6 +69,8 @@ export class Leadership {
   private settledThrough: Instance;
   /** Last chosen instance that this leader has announced to all members. -1 before the first announcement. */
   private announcedThrough: Instance = -1;
+  /** Last instance that even a lazy leader must announce without further delay. */
+  private urgentThrough: Instance;
   private readonly progress = new Map<ReplicaId, Instance>();
   private readonly reads: ReadIndex;
   private readonly retryTimer: RetryTimer;
@@ -95,6 +98,7 @@ export class Leadership {
     this.next = floor + 1;
     this.firstOwnInstance = Math.max(floor, found.lastFound) + 1;
     this.quorumThrough = floor;
+    this.urgentThrough = this.firstOwnInstance;
     this.settledThrough = learner.chosenThrough;
     const lease = leases && new LeaderLease(leases, membership);
     this.reads = new ReadIndex(ballot, membership, limits, requests, outbox, lease);
@@ -187,6 +191,7 @@ export class Leadership {
     if (this.diskIsStuck()) return false;
     this.rejectStalledRemoval();
     this.reads.tick();
+    this.urgentThrough = Math.max(this.urgentThrough, this.parts.learner.chosenThrough);
     if (this.pendingTransfer?.tick() === true) this.pendingTransfer = undefined;
     if (action === 'resend') this.announce(this.laggingMembers());
     return true;
@@ -202,10 +207,7 @@ export class Leadership {
     this.propose();
     this.continueTransfer();
     if (this.recovered) this.reads.serveReads(learner.chosenThrough, this.mayUseLease ? nowUs : undefined);
-    // The next accept message contains the last chosen instance. A separate announcement is needed only if no accept message will follow
-    // soon.
-    if (learner.chosenThrough === this.announcedThrough || (this.proposals.size > 0 && this.announcedThrough >= 0))
-      return;
+    if (learner.chosenThrough === this.announcedThrough || this.announcementMayWait) return;
     this.announce(membership.current.others);
     this.announcedThrough = learner.chosenThrough;
   }
@@ -262,6 +264,16 @@ export class Leadership {
     // This replica steps down as soon as it promises a higher ballot. So while it leads, its highest promise is for its own ballot.
     invariant(compareBallots(acceptor.promised, this.ballot) === 0, 'lease-outlives-no-leader');
     return true;
+  }
+
+  /** Whether the next accept message may carry the last chosen instance, in place of a `chosen` message now. */
+  private get announcementMayWait(): boolean {
+    const { announcements, requests } = this.parts;
+    if (this.announcedThrough < 0) return false;
+    if (this.proposals.size > 0) return true;
+    if (announcements === 'eager' || this.announcedThrough < this.urgentThrough) return false;
+    // A follower's read, a leadership transfer and a queued removal of a voter all wait for followers to catch up.
+    return !this.reads.inFlight && this.pendingTransfer === undefined && !requests.hasProposals;
   }
 
   private get awaitsMajority(): boolean {
@@ -389,6 +401,7 @@ export class Leadership {
     if (changeIn(value) !== undefined) {
       invariant(learner.chosenThrough === instance - 1, 'change-is-a-barrier', () => `${instance}`);
       this.changeAt = instance;
+      this.urgentThrough = Math.max(this.urgentThrough, instance);
     }
     this.proposals.set(instance, { value, token, members, votes: NO_ANSWERS, ticks: 0 });
     const message: Message = {

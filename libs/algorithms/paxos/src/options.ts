@@ -35,6 +35,12 @@ export interface LeaseTerms {
   readonly termUs: number;
 }
 
+/**
+ * Policy for notifying followers of chosen values. An `eager` leader sends a `chosen` message as soon as it has no open proposal. A `lazy`
+ * leader waits for its next accept, read or tick. That saves half of the messages, but followers apply values up to one tick later.
+ */
+export type Announcements = 'eager' | 'lazy';
+
 export interface ReplicaOptions extends Partial<ReplicaLimits> {
   readonly self: ReplicaId;
   /** Initial members of the group. They are the same on every replica. */
@@ -45,6 +51,8 @@ export interface ReplicaOptions extends Partial<ReplicaLimits> {
   readonly joining?: boolean | undefined;
   /** Duration of leader leases. If `undefined`, leases are disabled and a majority confirms every read. */
   readonly leases?: LeaseTerms | undefined;
+  /** Default: `eager`. */
+  readonly announcements?: Announcements | undefined;
 }
 
 export const DEFAULT_LIMITS: ReplicaLimits = {

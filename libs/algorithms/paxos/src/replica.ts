@@ -10,7 +10,13 @@ import { changeIn, changeTo, type Configuration } from './configuration';
 import type { Members } from './members';
 import { Membership } from './membership';
 import type { Message, ReleasedLeases, Value } from './messages';
-import { DEFAULT_LIMITS, type LeaseTerms, type ReplicaLimits, type ReplicaOptions } from './options';
+import {
+  type Announcements,
+  DEFAULT_LIMITS,
+  type LeaseTerms,
+  type ReplicaLimits,
+  type ReplicaOptions,
+} from './options';
 import { Outbox } from './outbox';
 import { PhaseOne, type PhaseOneResult } from './phase-one';
 import { PreVote } from './pre-vote';
@@ -47,6 +53,7 @@ export class Replica {
   private readonly requests: Requests;
   private readonly grants: LeaseGrants;
   private readonly leases: LeaseTerms | undefined;
+  private readonly announcements: Announcements;
   private current: Role = FOLLOWER;
   /** Ballot of the current leader, or of a candidate that may become the leader. `undefined` if none is known. */
   private leader: Ballot | undefined;
@@ -62,7 +69,8 @@ export class Replica {
   private released: ReleasedLeases | undefined;
 
   constructor(options: ReplicaOptions) {
-    const { self, members, configuration, joining, leases, ...limits } = options;
+    const { self, members, configuration, joining, leases, announcements = 'eager', ...limits } = options;
+    this.announcements = announcements;
     this.leases = leases;
     this.limits = { ...DEFAULT_LIMITS, ...limits };
     this.membership = new Membership(self, { members, configuration, joining });
@@ -489,8 +497,9 @@ export class Replica {
 
   private lead(ballot: Ballot, found: PhaseOneResult): void {
     invariant(compareBallots(ballot, this.promised) === 0, 'leader-holds-its-promise', () => formatBallot(ballot));
-    const { membership, acceptor, learner, requests, limits, outbox, leases } = this;
-    this.current = new Leadership(ballot, found, { membership, acceptor, learner, requests, limits, outbox, leases });
+    const { membership, acceptor, learner, requests, limits, outbox, leases, announcements } = this;
+    const parts = { membership, acceptor, learner, requests, limits, outbox, leases, announcements };
+    this.current = new Leadership(ballot, found, parts);
     this.leader = ballot;
     this.learner.watermarkAnnounced(ballot, found.floor);
     this.catchUp.noteChosen(found.floor, found.floorHolder);

@@ -4,7 +4,7 @@ import { prefixEnd, type PointReader, type StoreReader, type PointTransaction } 
 import type { GroupId } from './api';
 
 /** Prefix byte of the store keys that record each group's progress. A group's own key prefix must start with a higher byte. */
-const STATES = Buffer.from([0x00]);
+const STATES = '\x00';
 /** First byte of all keys in slot 1 (see `Slot`). All keys in slot 0 must start with a lower byte. */
 const SECOND_SLOT = Buffer.from([0xfe]);
 /** Size of a stored `GroupState` in format 1, in bytes. Format 1 contains only the applied index. */
@@ -98,5 +98,5 @@ export function stateDigest(reader: StoreReader, group: GroupId, prefix: Buffer)
 }
 
 function key(group: GroupId): Buffer {
-  return Buffer.concat([STATES, Buffer.from(group)]);
+  return Buffer.from(STATES + group);
 }

@@ -132,9 +132,11 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   nodeOf(replicaId: ReplicaId): NodeId | undefined {
     // Also search the previous configuration. The new one no longer contains a member that was just removed, but this node may still have
     // to send messages to that member.
-    const before = (): NodeId | undefined =>
-      this.reportedConfiguration.members.find((member) => member.replicaId === replicaId)?.nodeId;
-    return this.memberOf(replicaId)?.nodeId ?? before() ?? this.unlistedReplicas.get(replicaId);
+    return (
+      this.memberOf(replicaId)?.nodeId ??
+      this.reportedConfiguration.members.find((member) => member.replicaId === replicaId)?.nodeId ??
+      this.unlistedReplicas.get(replicaId)
+    );
   }
 
   /** Reports whether the group has removed this replica. */
@@ -154,7 +156,11 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     const index = commands.push(command) - 1;
     return new Promise((resolve) => {
       proposers.push((outcome) =>
-        resolve(outcome.kind === 'applied' ? { ...outcome, result: outcome.result[index] as R } : outcome),
+        resolve(
+          outcome.kind === 'applied'
+            ? { kind: 'applied', instance: outcome.instance, result: outcome.result[index] as R }
+            : outcome,
+        ),
       );
     });
   }
@@ -247,7 +253,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
         instance,
         commands.map((command, index) => this.options.stateMachine.apply(transaction, command, { instance, index })),
       );
-      this.state_ = { ...this.state_, appliedThrough: instance, term };
+      const { snapshotThrough, slot } = this.state_;
+      this.state_ = { appliedThrough: instance, snapshotThrough, slot, term };
     }
     this.options.stateMachine.finish?.(transaction);
   }

@@ -2,6 +2,7 @@ import { invariant } from '@synod/invariant';
 import {
   changeIn,
   type ChosenEntry,
+  type Delivery,
   type Effects,
   type Envelope,
   initialConfiguration,
@@ -141,7 +142,7 @@ export class ReplicaHost {
     if (recovered?.initialMembers === undefined && appliedThrough > 0)
       throw lostLogError(`group ${group} was applied here through ${appliedThrough}`);
     const { tailInstances, tailBytes } = this.logLimits;
-    const { leases, ports } = this.options;
+    const { leases, announcements, ports } = this.options;
     const replica = new Replica({
       self: self.replicaId,
       members: members.map((member) => member.replicaId),
@@ -149,6 +150,7 @@ export class ReplicaHost {
       joining,
       tailInstances,
       tailBytes,
+      announcements,
       // A lease lasts at most one election timeout. When the other members replace a silent leader, that leader's lease has therefore
       // expired.
       leases: leases && leaseTerms(this.times.electionTimeoutUs, leases.maxClockDriftPpm),
@@ -281,9 +283,12 @@ export class ReplicaHost {
    * index and state always agree.
    */
   private apply(stepped: readonly { group: HostedGroup<unknown>; effects: readonly Effects[] }[]): void {
-    const applying = stepped
-      .map(({ group, effects }) => ({ group, entries: effects.flatMap((effect) => effect.chosen) }))
-      .filter(({ entries }) => entries.length > 0);
+    const applying: { group: HostedGroup<unknown>; entries: Delivery[] }[] = [];
+    for (const { group, effects } of stepped) {
+      const entries: Delivery[] = [];
+      for (const { chosen } of effects) for (const entry of chosen) entries.push(entry);
+      if (entries.length > 0) applying.push({ group, entries });
+    }
     if (applying.length === 0) return;
     const { store, observer } = this.options;
     store.transaction((transaction) => {

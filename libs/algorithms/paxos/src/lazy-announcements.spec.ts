@@ -1,0 +1,45 @@
+import { Group } from './testing/group';
+
+/** Returns a group whose leader has just delivered a value. */
+function afterOneValue(): Group {
+  const group = new Group(3, { announcements: 'lazy' }).elect(1);
+  group.propose(1, 'a');
+  return group.run();
+}
+
+const progress = (group: Group): number[] => group.replicas.map(({ chosenThrough }) => chosenThrough);
+
+describe('a leader with lazy announcements', () => {
+  it('announces a chosen value in its next accept', () => {
+    const group = afterOneValue();
+    expect(progress(group)).toEqual([2, 1, 1]);
+    group.propose(1, 'b');
+    expect(progress(group.run())).toEqual([3, 2, 2]);
+  });
+
+  it('announces at the next tick if no accept follows, and then needs no more ticks', () => {
+    const group = afterOneValue();
+    expect(group.replica(1).needsTicks).toBe(true);
+    group.tick(1);
+    expect(progress(group.run())).toEqual([2, 2, 2]);
+    expect(group.replica(1).needsTicks).toBe(false);
+  });
+
+  it('announces with a read, so that a follower reaches the read index without delay', () => {
+    const group = afterOneValue();
+    group.read(1);
+    expect(progress(group.run())).toEqual([2, 2, 2]);
+  });
+
+  it('transfers leadership without waiting for a tick', () => {
+    const group = afterOneValue();
+    group.transfer(1, 2);
+    expect(group.run().replica(2).leads).toBe(true);
+  });
+
+  it('removes a member without waiting for a tick', () => {
+    const group = afterOneValue();
+    group.change(1, [1, 2]);
+    expect(group.run().replica(2).configuration.members).toHaveLength(2);
+  });
+});
