@@ -48,6 +48,36 @@ describe('transaction', () => {
     expect(await synod.kv.get('count')).toBe('10');
   });
 
+  it('keeps a limit on the size of a range under concurrent inserts', async () => {
+    const join = (guest: number): Promise<boolean> =>
+      synod.transaction(async (tx) => {
+        const seated: string[] = [];
+        for await (const { key } of tx.entries({ prefix: '{table}/' })) seated.push(key);
+        if (seated.length >= 3) return false;
+        tx.put(`{table}/${guest}`, '');
+        if (guest % 2 === 0) tx.put(`guests/${guest}`, 'seated');
+        return true;
+      });
+    const joined = await Promise.all(Array.from({ length: 8 }, (_, guest) => join(guest)));
+    expect(joined.filter(Boolean)).toHaveLength(3);
+  });
+
+  it('runs one branch of a one-shot transaction, and an earlier snapshot stays the same', async () => {
+    const at = await synod.snapshot(async ({ timestamp }) => timestamp);
+    const book = (value: string) =>
+      synod.execute({
+        conditions: [{ key: 'seat', exists: false }],
+        then: [{ put: 'seat', value }],
+        else: [{ get: 'seat' }],
+      });
+    expect(await book('ada')).toEqual({ succeeded: true, entries: [] });
+    expect(await book('bea')).toMatchObject({ succeeded: false, entries: [{ value: 'ada' }] });
+    expect(await synod.snapshot((past) => past.get('seat'), { at })).toBeUndefined();
+    await expect(synod.snapshot((future) => future.get('seat'), { at: 2n * at })).rejects.toMatchObject({
+      kind: 'invalid-argument',
+    });
+  });
+
   it('writes nothing if the function throws', async () => {
     const work = synod.transaction(async (tx) => {
       tx.put('never', 'written');

@@ -31,6 +31,9 @@ export const CLUSTER_STATES: readonly string[] = [
 /** Rare states that the simulations of the store must reach. */
 export const STORE_STATES: readonly string[] = [
   'paxos.took-over',
+  'phantom-detected',
+  'queued-behind-older',
+  'second-coordinator-answered',
   'follower-answered',
   'mutation-waited',
   'write-stamped-again',

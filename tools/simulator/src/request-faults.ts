@@ -1,4 +1,4 @@
-import { oracleProtocol, storageProtocol } from '@synod/messages';
+import { coordinatorProtocol, oracleProtocol, storageProtocol } from '@synod/messages';
 import type { Connection, ConnectionHandler, Numbered, Protocol, Transport } from '@synod/runtime';
 import type { NodePorts } from '@synod/simulation';
 
@@ -8,6 +8,9 @@ const FAULT_ONE_IN = 10;
 const DELAYS_US = [2_000, 2_000, 20_000, 20_000, 100_000, 1_000_000];
 /** Maximum delay of a timestamp. Other replicas can take over a shard and hand it back within this time. */
 const TIMESTAMP_DELAY_US = 200_000;
+/** On average, one request in this many also reaches a second coordinator, after a delay of up to `COPY_DELAY_US`. */
+const COPY_ONE_IN = 4;
+const COPY_DELAY_US = 10_000;
 const TIMED_OUT = { kind: 'error', error: { kind: 'outcome-unknown', message: 'simulated timeout' } };
 
 /**
@@ -66,5 +69,42 @@ export function withLateTimestamps({ transport, random, timers }: NodePorts, act
         },
       });
     },
+  };
+}
+
+/**
+ * Wraps a coordinator's transport to copy some incoming requests to another coordinator. Both coordinators then drive the same attempt.
+ * @param active reports whether faults are currently wanted
+ */
+export function withSecondCoordinator(
+  { transport, random, timers, probes }: NodePorts,
+  address: string,
+  active: () => boolean,
+): Transport {
+  const { name } = coordinatorProtocol();
+  function copy<Up, Down>(protocol: Protocol<Up, Down>, request: Up): void {
+    const connection = transport.connect(protocol, address, {
+      closed: () => undefined,
+      receive: () => {
+        probes.sometimes('second-coordinator-answered');
+        connection.close();
+      },
+    });
+    connection.send(request);
+  }
+  return {
+    connect: (protocol, to, handler) => transport.connect(protocol, to, handler),
+    serve: (protocol, accept) =>
+      transport.serve(protocol, (connection) => {
+        const handler = accept(connection);
+        return {
+          closed: (reason, refused) => handler.closed(reason, refused),
+          receive: (request) => {
+            handler.receive(request);
+            if (protocol.name !== name || !active() || random.below(COPY_ONE_IN) > 0) return;
+            timers.after(random.below(COPY_DELAY_US), () => copy(protocol, request));
+          },
+        };
+      }),
   };
 }

@@ -5,6 +5,7 @@ import { Bank } from './workload/bank';
 import { CoordinationRegisters } from './workload/coordination-registers';
 import { KeyValueRegisters } from './workload/key-value-registers';
 import { ListAppend } from './workload/list-append';
+import { Phantoms } from './workload/phantoms';
 import { RecentCounters } from './workload/recent-counters';
 import { Timestamps } from './workload/timestamps';
 import type { Workload, WorkloadContext } from './workload/workload';
@@ -70,6 +71,7 @@ export function storeScenario(seed: number): Scenario {
     workloads: (context) => [
       new KeyValueRegisters(context, 4),
       new ListAppend(context, 8),
+      new Phantoms(context),
       new RecentCounters(context, 3),
     ],
   };

@@ -11,7 +11,7 @@ import { StorageNode } from '../../../apps/storage-shard/src/node';
 import { prefixOf, shardOfGroup } from '../../../apps/storage-shard/src/shard-groups';
 import { CoordinatorNode } from '../../../apps/txn-coordinator/src/node';
 import { ReplicaWatcher } from './replica-watcher';
-import { withLateTimestamps, withRequestFaults } from './request-faults';
+import { withLateTimestamps, withRequestFaults, withSecondCoordinator } from './request-faults';
 import { simulatedChannels, simulatedServer } from './simulated-calls';
 import type { ClientHost } from './workload/workload';
 
@@ -185,9 +185,12 @@ export class SimulatedCluster {
   }
 
   private startCoordinator(name: string, ports: NodePorts): CoordinatorNode {
-    const node = new CoordinatorNode({
+    const other = addressOf(name === 'coordinator-1' ? 'coordinator-2' : 'coordinator-1');
+    // A coordinator that is not ready answers that nothing has happened. A copy would make that answer false.
+    const transport = withSecondCoordinator(ports, other, () => this.turbulent && node.obstacle() === undefined);
+    const node: CoordinatorNode = new CoordinatorNode({
       identity: { nodeId: name, incarnation: `${name}-disk`, address: addressOf(name) },
-      ports: { ...ports, coordination: this.coordination(ports, 'service') },
+      ports: { ...ports, transport, coordination: this.coordination(ports, 'service') },
       oracle: this.consensusAddresses,
       fault: (error) => this.world.fail(error),
     });
