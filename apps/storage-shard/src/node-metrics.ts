@@ -1,8 +1,11 @@
 import type { Metrics } from '@synod/service-kit';
 import type { StorageNode } from './node';
 
-/** Registers metrics for each shard on a storage node. */
+/** Registers the metrics of a storage node and its shards. */
 export function exposeNode(metrics: Metrics, node: StorageNode): void {
+  metrics.gauge('synod_disk_backlog_bytes', 'Data that waits in memory for the log or the store.', [], () => [
+    { labels: {}, value: node.backlogBytes },
+  ]);
   type Status = ReturnType<StorageNode['statuses']>[number];
   const perGroup = (name: string, help: string, value: (status: Status) => number): void =>
     metrics.gauge(name, help, ['group'], () =>

@@ -1,5 +1,6 @@
 import { Routing, ShardRouter, TimestampClient } from '@synod/client';
 import { SLOT_HASH } from '@synod/consistent-hashing';
+import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import { MemoryCoordination } from '@synod/metadata/testing';
 import { type Coordination, Planner } from '@synod/metadata';
 import { oracleProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
@@ -9,6 +10,8 @@ import type { ShardId } from '@synod/two-phase-commit';
 import { StorageNode, type StorageNodeOptions } from './node';
 import { commitOf, handleOf, onePhaseOf, prepareOf, readOf } from './testing/requests';
 
+const BACKLOG_BYTES = 1 << 20;
+
 /** Simulated cluster with three storage nodes, a timestamp oracle and a client. The coordination store is in memory and never fails. */
 class StorageCluster {
   readonly coordination = new MemoryCoordination();
@@ -17,6 +20,8 @@ class StorageCluster {
   readonly joined = new Map<string, string>();
   /** Error messages of the nodes that refused to start. The keys of the map are node ids. */
   readonly refusals = new Map<string, string>();
+  /** Ids of the nodes whose stores cannot finish a flush. */
+  readonly stalled = new Set<string>();
   private readonly client: SimNode<{ routing: Routing; router: ShardRouter; timestamps: TimestampClient }>;
 
   constructor(
@@ -83,6 +88,10 @@ class StorageCluster {
   }
 
   private async makeStorage(name: string, ports: NodePorts, incarnation: string): Promise<StorageNode> {
+    const flush = async (): Promise<void> => {
+      while (this.stalled.has(name)) await new Promise<void>((resolve) => ports.timers.after(50_000, resolve));
+      await ports.store.flush();
+    };
     const options: StorageNodeOptions = {
       nodeId: name,
       incarnation,
@@ -93,7 +102,8 @@ class StorageCluster {
       },
       advertised: { address: `${name}:2500`, peerAddress: `${name}:2600` },
       ports,
-      store: ports.pointStore,
+      store: Object.assign(ports.pointStore, { flush }),
+      logLimits: { ...DEFAULT_LOG_LIMITS, backlogBytes: BACKLOG_BYTES },
       peerTransport: ports.transport,
       clientTransport: ports.transport,
       coordination: this.coordination,
@@ -250,5 +260,36 @@ describe('storage nodes', () => {
     void other?.host?.handle(readOf(0, [cluster.keyOf(0)], 5n)).catch((error: unknown) => (refusal = error));
     await cluster.world.run(() => refusal !== undefined);
     expect(refusal).toMatchObject({ kind: 'not-leader', details: { hint: `${leader?.name}:2500` } });
+  });
+});
+
+describe('stalled stores', () => {
+  const VALUE = 'x'.repeat(64 << 10);
+  const write = (cluster: StorageCluster, index: number): Promise<unknown> =>
+    cluster.ask(onePhaseOf(0, { txn: `t${index}`, writes: { [cluster.keyOf(0)]: VALUE } }));
+  const statuses = ({ nodes }: StorageCluster) => nodes.map(({ host }) => host?.groups.get(0)?.status());
+
+  it('make writers wait, while reads continue and the leader stays', async () => {
+    const cluster = await founded(11);
+    for (const { name } of cluster.nodes) cluster.stalled.add(name);
+    for (let index = 0; index < 4; index++) await write(cluster, index);
+    const ballots = statuses(cluster).map((status) => status?.promised);
+    await expect(write(cluster, 4)).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    for (const { host } of cluster.nodes) expect(host?.backlogBytes).toBeLessThan(5 * VALUE.length);
+    expect(await valueOf(cluster, 0, cluster.keyOf(0))).toBe(VALUE);
+    cluster.stalled.clear();
+    expect(await write(cluster, 4)).toMatchObject({ record: { state: 'committed' } });
+    expect(statuses(cluster).map((status) => status?.promised)).toEqual(ballots);
+  });
+
+  it('make a follower drop entries at its limit, and catch up later', async () => {
+    const cluster = await founded(12);
+    const follower = cluster.nodes.find((node) => node !== cluster.leaderOf(0)) as SimNode<StorageNode>;
+    cluster.stalled.add(follower.name);
+    for (let index = 0; index < 48; index++) await write(cluster, index);
+    expect(follower.host?.backlogBytes).toBeLessThan(BACKLOG_BYTES + 4 * VALUE.length);
+    cluster.stalled.clear();
+    const agree = (): boolean => new Set(statuses(cluster).map((status) => status?.appliedThrough)).size === 1;
+    expect(await cluster.world.run(agree)).toBe(true);
   });
 });

@@ -31,12 +31,18 @@ import {
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardHostOptions } from './host/options';
 import { ShardHost } from './host/shard-host';
+import { WriteFlow } from './host/write-flow';
 import { LocalFirstRouter } from './local-first-router';
 import { checkPlaced, foundingOf, prefixOf, shardOfGroup } from './shard-groups';
 import type { ShardResult } from './state/shard-state-machine';
 
 /** Log limits for one replica. They are low, because a node has many replicas. */
-const LOG_LIMITS: LogLimits = { ...DEFAULT_LOG_LIMITS, tailInstances: 1_000, tailBytes: 2 << 20 };
+const LOG_LIMITS: LogLimits = {
+  ...DEFAULT_LOG_LIMITS,
+  tailInstances: 1_000,
+  tailBytes: 2 << 20,
+  behindBytes: 16 << 20,
+};
 /** Maximum number of requests that this node handles at the same time. */
 const REQUESTS_INFLIGHT_MAX = 8_192;
 /** Time between two searches for transactions that have been in doubt for a long time. */
@@ -97,6 +103,7 @@ export class StorageNode {
   private readonly registration: Registration;
   private readonly hosts = new Map<ShardId, ShardHost>();
   private readonly local: LocalFirstRouter;
+  private readonly flow = new WriteFlow({ congestion: () => this.opened().backlog.congestion() });
   private replicas: ReplicaHost | undefined;
   private cancels: Cancel[] = [];
   private hosting = false;
@@ -147,6 +154,11 @@ export class StorageNode {
 
   get nodeId(): NodeId {
     return this.options.nodeId;
+  }
+
+  /** Size of the data that waits in memory for the disk, in bytes. */
+  get backlogBytes(): number {
+    return this.replicas?.backlog.bytes ?? 0;
   }
 
   /** Reason why this node is not ready; undefined if the node is ready. */
@@ -261,6 +273,7 @@ export class StorageNode {
       shard,
       ports,
       timestamps: this.timestamps,
+      flow: this.flow,
       router: this.local,
       owns: (key) => this.routing.shardOf(key) === shard,
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,

@@ -12,5 +12,6 @@ export function drawLogLimits(seed: number): LogLimits {
     segmentBytes: draws.pick([4 << 10, 16 << 10, 64 << 10]),
     tailInstances: draws.pick([0, 3, 20]),
     tailBytes: draws.pick([1 << 10, 1 << 20]),
+    backlogBytes: draws.pick([4 << 10, 64 << 20]),
   };
 }

@@ -37,6 +37,7 @@ export const STORE_STATES: readonly string[] = [
   'follower-answered',
   'mutation-waited',
   'write-stamped-again',
+  'backlog-full',
   'late-copy-sent',
   'answer-lost',
   'session-expired',

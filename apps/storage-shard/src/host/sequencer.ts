@@ -4,6 +4,7 @@ import type { ShardCommand } from '../state/commands';
 import type { ShardResult } from '../state/shard-state-machine';
 import type { Leadership, Term } from './leadership';
 import type { TimestampSource } from './ports';
+import type { WriteFlow } from './write-flow';
 
 /** Write that needs timestamps before it can enter the log. */
 export interface UnstampedWrite {
@@ -47,6 +48,7 @@ export class Sequencer {
   constructor(
     private readonly leadership: Leadership,
     private readonly timestamps: TimestampSource,
+    private readonly flow: WriteFlow,
     private readonly ports: { readonly timers: Timers; readonly probes: Probes },
   ) {}
 
@@ -80,7 +82,12 @@ export class Sequencer {
   private runSoon(): void {
     if (this.busy || this.queue.length === 0) return;
     this.busy = true;
-    this.ports.timers.after(0, () => void this.run(this.takeBatch()));
+    this.ports.timers.after(0, () => {
+      const batch = this.takeBatch();
+      const bytes = batch.reduce((sum, { write }) => sum + write.bytes, 0);
+      // The batch waits before it latches its keys, so reads do not wait with it.
+      this.flow.schedule(bytes, () => this.run(batch));
+    });
   }
 
   private takeBatch(): Queued[] {

@@ -29,11 +29,13 @@ import { ShardReads } from './reads';
 import { Recovery } from './recovery';
 import { ReplicaReads } from './replica-reads';
 import { Sequencer } from './sequencer';
+import type { WriteFlow } from './write-flow';
 
 export interface ShardHostParts {
   readonly shard: ShardId;
   readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log; readonly probes: Probes };
   readonly timestamps: TimestampSource;
+  readonly flow: WriteFlow;
   readonly router: ShardRouter;
   /** Reports whether a key belongs to this shard. */
   readonly owns: (key: Buffer) => boolean;
@@ -65,7 +67,7 @@ export class ShardHost {
     this.leadership = new Leadership(`shard ${shard}`, addressOf, () => this.resolves.flush());
     this.inDoubt = new InDoubt(ports.clock);
     const { stateMachine: state, leadership, inDoubt, options } = this;
-    this.sequencer = new Sequencer(leadership, timestamps, ports);
+    this.sequencer = new Sequencer(leadership, timestamps, parts.flow, ports);
     this.recovery = new Recovery(leadership, inDoubt, router, options, ports);
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     this.waits = new LockWaits(state.locks, leadership, this.recovery, this.resolves, ports.timers, options.waitersMax);
@@ -113,11 +115,12 @@ export class ShardHost {
         return request.kind === 'get' ? this.reads.get(request) : this.replicaReads.get(request);
       case 'read-index':
         return this.replicaReads.readIndex();
-      case 'mutate':
+      case 'mutate': {
         checkTimestamp(request.session, 'session');
-        checkMutations(request.mutations);
+        const bytes = checkMutations(request.mutations);
         request.mutations.forEach(({ key }, index) => this.checkOwn(key, 'mutations', index));
-        return this.admit(() => this.mutations.mutate(request));
+        return this.admit(bytes, () => this.mutations.mutate(request));
+      }
       case 'read':
         if (request.keys.length > TRANSACTION_KEYS_MAX)
           throw new SynodError('invalid-argument', `keys are ${request.keys.length}: at most ${TRANSACTION_KEYS_MAX}`);
@@ -130,13 +133,14 @@ export class ShardHost {
           throw new SynodError('invalid-argument', `limit is ${request.limit}: 1 to ${SCAN_ROWS_MAX}`);
         return this.reads.scan(request);
       case 'prepare':
-      case 'commit-one-phase':
-        checkTransaction(request);
+      case 'commit-one-phase': {
+        const bytes = checkTransaction(request);
         request.reads.forEach(({ key }, index) => this.checkOwn(key, 'reads', index));
         request.ranges.forEach(({ start }, index) => this.checkOwn(start, 'ranges', index));
         request.writes.forEach(({ key }, index) => this.checkOwn(key, 'writes', index));
         if (request.kind === 'commit-one-phase') this.checkAnchor(request.attempt.txn.anchor);
-        return this.admit(() => this.prepares.prepare(request));
+        return this.admit(bytes, () => this.prepares.prepare(request));
+      }
       case 'decide':
         return this.decide(request);
       case 'status':
@@ -162,14 +166,14 @@ export class ShardHost {
   }
 
   /** Runs a write if this replica leads and has room for it. */
-  private async admit(write: () => Promise<StorageResponse>): Promise<StorageResponse> {
+  private async admit(bytes: number, write: () => Promise<StorageResponse>): Promise<StorageResponse> {
     this.leadership.current();
     if (this.writesInflight >= this.options.writesInflightMax) {
       throw new SynodError('overloaded', `${this.writesInflight} writes to this shard are in progress; back off`);
     }
     this.writesInflight++;
     try {
-      return await write();
+      return await this.parts.flow.admit(bytes, write);
     } finally {
       this.writesInflight--;
     }

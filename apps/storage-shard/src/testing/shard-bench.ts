@@ -4,6 +4,7 @@ import { noProbes, silentLog, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { ShardHost } from '../host/shard-host';
+import { WriteFlow } from '../host/write-flow';
 import type { ShardHostOptions } from '../host/options';
 import { prefixOf } from '../shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
@@ -91,6 +92,7 @@ export class ShardBench {
     const stores = [new MemoryStore(), new MemoryStore()] as const;
     const host = (nodeId: string, store: MemoryStore): ShardHost => {
       const made = new ShardHost({
+        flow: new WriteFlow({ congestion: () => undefined }),
         shard,
         ports: {
           clock: this.time,

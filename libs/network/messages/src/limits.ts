@@ -55,9 +55,10 @@ export function checkBatchLength({ length }: readonly unknown[], field: string):
 
 /**
  * Checks the keys, values and total size of a batch of mutations.
+ * @returns the total size in bytes
  * @throws {SynodError} `invalid-argument`; the message contains the name of the field
  */
-export function checkMutations(mutations: readonly Mutation[]): void {
+export function checkMutations(mutations: readonly Mutation[]): number {
   checkBatchLength(mutations, 'mutations');
   let bytes = 0;
   mutations.forEach((mutation, index) => {
@@ -70,6 +71,7 @@ export function checkMutations(mutations: readonly Mutation[]): void {
   });
   if (bytes > TRANSACTION_BYTES_MAX)
     throw invalid(`mutations have ${bytes} bytes: a batch has at most ${TRANSACTION_BYTES_MAX}`);
+  return bytes;
 }
 
 /** Name of the protobuf field that holds a mutation's value. */
@@ -97,9 +99,10 @@ export function checkAttemptNumber(attempt: number, field: string): void {
 
 /**
  * Checks the ids, keys and values of a transaction.
+ * @returns the total size of the keys and values, in bytes
  * @throws {SynodError} `invalid-argument`; the message contains the name of the field
  */
-export function checkTransaction(transaction: Footprint & { readonly attempt: TxnAttempt }): void {
+export function checkTransaction(transaction: Footprint & { readonly attempt: TxnAttempt }): number {
   const { attempt, reads, ranges, writes } = transaction;
   checkHandle(attempt.txn);
   checkAttemptNumber(attempt.attempt, 'attempt.attempt');
@@ -121,6 +124,7 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   if (bytes > TRANSACTION_BYTES_MAX) {
     throw invalid(`reads and writes have ${bytes} bytes: a transaction has at most ${TRANSACTION_BYTES_MAX}`);
   }
+  return bytes;
 }
 
 function checkRanges(ranges: readonly ReadRange[]): void {

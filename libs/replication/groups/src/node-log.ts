@@ -71,6 +71,16 @@ export class NodeLog {
     return log;
   }
 
+  /** Size of the records that are not durable yet, in bytes. */
+  get pendingBytes(): number {
+    return this.wal.pendingBytes;
+  }
+
+  /** Waits until all records appended so far are durable. */
+  flush(): Promise<void> {
+    return this.append([]);
+  }
+
   /** Appends records. The promise resolves once these and all earlier records are durable. */
   async append(records: readonly LoggedRecord[]): Promise<void> {
     const segment = await this.wal.append(records.map(({ group, record }) => walRecord(group, record)));

@@ -45,7 +45,7 @@ export const DEFAULT_TIMES: ReplicationTimes = {
   flushUs: 1_000_000,
 };
 
-/** Limits for the size of the log. `segmentBytes` applies to the files on disk. The other limits apply to the memory of each group. */
+/** Limits for the size of the log. `segmentBytes` applies to the files on disk. The other limits apply to memory. */
 export interface LogLimits {
   /**
    * Size of one log segment, in bytes. Larger segments make a restart slower, because the node must read more of the log. Smaller segments
@@ -59,7 +59,13 @@ export interface LogLimits {
   readonly tailInstances: number;
   /** Maximum size of the applied instances that a group keeps in memory, in bytes. */
   readonly tailBytes: number;
+  /** Maximum size of the votes that a lagging replica keeps in memory, in bytes. */
+  readonly behindBytes?: number;
+  /** Maximum size of the data that waits for the node's disk, in bytes. Default: `DEFAULT_BACKLOG_BYTES`. */
+  readonly backlogBytes?: number;
 }
+
+export const DEFAULT_BACKLOG_BYTES = 64 << 20;
 
 export const DEFAULT_LOG_LIMITS: LogLimits = {
   segmentBytes: 16 << 20,

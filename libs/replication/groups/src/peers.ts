@@ -7,9 +7,11 @@ import type { ReplicaHostOptions, ReplicaHostPorts } from './options';
 import { PeerLinks, type Peer } from './peer-link';
 import type { LedGroup, PeerMessage } from './peer-messages';
 
-/** Parts of a node that `Peers` uses: the node's groups, and a function that stops a replica. */
+/** Parts of a node that `Peers` uses. */
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
+  /** Reports whether the disk keeps up well enough for further log entries. */
+  hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
   destroy(group: HostedGroup<unknown>): void;
 }
@@ -147,6 +149,8 @@ export class Peers {
         const group = this.node.groups.get(message.group);
         if (group === undefined || group.self.replicaId !== message.to) return; // A late message to a replica that is no longer on this node.
         if (!this.isFromMember(group, peer, message.from)) return;
+        const hasEntries = message.message.kind === 'accept' || message.message.kind === 'catch-up-reply';
+        if (hasEntries && !this.node.hasRoom()) return this.ports.probes.sometimes('backlog-full');
         group.push({ kind: 'receive', from: message.from, message: message.message });
         return;
       }

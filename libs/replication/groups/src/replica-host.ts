@@ -3,6 +3,7 @@ import {
   changeIn,
   type ChosenEntry,
   type Delivery,
+  DEFAULT_LIMITS,
   type Effects,
   type Envelope,
   initialConfiguration,
@@ -20,10 +21,12 @@ import type {
   NodeId,
   ReconfigurableGroup,
 } from './api';
+import { Backlog } from './backlog';
 import { readGroupState, slotPrefix, writeGroupState } from './group-states';
 import { HostedGroup } from './hosted-group';
 import { NodeLog, type LoggedRecord } from './node-log';
 import {
+  DEFAULT_BACKLOG_BYTES,
   DEFAULT_LOG_LIMITS,
   DEFAULT_TIMES,
   type LogLimits,
@@ -54,6 +57,7 @@ export class ReplicaHost {
   private readonly snapshotServer: SnapshotServer;
   private readonly snapshotInstalls: SnapshotInstalls;
   private log!: NodeLog;
+  private backlog_!: Backlog;
   private turnScheduled = false;
   private stopped = false;
   private readonly periodic = new Map<string, Cancel>();
@@ -64,6 +68,7 @@ export class ReplicaHost {
     const { identity, store, ports } = options;
     this.peers = new Peers(options, this.times.electionTimeoutUs, {
       groups: this.groups_,
+      hasRoom: () => this.backlog.hasRoom(),
       destroy: (group) => this.destroy(group),
     });
     const bulk = { ...ports, transport: ports.bulkTransport ?? ports.transport };
@@ -99,7 +104,13 @@ export class ReplicaHost {
       segmentBytes: host.logLimits.segmentBytes,
       onRecord: (record) => host.recovered.add(record),
     });
+    const { backlogBytes = DEFAULT_BACKLOG_BYTES } = host.logLimits;
+    host.backlog_ = new Backlog([host.log, options.store], backlogBytes, (error) => host.fail(error));
     return host;
+  }
+
+  get backlog(): Backlog {
+    return this.backlog_;
   }
 
   /** Returns all groups in the log of this node. The node must not bootstrap these groups again. */
@@ -141,8 +152,8 @@ export class ReplicaHost {
     const { appliedThrough, snapshotThrough, term } = state;
     if (recovered?.initialMembers === undefined && appliedThrough > 0)
       throw lostLogError(`group ${group} was applied here through ${appliedThrough}`);
-    const { tailInstances, tailBytes } = this.logLimits;
     const { leases, announcements, ports } = this.options;
+    const { tailInstances, tailBytes, behindBytes = DEFAULT_LIMITS.behindBytes } = this.logLimits;
     const replica = new Replica({
       self: self.replicaId,
       members: members.map((member) => member.replicaId),
@@ -151,6 +162,7 @@ export class ReplicaHost {
       tailInstances,
       tailBytes,
       announcements,
+      behindBytes,
       // A lease lasts at most one election timeout. When the other members replace a silent leader, that leader's lease has therefore
       // expired.
       leases: leases && leaseTerms(this.times.electionTimeoutUs, leases.maxClockDriftPpm),

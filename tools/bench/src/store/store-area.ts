@@ -61,6 +61,7 @@ export async function storeArea(say: (text: string) => void, only: RegExp): Prom
         puts(uniform(KEYS / 10), LARGE_VALUE_BYTES),
       );
     }
+    await comparison.run('put of 1 MiB, 64 in flight', 64, puts(uniform(256), 1 << 20));
   } finally {
     await Promise.all([cluster.remove(), peer?.remove()]);
   }
