@@ -228,3 +228,15 @@ it('a get respects an intent of release 0.1, whose timestamp the shard has not r
   stores[0].transaction((transaction) => hosts[0].stateMachine.apply(transaction, oldPrepare));
   expect(await ask(getOf('a'))).toEqual(['locked']);
 });
+
+it('repeats of a slow batch share its log entry, unless their content differs', async () => {
+  const group = bench.group(0);
+  const batch = batchOf(increment('a'));
+  group.holding = true;
+  const copies = [1, 1, 2, 1].map((by) => watch(bench.send({ ...batch, mutations: [increment('a', by)] }).then(brief)));
+  await bench.time.advance(1_000);
+  group.release();
+  await bench.time.advance(1_000);
+  expect(copies.map(({ value, error }) => value ?? error)).toMatchObject([[1], [1], { kind: 'invalid-argument' }, [1]]);
+  expect(group.log).toHaveLength(2);
+});

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { mutationBytes, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
@@ -12,10 +13,12 @@ import type { Sequencer } from './sequencer';
 
 type Mutate = StorageRequest & { kind: 'mutate' };
 
-/** Handles batches of mutations on the shard's leader. The state machine decides every outcome, including whether a batch is a repeat. */
+/** Handles batches of mutations on the shard's leader. The state machine decides every outcome. */
 export class ShardMutations {
   /** Lifetime of an idle session, as a difference of timestamps. */
   private readonly retention: Timestamp;
+  /** Batches in progress, by session. */
+  private readonly running = new Map<Timestamp, { request: Mutate; response: Promise<StorageResponse> }>();
 
   constructor(
     private readonly state: ShardStateMachine,
@@ -31,7 +34,17 @@ export class ShardMutations {
    * Runs a batch of mutations.
    * @throws {SynodError} `outcome-unknown` if the batch may take effect; `failed-precondition` if its session has expired
    */
-  async mutate(request: Mutate): Promise<StorageResponse> {
+  mutate(request: Mutate): Promise<StorageResponse> {
+    const earlier = this.running.get(request.session);
+    // Clients repeat a slow batch. Logging every copy would be safe, but would add work to a disk that is already too slow.
+    if (earlier !== undefined)
+      return isDeepStrictEqual(earlier.request, request) ? earlier.response : this.waitAndRun(request);
+    const response = this.waitAndRun(request).finally(() => this.running.delete(request.session));
+    this.running.set(request.session, { request, response });
+    return response;
+  }
+
+  private async waitAndRun(request: Mutate): Promise<StorageResponse> {
     const keys = request.mutations.map(({ key }) => keyText(key));
     if (!request.wait) return this.run(request, keys);
     // Transactions that begin from now on are younger than this batch, and cannot lock its keys first.

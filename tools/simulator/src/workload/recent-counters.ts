@@ -2,7 +2,7 @@ import { type Anomaly, History, verdictOf } from '@synod/simulation';
 import { type ClientHost, inBurst, recordFailure, type Workload, type WorkloadContext } from './workload';
 
 /** Counters in use. They lie on different shards, so a transaction over both leaves intents. */
-const KEYS = ['counter/a', 'counter/b'] as const;
+const KEYS = ['counter/x', 'counter/y'] as const;
 const MAX_AGES_MS = [1, 5, 20, 50, 150];
 
 type Input = { readonly f: 'increment' } | { readonly f: 'get'; readonly maxAgeMs: number };
