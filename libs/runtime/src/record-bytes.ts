@@ -3,6 +3,8 @@ import { SynodError } from './errors';
 /** Buffer in which a `ByteWriter` builds a record. It grows if needed. */
 interface Scratch {
   readonly bytes: Buffer;
+  /** Length of the buffer. Node 20 reads this field several times faster than `bytes.length`. */
+  readonly size: number;
   readonly view: DataView;
   /** Cached views of this buffer. The view at index n contains the first n bytes. */
   readonly lent: Buffer[];
@@ -25,7 +27,7 @@ export class ByteWriter {
   }
 
   byte(value: number): this {
-    this.grow(1);
+    this.reserve(1);
     this.scratch.bytes[this.length++] = value;
     return this;
   }
@@ -44,21 +46,21 @@ export class ByteWriter {
   }
 
   uint16(value: number): this {
-    this.grow(2);
+    this.reserve(2);
     this.scratch.view.setUint16(this.length, value);
     this.length += 2;
     return this;
   }
 
   uint32(value: number): this {
-    this.grow(4);
+    this.reserve(4);
     this.scratch.view.setUint32(this.length, value);
     this.length += 4;
     return this;
   }
 
   int64(value: bigint): this {
-    this.grow(8);
+    this.reserve(8);
     this.scratch.view.setBigInt64(this.length, value);
     this.length += 8;
     return this;
@@ -66,9 +68,10 @@ export class ByteWriter {
 
   /** Appends bytes without their length. The reader must know the length. */
   raw(value: Uint8Array): this {
-    this.grow(value.length);
+    const { length } = value;
+    this.reserve(length);
     this.scratch.bytes.set(value, this.length);
-    this.length += value.length;
+    this.length += length;
     return this;
   }
 
@@ -79,11 +82,8 @@ export class ByteWriter {
 
   /** Returns a copy of the record. The writer cannot be used afterwards. */
   finish(): Buffer {
-    const { bytes } = this.scratch;
     const record = Buffer.allocUnsafe(this.length);
-    bytes.copy(record, 0, 0, this.length);
-    if (bytes.length <= SCRATCH_BYTES_MAX) spare = this.scratch;
-    this.scratch = CLOSED;
+    record.set(this.lend());
     return record;
   }
 
@@ -92,16 +92,19 @@ export class ByteWriter {
    * immediately, for example by writing them to a store. This writer cannot be used afterwards.
    */
   lend(): Buffer {
-    const { bytes, lent } = this.scratch;
-    if (bytes.length <= SCRATCH_BYTES_MAX) spare = this.scratch;
+    const { bytes, size, lent } = this.scratch;
+    if (size <= SCRATCH_BYTES_MAX) spare = this.scratch;
     this.scratch = CLOSED;
     if (this.length > SCRATCH_BYTES) return bytes.subarray(0, this.length);
     return (lent[this.length] ??= bytes.subarray(0, this.length));
   }
 
+  private reserve(size: number): void {
+    if (this.length + size > this.scratch.size) this.grow(size);
+  }
+
   private grow(size: number): void {
     const { bytes } = this.scratch;
-    if (this.length + size <= bytes.length) return;
     if (this.scratch === CLOSED) throw new Error('the record is finished');
     const larger = scratchOf(Math.max(2 * bytes.length, this.length + size));
     larger.bytes.set(bytes.subarray(0, this.length));
@@ -111,7 +114,7 @@ export class ByteWriter {
 
 function scratchOf(size: number): Scratch {
   const bytes = Buffer.allocUnsafeSlow(size);
-  return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, size), lent: [] };
+  return { bytes, size, view: new DataView(bytes.buffer, bytes.byteOffset, size), lent: [] };
 }
 
 const CLOSED = scratchOf(0);
@@ -122,6 +125,7 @@ const CLOSED = scratchOf(0);
  */
 export class ByteReader {
   private readonly bytes: Buffer;
+  private readonly size: number;
   private offset = 0;
 
   /** Creates a reader for one record. Error messages use `what` as the name of the record, for example `command`. */
@@ -129,7 +133,8 @@ export class ByteReader {
     bytes: Uint8Array,
     private readonly what: string,
   ) {
-    this.bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.bytes = bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.size = bytes.length;
   }
 
   byte(): number {
@@ -138,9 +143,9 @@ export class ByteReader {
 
   varint(): number {
     let value = 0;
-    for (let shift = 0; shift < 35; shift += 7) {
+    for (let count = 0, factor = 1; count < 5; count++, factor *= 0x80) {
       const byte = this.byte();
-      value += (byte & 0x7f) * 2 ** shift;
+      value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
     }
     throw this.malformed('a length takes more than five bytes');
@@ -157,10 +162,11 @@ export class ByteReader {
   int64(): bigint {
     const { bytes } = this;
     const start = this.advance(8);
-    const high = bytes.readInt32BE(start);
-    const low = BigInt(bytes.readUInt32BE(start + 4));
-    // Most numbers are small. For them, avoid arithmetic on bigints, because each operation allocates memory.
-    return high === 0 ? low : (BigInt(high) << 32n) | low;
+    const high = int32At(bytes, start);
+    const low = int32At(bytes, start + 4) >>> 0;
+    // Most numbers are small, and many are zero. For them, avoid operations on bigints, because each one allocates memory.
+    if (high === 0) return low === 0 ? 0n : BigInt(low);
+    return (BigInt(high) << 32n) | BigInt(low);
   }
 
   blob(): Buffer {
@@ -174,7 +180,7 @@ export class ByteReader {
 
   /** Whether all bytes have been read. Decoders use this to detect a record from an older release, which may lack the last fields. */
   get isAtEnd(): boolean {
-    return this.offset === this.bytes.length;
+    return this.offset === this.size;
   }
 
   /**
@@ -182,13 +188,12 @@ export class ByteReader {
    * @throws {SynodError} `corrupt` if more bytes follow; the record is then damaged, or a later release wrote it
    */
   end(): void {
-    if (this.offset !== this.bytes.length)
-      throw this.malformed(`${this.bytes.length - this.offset} bytes follow its last field`);
+    if (this.offset !== this.size) throw this.malformed(`${this.size - this.offset} bytes follow its last field`);
   }
 
   private advance(size: number): number {
     const start = this.offset;
-    if (start + size > this.bytes.length) throw this.malformed(`it is cut off at byte ${this.bytes.length}`);
+    if (start + size > this.size) throw this.malformed(`it is cut off at byte ${this.size}`);
     this.offset = start + size;
     return start;
   }
@@ -196,4 +201,9 @@ export class ByteReader {
   private malformed(detail: string): SynodError {
     return new SynodError('corrupt', `malformed ${this.what}: ${detail}; it is damaged or from a later release`);
   }
+}
+
+/** Reads a big-endian integer. Faster than `readInt32BE`, because the caller has checked the offset. */
+function int32At(bytes: Buffer, at: number): number {
+  return ((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0);
 }
