@@ -9,6 +9,7 @@ import {
   type StoreTransaction,
 } from '@synod/runtime';
 import { readAlarm, writeAlarm } from './alarm-codec';
+import { KeyBuffer } from './key-buffer';
 import type { Alarm, KeyValue, LeaseId, Revision } from './requests';
 import type { VersionPlace } from './results';
 import type { Span } from './span';
@@ -93,8 +94,8 @@ export const CLUSTER = Buffer.from('c');
  */
 export class KeySpace {
   private metaKey!: Buffer;
-  private latestPrefix!: Buffer;
-  private versionPrefix!: Buffer;
+  private latestKeys!: KeyBuffer;
+  private versionKeys!: KeyBuffer;
   /** Cached `Meta` record. Valid only for the store reader that loaded it. */
   private known: { readonly reader: StoreReader; readonly meta: Meta } | undefined;
   /**
@@ -116,8 +117,8 @@ export class KeySpace {
   moveTo(prefix: Buffer): void {
     this.prefix = prefix;
     this.metaKey = this.at(META);
-    this.latestPrefix = this.at(LATEST);
-    this.versionPrefix = this.at(VERSION);
+    this.latestKeys = new KeyBuffer(this.at(LATEST));
+    this.versionKeys = new KeyBuffer(this.at(VERSION));
     this.known = undefined;
   }
 
@@ -150,45 +151,46 @@ export class KeySpace {
   }
 
   latest(reader: StoreReader, key: Buffer): Latest | undefined {
-    const bytes = reader.get(this.latestKey(key));
+    const bytes = reader.get(this.latestKeys.withKey(key));
     return bytes === undefined ? undefined : decodeLatest(bytes);
   }
 
   /** Yields the newest version of every key in a range, in key order. Includes deleted keys until a compaction removes them. */
   *latestIn(reader: StoreReader, span: Span): Generator<{ readonly key: Buffer; readonly latest: Latest }> {
     if (span.end !== undefined && Buffer.compare(span.start, span.end) >= 0) return;
-    const end = span.end === undefined ? this.after(LATEST) : joined(this.latestPrefix, span.end);
-    const skip = this.latestPrefix.length;
-    for (const { key, value } of reader.range({ start: joined(this.latestPrefix, span.start), end })) {
+    const end = span.end === undefined ? this.after(LATEST) : this.at(LATEST, span.end);
+    const skip = this.latestKeys.prefixBytes;
+    for (const { key, value } of reader.range({ start: this.at(LATEST, span.start), end })) {
       yield { key: key.subarray(skip), latest: decodeLatest(value) };
     }
   }
 
   removeLatest(transaction: StoreTransaction, key: Buffer): void {
-    transaction.remove(this.latestKey(key));
+    transaction.remove(this.latestKeys.withKey(key));
   }
 
   version(reader: StoreReader, place: VersionPlace): Version | undefined {
-    const bytes = reader.get(this.versionKey(place));
+    const bytes = reader.get(this.versionKeys.withPlace(place));
     return bytes === undefined ? undefined : decodeVersion(place, bytes);
   }
 
   /** Yields the stored versions of all keys from `start` on, oldest first. */
   *versionsFrom(reader: StoreReader, start: VersionPlace): Generator<Version> {
-    for (const { key, value } of reader.range({ start: this.versionKey(start), end: this.after(VERSION) })) {
-      const at = this.versionPrefix.length;
+    const first = Buffer.from(this.versionKeys.withPlace(start));
+    for (const { key, value } of reader.range({ start: first, end: this.after(VERSION) })) {
+      const at = this.versionKeys.prefixBytes;
       yield decodeVersion({ revision: key.readBigInt64BE(at), sub: key.readUInt32BE(at + 8) }, value);
     }
   }
 
   /** Adds a version to the history, and makes it the newest version of its key. */
   addVersion(transaction: StoreTransaction, version: Version): void {
-    transaction.put(this.versionKey(version.place), encodeVersion(version));
-    transaction.put(this.latestKey(version.key), encodeLatest(version));
+    transaction.put(this.versionKeys.withPlace(version.place), encodeVersion(version));
+    transaction.put(this.latestKeys.withKey(version.key), encodeLatest(version));
   }
 
   removeVersion(transaction: StoreTransaction, place: VersionPlace): void {
-    transaction.remove(this.versionKey(place));
+    transaction.remove(this.versionKeys.withPlace(place));
   }
 
   lease(reader: StoreReader, id: LeaseId): Lease | undefined {
@@ -238,19 +240,6 @@ export class KeySpace {
     }
   }
 
-  private latestKey(key: Buffer): Buffer {
-    return joined(this.latestPrefix, key);
-  }
-
-  private versionKey(place: VersionPlace): Buffer {
-    const { versionPrefix } = this;
-    const bytes = Buffer.allocUnsafe(versionPrefix.length + 12);
-    bytes.set(versionPrefix);
-    bytes.writeBigInt64BE(place.revision, versionPrefix.length);
-    bytes.writeUInt32BE(place.sub, versionPrefix.length + 8);
-    return bytes;
-  }
-
   private at(...parts: Buffer[]): Buffer {
     return Buffer.concat([this.prefix, ...parts]);
   }
@@ -259,13 +248,6 @@ export class KeySpace {
   private after(kind: Buffer): Buffer {
     return this.at(Buffer.from([(kind[0] ?? 0) + 1]));
   }
-}
-
-function joined(prefix: Buffer, rest: Buffer): Buffer {
-  const bytes = Buffer.allocUnsafe(prefix.length + rest.length);
-  bytes.set(prefix);
-  bytes.set(rest, prefix.length);
-  return bytes;
 }
 
 /** Copies a lease to another key space. Also removes it from the source, unless keys there are still attached to it. */
