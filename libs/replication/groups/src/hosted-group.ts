@@ -58,7 +58,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   private readonly unlistedReplicas = new Map<ReplicaId, NodeId>();
   private readonly transfers = new Map<number, Resolve<TransferResult>>();
   /** Results of the commands applied in this event-loop turn, by instance. Deleted once the callers have received them. */
-  private readonly results = new Map<number, R[]>();
+  private results = new Map<number, R[]>();
   /** Last instance whose effects are durable in the store. */
   flushedThrough = 0;
   /** Ids of the replicas that the group has removed from this node. These replicas must never start again. */
@@ -294,7 +294,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
         for (const resolve of readers) resolve(this.barrierResult(settlement));
       }
     }
-    this.results.clear();
+    // Use a new map. After `clear`, V8 would keep the old results in memory until its next full garbage collection.
+    if (this.results.size > 0) this.results = new Map();
   }
 
   /**
