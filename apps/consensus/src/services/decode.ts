@@ -39,6 +39,11 @@ const COMPARE_RESULTS: Readonly<Record<string, CompareResult>> = {
   NOT_EQUAL: 'not-equal',
 };
 
+/** Converts a decimal 64-bit integer. Most fields of a request are zero, and a comparison is faster than parsing. */
+function int64(text: string): bigint {
+  return text === '0' ? 0n : BigInt(text);
+}
+
 export function decodeRange(request: etcdserverpb.RangeRequest__Output): RangeRequest {
   const sortOrder = SORT_ORDERS[request.sortOrder];
   const sortTarget = SORT_TARGETS[request.sortTarget];
@@ -47,16 +52,16 @@ export function decodeRange(request: etcdserverpb.RangeRequest__Output): RangeRe
     kind: 'range',
     key: request.key,
     rangeEnd: request.rangeEnd,
-    limit: BigInt(request.limit),
-    revision: BigInt(request.revision),
+    limit: int64(request.limit),
+    revision: int64(request.revision),
     sortOrder,
     sortTarget,
     keysOnly: request.keysOnly,
     countOnly: request.countOnly,
-    minModRevision: BigInt(request.minModRevision),
-    maxModRevision: BigInt(request.maxModRevision),
-    minCreateRevision: BigInt(request.minCreateRevision),
-    maxCreateRevision: BigInt(request.maxCreateRevision),
+    minModRevision: int64(request.minModRevision),
+    maxModRevision: int64(request.maxModRevision),
+    minCreateRevision: int64(request.minCreateRevision),
+    maxCreateRevision: int64(request.maxCreateRevision),
   };
 }
 
@@ -65,7 +70,7 @@ export function decodePut(request: etcdserverpb.PutRequest__Output): PutRequest 
     kind: 'put',
     key: request.key,
     value: request.value,
-    lease: BigInt(request.lease),
+    lease: int64(request.lease),
     previous: request.prevKv,
     ignoreValue: request.ignoreValue,
     ignoreLease: request.ignoreLease,
@@ -159,8 +164,8 @@ export function decodeWatch(message: etcdserverpb.WatchRequest__Output): WatchSt
         kind: 'create',
         key: request.key,
         rangeEnd: request.rangeEnd,
-        watchId: BigInt(request.watchId),
-        startRevision: BigInt(request.startRevision),
+        watchId: int64(request.watchId),
+        startRevision: int64(request.startRevision),
         withoutPuts: request.filters.includes('NOPUT'),
         withoutDeletes: request.filters.includes('NODELETE'),
         previous: request.prevKv,

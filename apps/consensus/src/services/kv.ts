@@ -1,4 +1,5 @@
 import type { ServiceHandlers } from '@synod/rpc';
+import type { PutResult, RangeResult } from '../state/results';
 import { callerOf } from './caller-of';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn, isSerializable } from './decode';
 import { encodeDeleteRange, encodePut, encodeRange, encodeTxn } from './encode';
@@ -7,19 +8,17 @@ import type { ServedMember } from './member';
 /** Returns the handlers of the gRPC service `KV`, which reads and writes keys. The stream in `kv-stream.ts` uses the same handlers. */
 export function kvService(member: ServedMember): Required<ServiceHandlers<'etcdserverpb.KV'>> {
   const { header, host } = member;
+  const rangeResponse = (result: RangeResult) => encodeRange(result, header);
+  const putResponse = (result: PutResult) => encodePut(result, header);
   return {
     Range: (request, context) =>
       member.answer(
         context,
         () => host.range(decodeRange(request), request.serializable, callerOf(context)),
-        (result) => encodeRange(result, header),
+        rangeResponse,
       ),
     Put: (request, context) =>
-      member.answer(
-        context,
-        () => host.put(decodePut(request), callerOf(context)),
-        (result) => encodePut(result, header),
-      ),
+      member.answer(context, () => host.put(decodePut(request), callerOf(context)), putResponse),
     DeleteRange: (request, context) =>
       member.answer(context, async () =>
         encodeDeleteRange(await host.deleteRange(decodeDeleteRange(request), callerOf(context)), header),

@@ -63,15 +63,19 @@ export class ServedMember {
   answer<T>(context: CallContext, work: () => Promise<T> | T): Promise<T>;
   /** Handles a call, and encodes the result of `work` with `encode`. */
   answer<R, T>(context: CallContext, work: () => Promise<R> | R, encode: (result: R) => T): Promise<T>;
-  async answer<R>(context: CallContext, work: () => Promise<R> | R, encode?: (result: R) => unknown): Promise<unknown> {
+  answer<R>(context: CallContext, work: () => Promise<R> | R, encode?: (result: R) => unknown): Promise<unknown> {
+    // Thousands of calls may wait here. With `then`, each needs less memory than in an async function.
     try {
       if (wantsLeader(context) && !this.host.hasLeader) throw new EtcdError('no-leader');
-      const result = await work();
-      return encode === undefined ? result : encode(result);
+      return Promise.resolve(work()).then(encode, rejectAsStatus);
     } catch (error) {
-      throw asStatus(error);
+      return rejectAsStatus(error);
     }
   }
+}
+
+function rejectAsStatus(error: unknown): Promise<never> {
+  return Promise.reject(asStatus(error) as Error);
 }
 
 /** Reports whether the client wants the call to fail while the cluster has no leader. */

@@ -284,8 +284,8 @@ function list<T>(fields: ByteReader, read: (fields: ByteReader) => T): T[] {
   return Array.from({ length: fields.varint() }, () => read(fields));
 }
 
-function flags(...bits: boolean[]): number {
-  return bits.reduce((sum, bit, index) => sum | (bit ? 1 << index : 0), 0);
+function flags(first: boolean, second: boolean, third = false): number {
+  return (first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0);
 }
 
 function named<T>(names: readonly T[], index: number): T {
