@@ -88,13 +88,14 @@ export class Routing {
    */
   service(service: Service, salt: number): Target {
     let known: readonly string[] = [];
-    const candidates = (): readonly string[] => {
+    const refresh = (): void => {
       const registered = this.directory.nodes(service).map((node) => node.address);
       // After an outage of the consensus service, the registrations of running nodes may have expired.
-      if (registered.length > 0) known = registered;
-      return rotated(known, salt);
+      if (registered.length > 0) known = rotated(registered, salt);
     };
-    return { name: service, candidates, led: false, leader: undefined };
+    refresh();
+    this.directory.onChange(refresh);
+    return { name: service, candidates: () => known, led: false, leader: undefined };
   }
 
   /** Returns the initial members of a shard; undefined while they are unknown. */
