@@ -36,8 +36,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const peerChannels = new GrpcChannels();
   const bulkChannels = new GrpcChannels();
   const channels = new GrpcChannels({}, consensusTls(openTls(config.consensusTls, log)));
-  const peerServer = new GrpcServer({ log, fault: end, observer: metrics.rpc });
-  const clientServer = new GrpcServer({ log, fault: end, observer: metrics.rpc });
+  const peerServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit' });
+  const clientServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit' });
   const transport = { log, fault: end, observer: metrics.rpc };
   const coordination = new EtcdCoordination(
     { ...ports, channels },

@@ -33,7 +33,13 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
 
   const channels = new GrpcChannels({}, consensusTls(openTls(config.consensusTls, log)));
-  const server = new GrpcServer({ log, fault: end, observer: metrics.rpc, engine: config.grpcEngine });
+  const server = new GrpcServer({
+    log,
+    fault: end,
+    observer: metrics.rpc,
+    tracing: 'explicit',
+    engine: config.grpcEngine,
+  });
   const clocks = { clock: systemClock, timers: systemTimers, random: systemRandom };
   const coordination = new EtcdCoordination(
     { ...clocks, channels },
