@@ -4,6 +4,22 @@ import protobuf from 'protobufjs';
 type Converter = Pick<protobuf.Type, 'toObject'>;
 
 const NO_BYTES = Buffer.alloc(0);
+
+/** Replacement for the class `Long` in converters. Formats integers natively, because the division loop of `Long` is several times slower. */
+class DecimalLong {
+  constructor(
+    readonly low: number,
+    readonly high: number,
+    readonly unsigned: boolean,
+  ) {}
+
+  toString(): string {
+    const { low, high, unsigned } = this;
+    if (high === 0) return String(low >>> 0);
+    return String((BigInt(unsigned ? high >>> 0 : high) << 32n) | BigInt(low >>> 0));
+  }
+}
+
 const converters = new Map<protobuf.Type, Converter>();
 
 /**
@@ -20,7 +36,10 @@ export function converterOf(type: protobuf.Type): Converter {
     const { resolvedType } = field.resolve();
     return resolvedType instanceof protobuf.Type ? converterOf(resolvedType) : resolvedType;
   });
-  const util = Object.create(protobuf.util, { newBuffer: { value: () => NO_BYTES } }) as object;
+  const util = Object.create(protobuf.util, {
+    newBuffer: { value: () => NO_BYTES },
+    Long: { value: DecimalLong },
+  }) as object;
   converter.toObject = protobuf.converter.toObject(type)({ types, util }) as Converter['toObject'];
   return converter;
 }

@@ -5,6 +5,7 @@ import { unreachable } from '@synod/invariant';
 import type { TimestampRequest, TimestampResponse } from './oracle';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import { errorFromWire, errorToWire } from './wire';
+import { wireInt64 } from './wire-int64';
 
 export type OracleProtocol = RequestProtocol<TimestampRequest, TimestampResponse>;
 
@@ -30,7 +31,7 @@ export function oracleProtocol(): OracleProtocol {
 function responseToWire({ id, body }: Numbered<TimestampResponse | ErrorResponse>): consensusV1.TimestampsResponse {
   switch (body.kind) {
     case 'timestamps':
-      return { id, timestamps: { first: body.first.toString(), count: body.count } };
+      return { id, timestamps: { first: wireInt64(body.first), count: body.count } };
     case 'error':
       return { id, error: errorToWire(body.error) };
   }
