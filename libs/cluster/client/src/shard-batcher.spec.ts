@@ -48,6 +48,37 @@ it('a locked key waits alone, until its time limit', async () => {
   expect(new Set(sent.filter(({ wait }) => wait).flatMap(({ operations }) => operations))).toEqual(new Set('x'));
 });
 
+describe('a call to an idle shard while another shard has a batch in flight', () => {
+  it.each([
+    { rule: 'leaves at once if the client has few calls', calls: 2, answerUs: 10_000, sentUs: 1_000 },
+    { rule: 'waits for that batch if the client is busy', calls: 40, answerUs: 10_000, sentUs: 10_000 },
+    { rule: 'waits only briefly for a shard that hangs', calls: 40, answerUs: 900_000, sentUs: 50_000 },
+  ])('$rule', async ({ calls, answerUs, sentUs }) => {
+    const cluster = new MemoryCluster(2);
+    const { time } = cluster;
+    const { routing } = cluster.client();
+    await time.until(routing.ready());
+    const startUs = time.monotonicUs();
+    const sent: number[] = [];
+    const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, ({ operations }) => {
+      sent.push(time.monotonicUs() - startUs);
+      return new Promise((resolve) => time.after(answerUs, () => resolve(operations)));
+    });
+    const keys = Array.from({ length: 20 }, (_, byte) => Buffer.of(byte));
+    const run = (shard: number) =>
+      batcher.run(
+        keys.find((key) => routing.shardOf(key) === shard)!,
+        '',
+        1,
+        TIMEOUT_US,
+      );
+    const first = Array.from({ length: calls }, () => run(0));
+    await time.advance(1_000);
+    await time.until(Promise.all([...first, run(1)]));
+    expect(sent).toEqual([0, sentUs]);
+  });
+});
+
 it('batches are bounded in length and bytes, and so are the waiting calls', async () => {
   const { time, run, sent } = await batcherWith(echo);
   await time.until(Promise.all(Array.from({ length: 1_025 }, () => run('a'))));

@@ -2,6 +2,7 @@ import { BATCH_OPERATIONS_MAX } from '@synod/messages';
 import { type Clock, SynodError, type Timers } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { Routing } from './routing';
+import { Waves } from './waves';
 
 /** Operations that travel to a shard in one request. */
 export interface Batch<Op> {
@@ -33,6 +34,8 @@ const BATCH_BYTES = 512 << 10;
 const PENDING_BYTES_MAX = 256 << 20;
 /** Estimated memory for a call apart from its key and values, in bytes. */
 const CALL_BYTES = 256;
+/** Number of unanswered calls from which the batches of all shards leave in waves. With fewer calls, no shard waits for another. */
+const BUSY_CALLS = 32;
 
 /**
  * Collects single-key operations into batches. Each shard has a queue with one batch in flight, so batches grow with the load. A key that a
@@ -40,13 +43,17 @@ const CALL_BYTES = 256;
  */
 export class ShardBatcher<Op, Result> {
   private readonly queues = new Map<QueueName, Call<Op, Result>[]>();
+  private readonly waves: Waves;
   private pendingBytes = 0;
+  private pendingCalls = 0;
 
   constructor(
     private readonly ports: { readonly clock: Clock; readonly timers: Timers },
     private readonly routing: Routing,
     private readonly send: SendBatch<Op, Result>,
-  ) {}
+  ) {
+    this.waves = new Waves(ports.timers);
+  }
 
   /**
    * Runs an operation as part of the next batch for its shard.
@@ -62,6 +69,7 @@ export class ShardBatcher<Op, Result> {
       const shard = routing.shardOf(key);
       const deadlineUs = this.ports.clock.monotonicUs() + timeoutUs;
       this.pendingBytes += bytes;
+      this.pendingCalls++;
       this.enqueue(shard, shard, { key, operation, bytes, deadlineUs, resolve, reject });
     });
   }
@@ -74,10 +82,13 @@ export class ShardBatcher<Op, Result> {
 
   private async drain(name: QueueName, shard: ShardId, queue: Call<Op, Result>[]): Promise<void> {
     this.queues.set(name, queue);
+    const locked = name !== shard;
+    const send = (): Promise<Call<Op, Result>[]> => this.exchange(shard, takeBatch(queue), locked);
+    const inWaves = (): boolean => this.pendingCalls >= BUSY_CALLS && !locked;
     while (queue.length > 0) {
       // Let the other calls of this event-loop turn join the batch.
-      await new Promise<void>((resolve) => this.ports.timers.after(0, resolve));
-      queue.unshift(...(await this.exchange(shard, takeBatch(queue), name !== shard)));
+      if (!inWaves()) await new Promise<void>((resolve) => this.ports.timers.after(0, resolve));
+      queue.unshift(...(await (inWaves() ? this.waves.join(send) : send())));
     }
     this.queues.delete(name);
   }
@@ -108,6 +119,7 @@ export class ShardBatcher<Op, Result> {
 
   private end(call: Call<Op, Result>): Call<Op, Result> {
     this.pendingBytes -= call.bytes;
+    this.pendingCalls--;
     return call;
   }
 }
