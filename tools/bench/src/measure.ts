@@ -38,12 +38,17 @@ export async function inTurns(
       if (round > 0) samples.get(contender.name)?.push(sample);
     }
   }
-  return [...samples].map(([name, own]) => ({
+  return [...samples].map(([name, own]) => figuresOf(name, own));
+}
+
+/** Returns the medians of one contender's samples. */
+export function figuresOf(name: string, own: readonly Sample[]): Figures {
+  return {
     name,
     perSecond: median(own.map(({ operations, seconds }) => operations / seconds)),
     p50Ms: median(own.map(({ latenciesMs }) => quantile(latenciesMs, 0.5))),
     p99Ms: median(own.map(({ latenciesMs }) => quantile(latenciesMs, 0.99))),
-  }));
+  };
 }
 
 /** Formats benchmark results as a table. The `ratio` column shows throughput relative to the first result. */

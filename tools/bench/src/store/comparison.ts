@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os';
-import { closedLoop, type Contender, inTurns, type Sample, table, whole } from '../measure';
+import { closedLoop, type Contender, type Figures, figuresOf, inTurns, type Sample, table, whole } from '../measure';
 import { type System, usageOf } from './system';
 
 const ROUNDS = 3;
@@ -28,16 +28,46 @@ export class Comparison {
     this.say(name);
     const meters = sides.filter((side) => side !== undefined).map((side) => new Meter(side, inflight));
     const figures = await inTurns(meters, { rounds: ROUNDS, seconds: SECONDS, say: this.say });
-    figures.forEach(({ perSecond, p50Ms, p99Ms }, index) => {
-      const meter = meters[index] as Meter;
-      const fractions = [perSecond / (figures[0]?.perSecond ?? NaN), p50Ms, p99Ms].map((value) => value.toFixed(2));
-      this.rows.push([index === 0 ? name : '', meter.name, whole(perSecond), ...fractions, ...meter.costs()]);
-      this.say(`${meter.name}, CPU µs for each operation: ${meter.cpuByRole()}`);
-    });
+    this.addRows(name, meters, figures, figures[0]);
+  }
+
+  /**
+   * Measures one system over consecutive periods, without a warm-up. Ratios refer to the last period.
+   * @param endsSeconds end of each period, counted from this call
+   */
+  async runOverTime(
+    name: string,
+    inflight: number,
+    side: Omit<Side, 'name'>,
+    endsSeconds: readonly number[],
+  ): Promise<void> {
+    const meters: Meter[] = [];
+    const figures: Figures[] = [];
+    for (const [index, end] of endsSeconds.entries()) {
+      const start = endsSeconds[index - 1] ?? 0;
+      const meter = new Meter({ ...side, name: `${start} to ${end} s` }, inflight, 0);
+      meters.push(meter);
+      figures.push(figuresOf(meter.name, [await meter.run(end - start)]));
+    }
+    this.addRows(name, meters, figures, figures.at(-1));
   }
 
   toString(): string {
     return table(this.rows);
+  }
+
+  private addRows(
+    name: string,
+    meters: readonly Meter[],
+    figures: readonly Figures[],
+    base: Figures | undefined,
+  ): void {
+    figures.forEach(({ perSecond, p50Ms, p99Ms }, index) => {
+      const meter = meters[index] as Meter;
+      const fractions = [perSecond / (base?.perSecond ?? NaN), p50Ms, p99Ms].map((value) => value.toFixed(2));
+      this.rows.push([index === 0 ? name : '', meter.name, whole(perSecond), ...fractions, ...meter.costs()]);
+      this.say(`${meter.name}, CPU µs for each operation: ${meter.cpuByRole()}`);
+    });
   }
 }
 
@@ -51,6 +81,7 @@ class Meter implements Contender {
   constructor(
     private readonly side: Side,
     private readonly inflight: number,
+    private readonly warmUpRuns = 1,
   ) {
     this.name = side.name;
   }
@@ -60,7 +91,7 @@ class Meter implements Contender {
     const before = usageOf(side.system);
     const sample = await closedLoop(this.inflight, seconds, side.operation);
     const after = usageOf(side.system);
-    if (this.runs++ === 0) return sample;
+    if (this.runs++ < this.warmUpRuns) return sample;
     for (const [role, us] of after.cpuUs) cpuUs.set(role, (cpuUs.get(role) ?? 0) + us - (before.cpuUs.get(role) ?? 0));
     total.operations += sample.operations;
     total.seconds += sample.seconds;

@@ -12,6 +12,7 @@ const INFLIGHT = [1, 64, 256, 1_024];
 const VALUE_BYTES = 100;
 const LARGE_VALUE_BYTES = 10 << 10;
 const WARM_UP_SECONDS = 8;
+const STARTING = 'put after a start, 256 in flight';
 const GROWN = 'put, 256 in flight, 3 million keys';
 
 /** Source of values. They are random, so that no engine gains from compression. */
@@ -36,6 +37,10 @@ export async function storeArea(say: (text: string) => void, only: RegExp): Prom
       () => kv.getBytes(keyOf(draw())),
     );
   try {
+    if (only.test(STARTING)) {
+      const side = { system: cluster, operation: putter(cluster, uniform(KEYS)) };
+      await comparison.runOverTime(STARTING, 256, side, [2, 5, 10, 20, 30]);
+    }
     say('filling and warming up');
     await fill(KEYS, (index) =>
       Promise.all([kv.put(keyOf(index), valueOf()), peer?.redis.set(keyOf(index), valueOf())]),
