@@ -224,7 +224,7 @@ export class StorageNode {
       store,
       logLimits,
       peerProtocol: peerProtocol(),
-      announcements: 'lazy',
+      messaging: 'thrifty',
       walFolder: 'wal',
       failed,
       ...(times === undefined ? {} : { times }),

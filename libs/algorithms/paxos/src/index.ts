@@ -15,13 +15,7 @@ export type { ReplicaRecord } from './records';
 // State machine of one replica.
 export { Replica } from './replica';
 export { survivingEntries, type SurvivingEntry } from './disaster-recovery';
-export {
-  type Announcements,
-  DEFAULT_LIMITS,
-  type LeaseTerms,
-  type ReplicaLimits,
-  type ReplicaOptions,
-} from './options';
+export { type Messaging, DEFAULT_LIMITS, type LeaseTerms, type ReplicaLimits, type ReplicaOptions } from './options';
 export { leaseTerms } from './leader-lease';
 export type { Delivery, Effects, Input, Settled } from './effects';
 export { RARE_STATES, type RareState } from './rare-states';

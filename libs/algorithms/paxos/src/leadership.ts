@@ -9,7 +9,7 @@ import { withFencingBallot } from './fencing';
 import { NO_ANSWERS, type Answers, type Members } from './members';
 import type { Membership } from './membership';
 import type { Message, Value } from './messages';
-import type { Announcements, LeaseTerms, ReplicaLimits } from './options';
+import type { Messaging, LeaseTerms, ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 import { RetryTimer } from './retry-timer';
 import type { PhaseOneResult } from './phase-one';
@@ -27,7 +27,7 @@ export interface LeaderParts {
   readonly outbox: Outbox;
   /** Duration of leader leases. If `undefined`, leases are disabled and a majority confirms every read. */
   readonly leases: LeaseTerms | undefined;
-  readonly announcements: Announcements;
+  readonly messaging: Messaging;
 }
 
 /** Value that this leader has proposed but not yet delivered. */
@@ -69,7 +69,7 @@ export class Leadership {
   private settledThrough: Instance;
   /** Last chosen instance that this leader has announced to all members. -1 before the first announcement. */
   private announcedThrough: Instance = -1;
-  /** Last instance that even a lazy leader must announce without further delay. */
+  /** Last instance that even a thrifty leader must announce without further delay. */
   private urgentThrough: Instance;
   private readonly progress = new Map<ReplicaId, Instance>();
   private readonly reads: ReadIndex;
@@ -101,7 +101,7 @@ export class Leadership {
     this.urgentThrough = this.firstOwnInstance;
     this.settledThrough = learner.chosenThrough;
     const lease = leases && new LeaderLease(leases, membership);
-    this.reads = new ReadIndex(ballot, membership, limits, requests, outbox, lease);
+    this.reads = new ReadIndex(ballot, membership, limits, requests, outbox, parts.messaging, lease);
     this.retryTimer = new RetryTimer(limits);
     this.reportRareStates(floor);
   }
@@ -268,10 +268,10 @@ export class Leadership {
 
   /** Whether the next accept message may carry the last chosen instance, in place of a `chosen` message now. */
   private get announcementMayWait(): boolean {
-    const { announcements, requests } = this.parts;
+    const { messaging, requests } = this.parts;
     if (this.announcedThrough < 0) return false;
     if (this.proposals.size > 0) return true;
-    if (announcements === 'eager' || this.announcedThrough < this.urgentThrough) return false;
+    if (messaging === 'eager' || this.announcedThrough < this.urgentThrough) return false;
     // A follower's read, a leadership transfer and a queued removal of a voter all wait for followers to catch up.
     return !this.reads.inFlight && this.pendingTransfer === undefined && !requests.hasProposals;
   }

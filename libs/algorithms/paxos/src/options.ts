@@ -36,10 +36,10 @@ export interface LeaseTerms {
 }
 
 /**
- * Policy for notifying followers of chosen values. An `eager` leader sends a `chosen` message as soon as it has no open proposal. A `lazy`
- * leader waits for its next accept, read or tick. That saves half of the messages, but followers apply values up to one tick later.
+ * Choice between low delay and few messages (decision 0034). An `eager` leader announces chosen values at once, and asks all members to
+ * confirm a read. A `thrifty` leader announces with its next accept, read or tick, and asks only a majority. Each saving can cost one tick.
  */
-export type Announcements = 'eager' | 'lazy';
+export type Messaging = 'eager' | 'thrifty';
 
 export interface ReplicaOptions extends Partial<ReplicaLimits> {
   readonly self: ReplicaId;
@@ -52,7 +52,7 @@ export interface ReplicaOptions extends Partial<ReplicaLimits> {
   /** Duration of leader leases. If `undefined`, leases are disabled and a majority confirms every read. */
   readonly leases?: LeaseTerms | undefined;
   /** Default: `eager`. */
-  readonly announcements?: Announcements | undefined;
+  readonly messaging?: Messaging | undefined;
 }
 
 export const DEFAULT_LIMITS: ReplicaLimits = {

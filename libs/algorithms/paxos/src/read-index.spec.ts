@@ -2,6 +2,7 @@ import { Members } from './members';
 import { Outbox } from './outbox';
 import { ReadIndex } from './read-index';
 import { Requests } from './requests';
+import { Group } from './testing/group';
 import { ballot } from './testing/values';
 
 describe('read index', () => {
@@ -18,6 +19,7 @@ describe('read index', () => {
       { retransmitTicks: 2 },
       requests,
       outbox,
+      'eager',
     );
   });
 
@@ -85,9 +87,33 @@ describe('read index', () => {
       { retransmitTicks: 2 },
       requests,
       outbox,
+      'eager',
     );
     requests.read(7);
     alone.serveReads(4);
     expect(outbox.take().settled).toEqual([{ token: 7, outcome: 'read-ready', instance: 4 }]);
+  });
+});
+
+describe('a quorum read', () => {
+  const asked = (group: Group, token: number): number[] =>
+    group.step(1, { kind: 'quorum-read', token }).sendNow.map(({ to }) => to);
+
+  it('asks only the majority that answered the previous round first', () => {
+    const group = new Group(5).elect(1);
+    expect(asked(group, 1)).toEqual([2, 3, 4, 5]);
+    expect(asked(group.runAmong(1, 3, 5), 2)).toEqual([3, 5]);
+    expect(group.run().outcome(2)?.outcome).toBe('read-ready');
+  });
+
+  it('asks the other members at the next tick if a member is silent, and then chooses a new majority', () => {
+    const group = new Group(3).elect(1);
+    asked(group, 1);
+    expect(asked(group.run(), 2)).toEqual([2]);
+    expect(group.runAmong(1, 3).outcome(2)).toBeUndefined();
+    group.tick(1);
+    expect(group.runAmong(1, 3).outcome(2)?.outcome).toBe('read-ready');
+    expect(asked(group, 3)).toEqual([2, 3]);
+    expect(asked(group.runAmong(1, 3), 4)).toEqual([3]);
   });
 });

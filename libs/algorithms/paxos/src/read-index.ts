@@ -3,7 +3,7 @@ import type { LeaderLease } from './leader-lease';
 import { NO_ANSWERS, type Answers, type Members } from './members';
 import type { Membership } from './membership';
 import type { Message } from './messages';
-import type { ReplicaLimits } from './options';
+import type { Messaging, ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 import type { Requests } from './requests';
 
@@ -16,6 +16,8 @@ interface Round {
   /** Group members when the read-index round began. */
   readonly members: Members;
   confirmations: Answers;
+  /** Majority to which the round was first sent; undefined if it was sent to all members. */
+  asked: Answers | undefined;
   ticks: number;
   /** Duration of the requested lease in microseconds; undefined if the leader requests no lease. */
   readonly holdUs: number | undefined;
@@ -27,12 +29,17 @@ interface Round {
  *
  * Only one such round is in progress at a time. Reads that arrive during a round share the next one. If leases are enabled, a round also
  * requests a lease. While the lease is valid, reads need no round.
+ *
+ * A thrifty leader asks only the majority that answered the previous round first, and asks the other members at the next tick. Every
+ * leader does the same for `quorum-read` inputs, unless the round requests a lease.
  */
 export class ReadIndex {
   private rounds = 0;
   private round: Round | undefined;
   /** Whether reads have arrived since the current round was sent. These reads must wait for the next round. */
   private readsMissedRound = false;
+  /** Previous round, unless a tick fell into it. Its confirmations name the members that answer fastest. */
+  private lastConfirmed: Round | undefined;
 
   constructor(
     private readonly ballot: Ballot,
@@ -40,6 +47,7 @@ export class ReadIndex {
     private readonly limits: Pick<ReplicaLimits, 'retransmitTicks'>,
     private readonly requests: Requests,
     private readonly outbox: Outbox,
+    private readonly messaging: Messaging,
     /** Lease of this leader. If `undefined`, leases are disabled and a majority confirms every read. */
     private readonly lease?: LeaderLease,
   ) {}
@@ -84,11 +92,15 @@ export class ReadIndex {
 
   private beginRound(chosenThrough: Instance, leaseAtUs: number | undefined): void {
     const asks = this.lease !== undefined && leaseAtUs !== undefined;
+    const { lastConfirmed } = this;
+    const members = this.membership.current;
+    const thrifty = !asks && (this.messaging === 'thrifty' || this.requests.hasOnlyQuorumReads);
     this.round = {
       number: ++this.rounds,
       tokens: this.requests.takeReads(),
       instance: chosenThrough,
-      members: this.membership.current,
+      members,
+      asked: thrifty && lastConfirmed?.members === members ? lastConfirmed.confirmations : undefined,
       confirmations: NO_ANSWERS,
       ticks: 0,
       holdUs: asks ? this.lease.holdUs : undefined,
@@ -110,13 +122,18 @@ export class ReadIndex {
     round.confirmations = round.members.with(round.confirmations, from);
     if (!round.members.isQuorum(round.confirmations)) return false;
     this.round = undefined;
+    // After a tick, the members were not asked at the same time. The next round asks all members again.
+    this.lastConfirmed = round.ticks === 0 ? round : undefined;
     for (const token of round.tokens) this.outbox.settle({ token, outcome: 'read-ready', instance: round.instance });
     return true;
   }
 
   tick(): void {
-    if (this.round === undefined || ++this.round.ticks % this.limits.retransmitTicks !== 0) return;
-    this.send(this.round);
+    const { round } = this;
+    if (round === undefined) return;
+    if (++round.ticks % this.limits.retransmitTicks !== 0 && round.asked === undefined) return;
+    round.asked = undefined;
+    this.send(round);
   }
 
   /**
@@ -139,10 +156,13 @@ export class ReadIndex {
     return this.lease === undefined ? undefined : this.rounds;
   }
 
-  private send({ number: round, members, confirmations, holdUs }: Round): void {
+  private send({ number: round, members, asked, confirmations, holdUs }: Round): void {
     const { ballot } = this;
     const message: Message =
       holdUs === undefined ? { kind: 'confirm', ballot, round } : { kind: 'confirm', ballot, round, holdUs };
-    for (const to of members.others) if (!members.answered(confirmations, to)) this.outbox.sendNow(to, message);
+    for (const to of members.others) {
+      if (asked !== undefined && !members.answered(asked, to)) continue;
+      if (!members.answered(confirmations, to)) this.outbox.sendNow(to, message);
+    }
   }
 }

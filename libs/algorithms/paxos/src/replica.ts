@@ -10,13 +10,7 @@ import { changeIn, changeTo, type Configuration } from './configuration';
 import type { Members } from './members';
 import { Membership } from './membership';
 import type { Message, ReleasedLeases, Value } from './messages';
-import {
-  type Announcements,
-  DEFAULT_LIMITS,
-  type LeaseTerms,
-  type ReplicaLimits,
-  type ReplicaOptions,
-} from './options';
+import { type Messaging, DEFAULT_LIMITS, type LeaseTerms, type ReplicaLimits, type ReplicaOptions } from './options';
 import { Outbox } from './outbox';
 import { PhaseOne, type PhaseOneResult } from './phase-one';
 import { PreVote } from './pre-vote';
@@ -53,7 +47,7 @@ export class Replica {
   private readonly requests: Requests;
   private readonly grants: LeaseGrants;
   private readonly leases: LeaseTerms | undefined;
-  private readonly announcements: Announcements;
+  private readonly messaging: Messaging;
   private current: Role = FOLLOWER;
   /** Ballot of the current leader, or of a candidate that may become the leader. `undefined` if none is known. */
   private leader: Ballot | undefined;
@@ -69,8 +63,8 @@ export class Replica {
   private released: ReleasedLeases | undefined;
 
   constructor(options: ReplicaOptions) {
-    const { self, members, configuration, joining, leases, announcements = 'eager', ...limits } = options;
-    this.announcements = announcements;
+    const { self, members, configuration, joining, leases, messaging = 'eager', ...limits } = options;
+    this.messaging = messaging;
     this.leases = leases;
     this.limits = { ...DEFAULT_LIMITS, ...limits };
     this.membership = new Membership(self, { members, configuration, joining });
@@ -497,8 +491,8 @@ export class Replica {
 
   private lead(ballot: Ballot, found: PhaseOneResult): void {
     invariant(compareBallots(ballot, this.promised) === 0, 'leader-holds-its-promise', () => formatBallot(ballot));
-    const { membership, acceptor, learner, requests, limits, outbox, leases, announcements } = this;
-    const parts = { membership, acceptor, learner, requests, limits, outbox, leases, announcements };
+    const { membership, acceptor, learner, requests, limits, outbox, leases, messaging } = this;
+    const parts = { membership, acceptor, learner, requests, limits, outbox, leases, messaging };
     this.current = new Leadership(ballot, found, parts);
     this.leader = ballot;
     this.learner.watermarkAnnounced(ballot, found.floor);

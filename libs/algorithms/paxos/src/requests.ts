@@ -41,6 +41,10 @@ export class Requests {
     return this.reads.length > 0 || this.quorumReads.length > 0;
   }
 
+  get hasOnlyQuorumReads(): boolean {
+    return this.reads.length === 0;
+  }
+
   get firstProposal(): WaitingProposal | undefined {
     return this.proposals[0];
   }

@@ -2,14 +2,14 @@ import { Group } from './testing/group';
 
 /** Returns a group whose leader has just delivered a value. */
 function afterOneValue(): Group {
-  const group = new Group(3, { announcements: 'lazy' }).elect(1);
+  const group = new Group(3, { messaging: 'thrifty' }).elect(1);
   group.propose(1, 'a');
   return group.run();
 }
 
 const progress = (group: Group): number[] => group.replicas.map(({ chosenThrough }) => chosenThrough);
 
-describe('a leader with lazy announcements', () => {
+describe('a thrifty leader', () => {
   it('announces a chosen value in its next accept', () => {
     const group = afterOneValue();
     expect(progress(group)).toEqual([2, 1, 1]);
@@ -29,6 +29,13 @@ describe('a leader with lazy announcements', () => {
     const group = afterOneValue();
     group.read(1);
     expect(progress(group.run())).toEqual([2, 2, 2]);
+  });
+
+  it('asks only a majority to confirm a read, once it knows the fastest members', () => {
+    const group = afterOneValue();
+    group.read(1);
+    const { effects } = group.runAmong(1, 3).read(1);
+    expect(effects.sendNow).toMatchObject([{ to: 3, message: { kind: 'confirm' } }]);
   });
 
   it('transfers leadership without waiting for a tick', () => {

@@ -1,5 +1,5 @@
 import {
-  type Announcements,
+  type Messaging,
   type Ballot,
   DEFAULT_LIMITS,
   type Delivery,
@@ -113,8 +113,8 @@ export interface ReplicaHostOptions {
    * minus the possible clock error.
    */
   readonly leases?: LeaseOptions;
-  /** Default: `eager`. Use `lazy` if followers serve no watches. */
-  readonly announcements?: Announcements;
+  /** Default: `eager`. Use `thrifty` if followers serve no watches. */
+  readonly messaging?: Messaging;
   readonly observer?: ReplicationObserver;
   /** Called once if the log or the store fails. The caller must then end the process, because the log may have lost Paxos promises and votes. */
   readonly failed: (error: unknown) => void;

@@ -1,3 +1,4 @@
+import { Wal } from '@synod/wal';
 import { VALUE_BYTES_MAX } from './api';
 import { GROUPS, NODES, WordCluster } from './testing/word-cluster';
 
@@ -13,6 +14,17 @@ describe('ReplicaHost', () => {
       cluster.nodes.every((node) => node.host?.groups.every((group) => group.status().appliedThrough === 2)),
     );
     expect(everywhere).toBe(true);
+  });
+
+  it('the entries of all groups of a turn share one append to the log', async () => {
+    const cluster = new WordCluster(1);
+    await cluster.awaitLeaders();
+    await cluster.world.run(cluster.world.now + 100_000);
+    const append = jest.spyOn(Wal.prototype, 'append');
+    await cluster.settle(Promise.all([0, 3].map((index) => cluster.leaderOf(index)!.propose(Buffer.from('a')))));
+    const records = append.mock.calls[0]?.[0];
+    append.mockRestore();
+    expect(records).toMatchObject([{ group: 'g0' }, { group: 'g3' }]);
   });
 
   it('peers exchange protobuf messages', async () => {

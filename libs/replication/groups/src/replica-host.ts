@@ -152,7 +152,7 @@ export class ReplicaHost {
     const { appliedThrough, snapshotThrough, term } = state;
     if (recovered?.initialMembers === undefined && appliedThrough > 0)
       throw lostLogError(`group ${group} was applied here through ${appliedThrough}`);
-    const { leases, announcements, ports } = this.options;
+    const { leases, messaging, ports } = this.options;
     const { tailInstances, tailBytes, behindBytes = DEFAULT_LIMITS.behindBytes } = this.logLimits;
     const replica = new Replica({
       self: self.replicaId,
@@ -161,7 +161,7 @@ export class ReplicaHost {
       joining,
       tailInstances,
       tailBytes,
-      announcements,
+      messaging,
       behindBytes,
       // A lease lasts at most one election timeout. When the other members replace a silent leader, that leader's lease has therefore
       // expired.
