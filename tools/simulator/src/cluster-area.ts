@@ -79,10 +79,12 @@ class ClusterArea {
     await run.prepare(first?.host);
     this.nemesis.start();
     cluster.turbulent = scenario.turbulent;
+    cluster.lagging = scenario.lagging === true;
     run.startClients(cluster.clients.map(({ host }) => host));
     await this.world.run(this.world.now + scenario.workUs);
     this.nemesis.heal();
     cluster.turbulent = false;
+    cluster.lagging = false;
     await run.endClients();
     await run.until('cluster-heals', () => cluster.healthy);
     await run.until('no-orphan-intents', () => this.inDoubt() === 0);

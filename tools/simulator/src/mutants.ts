@@ -242,7 +242,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'answer.instance, askedUs }',
     replace: 'answer.instance, askedUs: this.ports.clock.monotonicUs() }',
     killedBy: ['age-within-the-bound'],
-    seed: 1,
+    seed: 24,
   },
   {
     name: 'read-index-not-reached',
@@ -252,7 +252,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: ' && this.leadership.appliedThrough >= next.instance',
     replace: '',
     killedBy: ['age-within-the-bound'],
-    seed: 1,
+    seed: 24,
   },
   {
     name: 'replica-skips-an-intent',
@@ -262,7 +262,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'locks.intent(keyText(key)) !== undefined',
     replace: 'false',
     killedBy: ['age-within-the-bound'],
-    seed: 1,
+    seed: 24,
   },
   {
     name: 'ages-do-not-add-up',
@@ -272,7 +272,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '0 : answer.ageUs',
     replace: '0 : 0',
     killedBy: ['age-within-the-bound'],
-    seed: 1,
+    seed: 24,
   },
   {
     name: 'get-skips-an-intent',

@@ -19,6 +19,8 @@ export interface Scenario {
   readonly thinkUsMax: number;
   /** Whether to delay single requests, lose their answers, and transfer the leadership of shards. */
   readonly turbulent: boolean;
+  /** Whether one storage node stays behind the others while clients still reach it. */
+  readonly lagging?: boolean;
   /** Whether the run includes a MapReduce job. */
   readonly runsJob: boolean;
   workloads(context: WorkloadContext): Workload[];
@@ -51,8 +53,15 @@ export function clusterScenario(seed: number): Scenario {
   };
 }
 
-/** Returns a short run with heavy load on two shards. Such runs find races between reads, writes and transactions. */
+/** Returns a short run on two shards. Every eighth seed tests the age limit of gets, with quick writes and a lagging replica. */
 export function storeScenario(seed: number): Scenario {
+  const racing = racingScenario(seed);
+  if (seed % 8 !== 0) return racing;
+  return { ...racing, turbulent: false, lagging: true, workloads: (context) => [new RecentCounters(context, 4)] };
+}
+
+/** Returns a short run with heavy load on two shards. Such runs find races between reads, writes and transactions. */
+function racingScenario(seed: number): Scenario {
   const draws = new Draws(seed, 'plan', 'store');
   return {
     shape: {
@@ -72,7 +81,7 @@ export function storeScenario(seed: number): Scenario {
       new KeyValueRegisters(context, 4),
       new ListAppend(context, 8),
       new Phantoms(context),
-      new RecentCounters(context, 3),
+      new RecentCounters(context, 2),
     ],
   };
 }

@@ -10,6 +10,7 @@ import { addEtcdServices } from '../../../apps/consensus/src/services/etcd-servi
 import { StorageNode } from '../../../apps/storage-shard/src/node';
 import { prefixOf, shardOfGroup } from '../../../apps/storage-shard/src/shard-groups';
 import { CoordinatorNode } from '../../../apps/txn-coordinator/src/node';
+import { withLag } from './lagging-node';
 import { ReplicaWatcher } from './replica-watcher';
 import { withLateTimestamps, withRequestFaults, withSecondCoordinator } from './request-faults';
 import { simulatedChannels, simulatedServer } from './simulated-calls';
@@ -55,6 +56,8 @@ export class SimulatedCluster {
   readonly clients: readonly SimNode<ClientHost>[];
   /** While true, requests to shards are delayed, answers are lost, and shards transfer their leadership. */
   turbulent = false;
+  /** While true, one storage node that leads no shard hears late from the other storage nodes. */
+  lagging = false;
   private readonly consensusAddresses: readonly string[];
   /** Cluster id on the disk of each machine. */
   private readonly joined = new Map<string, string>();
@@ -152,6 +155,7 @@ export class SimulatedCluster {
 
   private async startStorage(name: string, ports: NodePorts): Promise<StorageNode> {
     this.stores.set(name, ports.store);
+    const transport = withLag(ports, () => this.lagging && this.idleFollower() === name);
     const node = new StorageNode({
       nodeId: name,
       incarnation: `${name}-disk`,
@@ -160,8 +164,8 @@ export class SimulatedCluster {
       advertised: { address: addressOf(name), peerAddress: addressOf(name) },
       ports,
       store: ports.pointStore,
-      peerTransport: ports.transport,
-      clientTransport: withLateTimestamps(ports, () => this.turbulent),
+      peerTransport: transport,
+      clientTransport: withLateTimestamps({ ...ports, transport }, () => this.turbulent),
       coordination: this.coordination(ports, 'service'),
       consensus: this.consensusAddresses,
       failed: (error) => this.world.fail(error),
@@ -172,6 +176,12 @@ export class SimulatedCluster {
     await node.start();
     this.transferLater(node, ports);
     return node;
+  }
+
+  /** Returns the name of the first running storage node that leads no shard. */
+  private idleFollower(): string | undefined {
+    return this.storage.find(({ host }) => host?.statuses().every(({ status }) => status.role === 'follower'))?.host
+      ?.nodeId;
   }
 
   /** Keeps asking random shards on a node to transfer their leadership. */

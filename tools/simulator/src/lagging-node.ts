@@ -1,0 +1,41 @@
+import { peerProtocol } from '@synod/groups';
+import { storageProtocol } from '@synod/messages';
+import type { ConnectionHandler, Transport } from '@synod/runtime';
+import type { NodePorts } from '@synod/simulation';
+
+/** Maximum delays. The log lags more than answers do, so a read index often arrives before its log entries. */
+const LOG_LAG_US = 600_000;
+const ANSWER_LAG_US = 100_000;
+
+/**
+ * Wraps a storage node's transport to delay messages from other storage nodes. Clients still reach the node quickly, and meet outdated replicas.
+ * @param active reports whether the node should currently lag
+ */
+export function withLag({ transport, random, timers }: NodePorts, active: () => boolean): Transport {
+  function lagging<T>(handler: ConnectionHandler<T>, lagUs: number): ConnectionHandler<T> {
+    const held: T[] = [];
+    const deliver = (): void => held.splice(0).forEach((message) => handler.receive(message));
+    return {
+      closed: (reason, refused) => {
+        held.length = 0;
+        handler.closed(reason, refused);
+      },
+      receive: (message) => {
+        if (held.length === 0 && !active()) return handler.receive(message);
+        if (held.push(message) === 1) timers.after(random.below(lagUs), deliver);
+      },
+    };
+  }
+  const [peer, storage] = [peerProtocol().name, storageProtocol().name];
+  return {
+    connect: (protocol, address, handler) => {
+      const lagUs = { [peer]: LOG_LAG_US, [storage]: ANSWER_LAG_US }[protocol.name];
+      return transport.connect(protocol, address, lagUs === undefined ? handler : lagging(handler, lagUs));
+    },
+    serve: (protocol, accept) =>
+      transport.serve(
+        protocol,
+        protocol.name === peer ? (connection) => lagging(accept(connection), LOG_LAG_US) : accept,
+      ),
+  };
+}
