@@ -610,7 +610,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'group.quorumBarrier()',
     replace: 'group.readBarrier()',
     killedBy: ['tenure-by-quorum'],
-    seed: 1,
+    seed: 12,
   },
   {
     name: 'timestamp-window-not-logged',
