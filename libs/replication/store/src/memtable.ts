@@ -92,7 +92,8 @@ export class Memtable {
   /** Returns all keys in order, as strings with one character for each byte. The result is valid until the memtable changes. */
   sortedKeys(): SortedKeys {
     while (this.sortedCount < this.changes.length) {
-      this.sorted.add((this.changes[this.sortedCount++] as Change).keyText());
+      const change = this.changes[this.sortedCount++] as Change;
+      if (change.isLatest) this.sorted.add(change.keyText());
     }
     return this.sorted;
   }
