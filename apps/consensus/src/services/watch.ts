@@ -18,6 +18,8 @@ export function watchService(member: ServedMember): ServiceHandlers<'etcdserverp
     Watch: (requests, responses, context) =>
       member.answer(context, async () => {
         const stream = openStream(member, responses);
+        // An aborted call refuses every response. An open stream would retry in a loop that blocks the whole process.
+        context.signal.addEventListener('abort', () => stream.close(), { once: true });
         const serving = serve(member, stream, requests, context);
         if (!wantsLeader(context)) return serving;
         try {
