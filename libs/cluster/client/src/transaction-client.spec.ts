@@ -327,3 +327,12 @@ it('a transaction cannot be used after its end', async () => {
   await expect(leaked.get('a')).rejects.toMatchObject({ kind: 'failed-precondition' });
   await expect(leaked.scan({})).rejects.toMatchObject({ kind: 'failed-precondition' });
 });
+
+it('a busy client commits on healthy shards while another shard has no leader', async () => {
+  const { cluster, time, client } = withoutCoordinators();
+  cluster.leaders.set(shardOf(Buffer.from(FAR), 8), undefined);
+  const failed = jest.fn();
+  for (let index = 0; index < 20; index++) client.transaction((txn) => txn.get(FAR)).catch(failed);
+  await time.until(client.transaction(async (txn) => txn.put('n', (await txn.get('n')) ?? '1')));
+  expect(failed).not.toHaveBeenCalled();
+});

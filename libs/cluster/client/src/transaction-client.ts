@@ -13,6 +13,7 @@ import type { ShardRouter } from './shard-router';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from './timestamp-client';
 import { BufferedTransaction, type Transaction } from './transaction';
+import { Waves } from './waves';
 
 export interface TransactionOptions {
   /** Maximum number of attempts; 100 by default. */
@@ -42,6 +43,9 @@ const DEFAULTS = { maxAttempts: 100, timeoutUs: 30_000_000, settleUs: 30_000_000
 const CONFLICT_PAUSE_MIN_US = 4_000;
 const CONFLICT_PAUSE_MAX_US = 256_000;
 
+/** Number of running transactions from which their requests leave in waves. With fewer, no transaction waits for another. */
+const BUSY_TRANSACTIONS = 16;
+
 /** State shared by all attempts of one transaction. */
 interface Lineage {
   readonly id: string;
@@ -58,6 +62,13 @@ interface Lineage {
 
 /** Executes functions as transactions. The client repeats a function only if the previous attempt was certainly aborted. */
 export class TransactionClient {
+  private readonly waves: Waves;
+  private readonly reader: Pick<SnapshotReader, 'read' | 'scan'> = {
+    read: (...args) => this.paced(() => this.parts.reader.read(...args)),
+    scan: (...args) => this.parts.reader.scan(...args),
+  };
+  private running = 0;
+
   constructor(
     private readonly ports: ClientPorts,
     private readonly parts: {
@@ -67,7 +78,9 @@ export class TransactionClient {
       readonly timestamps: TimestampClient;
       readonly committer: Pick<Committer, 'commit' | 'outcome'>;
     },
-  ) {}
+  ) {
+    this.waves = new Waves(ports.timers);
+  }
 
   /**
    * Runs `work` as a transaction. Runs `work` again after a conflict, so `work` must have no side effects outside the transaction.
@@ -78,6 +91,18 @@ export class TransactionClient {
   async run<T>(
     work: (transaction: Transaction) => Promise<T>,
     options: TransactionOptions = {},
+  ): Promise<Committed<T>> {
+    this.running++;
+    try {
+      return await this.runAttempts(work, options);
+    } finally {
+      this.running--;
+    }
+  }
+
+  private async runAttempts<T>(
+    work: (transaction: Transaction) => Promise<T>,
+    options: TransactionOptions,
   ): Promise<Committed<T>> {
     const { maxAttempts, timeoutUs, settleUs } = { ...DEFAULTS, ...options };
     const { clock, random } = this.ports;
@@ -90,7 +115,7 @@ export class TransactionClient {
     };
     const backoff = new Backoff(this.ports, CONFLICT_PAUSE_MIN_US, CONFLICT_PAUSE_MAX_US);
     for (let attempt = 1; ; attempt++) {
-      const readTs = await this.parts.timestamps.next();
+      const readTs = await this.paced(() => this.parts.timestamps.next());
       lineage.priority ??= readTs;
       const { value, footprint } = await this.attempt(work, readTs, deadlineUs - clock.monotonicUs());
       const { writes } = footprint;
@@ -100,7 +125,7 @@ export class TransactionClient {
       const named = await this.name(lineage, attempt, writes);
       checkTransaction({ attempt: named, ...footprint });
       const commitUs = Math.max(0, deadlineUs - clock.monotonicUs());
-      const ended = await this.commit(lineage, named, footprint, { commitUs, settleUs });
+      const ended = await this.paced(() => this.commit(lineage, named, footprint, { commitUs, settleUs }));
       if (ended.outcome.state === 'committed') {
         invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${lineage.id}: ${attempt}`);
         return { value, ts: ended.outcome.commitTs, attempts: attempt, settled: lineage.settled, txn: named.txn };
@@ -140,12 +165,17 @@ export class TransactionClient {
     readTs: Timestamp,
     timeoutUs: number,
   ): Promise<{ value: T; footprint: Footprint }> {
-    const transaction = new BufferedTransaction(this.parts.reader, readTs, timeoutUs);
+    const transaction = new BufferedTransaction(this.reader, readTs, timeoutUs);
     try {
       return { value: await work(transaction), footprint: transaction.footprint() };
     } finally {
       transaction.end();
     }
+  }
+
+  /** Sends a request at once, or with the next wave if this client is busy. */
+  private paced<T>(send: () => Promise<T>): Promise<T> {
+    return this.running >= BUSY_TRANSACTIONS ? this.waves.join(send) : send();
   }
 
   private staysAtAnchor({ anchor }: TxnHandle, { reads, ranges, writes }: Footprint): boolean {

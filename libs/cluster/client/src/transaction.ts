@@ -53,7 +53,7 @@ export class BufferedTransaction implements Transaction {
   private ended = false;
 
   constructor(
-    private readonly reader: SnapshotReader,
+    private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,
     readonly readTs: Timestamp,
     private readonly timeoutUs: number,
   ) {}
