@@ -25,7 +25,7 @@ export interface ShardHostOptions {
 export const DEFAULT_SHARD_OPTIONS: ShardHostOptions = {
   lockWaitUs: 1_000_000,
   readWaitUs: 1_500_000,
-  resolveDelayUs: 20_000,
+  resolveDelayUs: 100_000,
   askAfterUs: 20_000,
   sweepAfterUs: 1_000_000,
   expireAfterUs: 5_000_000,
