@@ -236,6 +236,19 @@ describe('a scan', () => {
     expect(rows.map(({ key }) => key.toString())).toEqual(['0/a', '0/b', '0/bb', '0/c', '0/d']);
   });
 
+  it('includes a transaction whose intent is resolved while the page is read', async () => {
+    const bench = await filled();
+    await bench.ask(prepareOf(0, { txn: 't', anchor: 1, writes: { '0/e': 'new' } }));
+    const resolve = resolveOf(0, handleOf('t', 1), committed(bench.now()));
+    const { rows } = (bench.shards[0] as (typeof bench.shards)[0]).hosts[0].stateMachine;
+    jest.spyOn(rows, 'page').mockImplementationOnce(async (...range) => {
+      const page = await rows.page(...range);
+      await bench.send(resolve);
+      return page;
+    });
+    expect(await bench.ask(scanOf(0, '0/e', '00', bench.now()))).toMatchObject({ rows: [{ key: Buffer.from('0/e') }] });
+  });
+
   it('does not wait for what lies behind its page', async () => {
     const bench = await filled();
     await bench.ask(prepareOf(0, { txn: 't', anchor: 1, writes: { '0/cc': 'new' } }));
