@@ -15,7 +15,7 @@ import { RetryTimer } from './retry-timer';
 import type { PhaseOneResult } from './phase-one';
 import { ReadIndex } from './read-index';
 import type { Requests, WaitingProposal } from './requests';
-import { NO_OP } from './value';
+import { NO_OP, valueBytes } from './value';
 
 /** Components of the replica that `Leadership` uses. */
 export interface LeaderParts {
@@ -40,6 +40,10 @@ interface Proposal {
   votes: Answers;
   ticks: number;
 }
+
+const LARGE_VALUE_BYTES = 128 << 10;
+/** Factor by which a large value is resent later. With the default limits, one copy still precedes the election timeout. */
+const LARGE_VALUE_PATIENCE = 3;
 
 /**
  * Leader with one ballot. It runs phase 2 for many instances at the same time.
@@ -186,7 +190,7 @@ export class Leadership {
     const action = this.retryTimer.tick();
     if (action === 'timeout') return false;
     for (const [instance, proposal] of this.proposals) {
-      if (++proposal.ticks % this.parts.limits.retransmitTicks === 0) this.resend(instance, proposal);
+      if (++proposal.ticks % this.resendTicks(proposal) === 0) this.resend(instance, proposal);
     }
     if (this.diskIsStuck()) return false;
     this.rejectStalledRemoval();
@@ -255,6 +259,11 @@ export class Leadership {
       return true;
     }
     return false;
+  }
+
+  /** Returns the number of ticks between two copies of a proposal. A large value is more often slow than lost, and copies slow it further. */
+  private resendTicks({ value }: Proposal): number {
+    return this.parts.limits.retransmitTicks * (valueBytes(value) < LARGE_VALUE_BYTES ? 1 : LARGE_VALUE_PATIENCE);
   }
 
   /** Whether this leader can use and request leases. Leases are disabled during a leadership transfer. */

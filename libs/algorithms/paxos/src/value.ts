@@ -21,5 +21,9 @@ export function sameValue(a: Value, b: Value): boolean {
 
 function sameBytes(a: Uint8Array, b: Uint8Array | undefined): boolean {
   if (a === b) return true;
-  return b !== undefined && a.length === b.length && a.every((byte, index) => byte === b[index]);
+  const { length } = a;
+  if (b?.length !== length) return false;
+  // A callback for each byte would block the event loop on large values.
+  for (let at = 0; at < length; at++) if (a[at] !== b[at]) return false;
+  return true;
 }

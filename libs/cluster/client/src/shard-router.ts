@@ -1,4 +1,4 @@
-import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { mutationBytes, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { type ErrorResponse, failureOfRead } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
@@ -15,6 +15,8 @@ export interface ShardRequestOptions {
 const DEFAULT_TIMEOUT_US = 5_000_000;
 /** Time limit for the answer of one node. After this time, the client tries another node. */
 const TRY_TIMEOUT_US = 2_000_000;
+/** Additional time for each written byte. A large write may wait for a slow disk, and a second copy would only lengthen the queue. */
+const TRY_US_PER_BYTE = 10;
 
 /** Sends requests to the leaders of shards. */
 export class ShardRouter {
@@ -40,7 +42,7 @@ export class ShardRouter {
     try {
       return await this.failover.ask(target, request, {
         timeoutUs,
-        tryTimeoutUs: TRY_TIMEOUT_US,
+        tryTimeoutUs: TRY_TIMEOUT_US + TRY_US_PER_BYTE * writtenBytes(request),
         idempotent: true,
       });
     } catch (error) {
@@ -74,4 +76,9 @@ function onlyReads(request: StorageRequest): boolean {
     case 'resolve':
       return false;
   }
+}
+
+function writtenBytes(request: StorageRequest): number {
+  if (request.kind === 'mutate') return request.mutations.reduce((sum, each) => sum + mutationBytes(each), 0);
+  return 'writes' in request ? request.writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) : 0;
 }
