@@ -12,7 +12,7 @@ interface Scratch {
 
 const SCRATCH_BYTES = 4_096;
 /** Maximum size of a buffer that is kept for the next record, in bytes. */
-const SCRATCH_BYTES_MAX = 1 << 20;
+const SCRATCH_BYTES_MAX = 4 << 20;
 
 /** Buffer left over from the last finished record. The next record reuses it to avoid an allocation. */
 let spare: Scratch | undefined;

@@ -33,7 +33,7 @@ async function copyRows(source: StoreReader, target: PointStore, log: Log): Prom
   // Reading backwards returns the versions of each key oldest first, as `Versions` requires.
   const all = { start: Buffer.alloc(0), end: Buffer.of(0xff), reverse: true };
   let [copied, total] = [0, 0];
-  for (const rows = source.range(all)[Symbol.iterator](); rows.next().done !== true; ) total++;
+  for (const rows = source.range(all)[Symbol.iterator](); rows.next().done !== true;) total++;
   for (const row of source.range(all)) {
     target.transaction((transaction) => copyRow(transaction, row));
     if (++copied < total && target.pendingBytes < FLUSH_BYTES) continue;
@@ -45,7 +45,8 @@ async function copyRows(source: StoreReader, target: PointStore, log: Log): Prom
 /** Converts the row of a version to the current layout. Copies any other row unchanged. */
 function copyRow(transaction: PointTransaction, { key, value }: Entry): void {
   const inGroup = groupKeyOf(key);
-  if (inGroup[0] !== SHARD_ROWS || inGroup[SHARD_PREFIX_BYTES] !== ROWS.formerVersions) return transaction.put(key, value);
+  if (inGroup[0] !== SHARD_ROWS || inGroup[SHARD_PREFIX_BYTES] !== ROWS.formerVersions)
+    return transaction.put(key, value);
   const { versions } = new RowKeys(key.subarray(0, key.length - inGroup.length + SHARD_PREFIX_BYTES));
   const userKey = withoutMarkers(inGroup.subarray(SHARD_PREFIX_BYTES + 1, -TIMESTAMP_BYTES));
   const timestamp = ~key.readBigInt64BE(key.length - TIMESTAMP_BYTES);

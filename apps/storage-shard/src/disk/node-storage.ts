@@ -61,7 +61,11 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
   return { data, store, close };
 }
 
-async function openCurrentStore(data: DataFolder, log: Log, onCorruption: (found: SynodError) => void): Promise<LevelStore> {
+async function openCurrentStore(
+  data: DataFolder,
+  log: Log,
+  onCorruption: (found: SynodError) => void,
+): Promise<LevelStore> {
   if (data.version.harm !== undefined) throw corruptFolder(data.version.harm);
   const [lmdbFolder, folder] = [path.join(data.folder, LMDB_FOLDER), path.join(data.folder, LEVEL_FOLDER)];
   if (data.version.format < FORMAT) {
@@ -81,5 +85,8 @@ async function scrubForever(store: LevelStore, signal: AbortSignal): Promise<nev
 }
 
 function corruptFolder(finding: string): SynodError {
-  return new SynodError('corrupt', `${finding}; this node stays down and the other replicas serve its shards; check the disk, and see "The disk of a storage node" in docs/operations.md`);
+  return new SynodError(
+    'corrupt',
+    `${finding}; this node stays down and the other replicas serve its shards; check the disk, and see "The disk of a storage node" in docs/operations.md`,
+  );
 }

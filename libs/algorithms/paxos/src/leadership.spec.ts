@@ -157,6 +157,19 @@ describe('a leader', () => {
     );
   });
 
+  it.each([
+    [100, 5],
+    [128 << 10, 15],
+  ])('resends a value of %i bytes after %i ticks', (bytes, ticks) => {
+    const group = new Group(3).elect(1);
+    group.propose(1, 'x'.repeat(bytes));
+    const copies = (): number => group.pool.filter(({ to, message }) => to === 2 && message.kind === 'accept').length;
+    group.tick(1, ticks - 1);
+    expect(copies()).toBe(1);
+    group.tick(1, 1);
+    expect(copies()).toBe(2);
+  });
+
   it('resends the watermark until every member has confirmed it, and then needs no ticks', () => {
     const group = new Group(3).elect(1);
     group.propose(1, 'a');

@@ -51,7 +51,7 @@ export async function cutJournal(disk: Disk): Promise<JournalCut | undefined> {
 /** Yields the batches of one journal file, up to the first damaged or incomplete fragment. */
 function* intactBatches(bytes: Buffer): Generator<{ sequence: bigint; count: number; end: number }> {
   let fragments: Buffer[] = [];
-  for (let at = 0; at + HEADER_BYTES <= bytes.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= bytes.length;) {
     const end = at + HEADER_BYTES + bytes.readUInt16LE(at + 4);
     const type = bytes[at + 6];
     if (end > bytes.length || maskedCrc32c(bytes.subarray(at + 6, end)) !== bytes.readUInt32LE(at)) return;

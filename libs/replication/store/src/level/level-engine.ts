@@ -1,7 +1,16 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClassicLevel, type Snapshot } from 'classic-level';
-import { crc32, type Disk, type Entry, type ForwardRange, openDisk, STORE_KEY_BYTES_MAX, SynodError } from '@synod/runtime';
+import {
+  ByteWriter,
+  crc32,
+  type Disk,
+  type Entry,
+  type ForwardRange,
+  openDisk,
+  STORE_KEY_BYTES_MAX,
+  SynodError,
+} from '@synod/runtime';
 import type { Change } from '../change';
 import type { Memtable } from '../memtable';
 import type { Engine } from '../write-buffer';
@@ -13,7 +22,7 @@ const SETTINGS = {
   // LevelDB reads uncompressed blocks straight from the page cache, without a cache of its own.
   compression: false,
   // A larger buffer causes fewer compactions. LevelDB keeps up to two buffers in memory.
-  writeBufferSize: 32 << 20,
+  writeBufferSize: 64 << 20,
   maxFileSize: 8 << 20,
 } as const;
 
@@ -75,7 +84,12 @@ export class LevelEngine implements Engine {
   async *range({ start, end }: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry> {
     const lt = WATERMARKS.compare(end) < 0 ? WATERMARKS : end;
     try {
-      for await (const [key, row] of this.db.iterator({ gte: start, lt, snapshot, highWaterMarkBytes: READ_AHEAD_BYTES })) {
+      for await (const [key, row] of this.db.iterator({
+        gte: start,
+        lt,
+        snapshot,
+        highWaterMarkBytes: READ_AHEAD_BYTES,
+      })) {
         yield { key: key as Buffer, value: this.verifiedValue(key, row) };
       }
     } catch (error) {
@@ -128,7 +142,7 @@ export class LevelEngine implements Engine {
 
   private verifiedValue(key: Uint8Array, row: Buffer): Buffer {
     const value = row.subarray(0, -CHECKSUM_BYTES);
-    if (row.length >= CHECKSUM_BYTES && row.readUInt32LE(value.length) === crc32(value, crc32(key))) return value;
+    if (row.length >= CHECKSUM_BYTES && row.readUInt32BE(value.length) === crc32(value, crc32(key))) return value;
     throw this.corrupt(`the row with key ${Buffer.from(key).toString('hex', 0, 64)} has a wrong checksum`);
   }
 
@@ -148,13 +162,9 @@ export class LevelEngine implements Engine {
   }
 }
 
-/** Returns the value of a put, followed by the checksum. */
+/** Returns the value of a put, followed by the checksum. The next call overwrites the result. */
 function rowOf(change: Change): Buffer {
-  const value = change.value();
-  const row = Buffer.allocUnsafe(value.length + CHECKSUM_BYTES);
-  row.set(value);
-  row.writeUInt32LE(crc32(change.keyAndValue()), value.length);
-  return row;
+  return new ByteWriter().raw(change.value()).uint32(crc32(change.keyAndValue())).lend();
 }
 
 function watermarkKey(number: number): Buffer {

@@ -27,13 +27,15 @@ export function* checkBlocks(file: Buffer): Generator<Handle & { readonly isInta
 
 function hasValidChecksum(file: Buffer, { offset, size }: Handle): boolean {
   const end = offset + size;
-  return end + TRAILER_BYTES <= file.length && maskedCrc32c(file.subarray(offset, end + 1)) === file.readUInt32LE(end + 1);
+  return (
+    end + TRAILER_BYTES <= file.length && maskedCrc32c(file.subarray(offset, end + 1)) === file.readUInt32LE(end + 1)
+  );
 }
 
 function* handlesIn(file: Buffer, { offset, size }: Handle): Generator<Handle> {
   const restartCount = file.readUInt32LE(offset + size - 4);
   const entriesEnd = offset + size - 4 * (restartCount + 1);
-  for (const cursor = new Cursor(file, offset); cursor.at < entriesEnd; ) {
+  for (const cursor = new Cursor(file, offset); cursor.at < entriesEnd;) {
     // An entry starts with three sizes: the shared part of the key, the rest of the key, and the value.
     const [, keyBytes] = [cursor.varint(), cursor.varint(), cursor.varint()];
     cursor.at += keyBytes;

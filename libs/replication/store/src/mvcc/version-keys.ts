@@ -1,8 +1,6 @@
-import type { ForwardRange } from '@synod/runtime';
+import { ByteWriter, type ForwardRange } from '@synod/runtime';
 
 const TABLE = { newest: 1, history: 2, values: 3 } as const;
-const LENGTH_BYTES = 2;
-export const TIMESTAMP_BYTES = 8;
 
 /**
  * Builds the store keys of versioned data. Every store key starts with the owner's prefix and the number of a table.
@@ -17,49 +15,34 @@ export const TIMESTAMP_BYTES = 8;
  * Sources: Chang et al., "Bigtable", OSDI 2006, §2 (history); Lu et al., "WiscKey", FAST 2016, §3.2 (separate values).
  */
 export class VersionKeys {
-  /** Position of the first byte after the table number. */
-  private readonly offset: number;
+  constructor(private readonly prefix: Uint8Array) {}
 
-  constructor(private readonly prefix: Uint8Array) {
-    this.offset = prefix.length + 1;
+  newest(key: Uint8Array): ByteWriter {
+    return this.start(TABLE.newest).raw(key);
   }
 
-  newest(key: Uint8Array): Buffer {
-    const stored = this.allocate(TABLE.newest, key.length);
-    stored.set(key, this.offset);
-    return stored;
+  history(key: Uint8Array, timestamp: bigint): ByteWriter {
+    return this.start(TABLE.history).uint16(key.length).raw(key).int64(~timestamp);
+  }
+
+  value(key: Uint8Array, timestamp: bigint): ByteWriter {
+    return this.start(TABLE.values).int64(timestamp).raw(key);
   }
 
   /** Returns the client's key for a row of the table `newest`. */
   keyOfNewest(stored: Buffer): Buffer {
-    return stored.subarray(this.offset);
+    return stored.subarray(this.prefix.length + 1);
   }
 
   /** Returns the rows with the newest versions of the keys in `[start, end)`. An undefined `end` sets no upper limit. */
   newestRange(start: Uint8Array, end: Uint8Array | undefined): ForwardRange {
     return {
-      start: this.newest(start),
-      end: end === undefined ? this.allocate(TABLE.newest + 1, 0) : this.newest(end),
+      start: this.newest(start).finish(),
+      end: (end === undefined ? this.start(TABLE.newest + 1) : this.newest(end)).finish(),
     };
   }
 
-  history(key: Uint8Array, timestamp: bigint): Buffer {
-    const stored = this.allocate(TABLE.history, LENGTH_BYTES + key.length + TIMESTAMP_BYTES);
-    stored.set(key, stored.writeUInt16BE(key.length, this.offset));
-    stored.writeBigInt64BE(~timestamp, stored.length - TIMESTAMP_BYTES);
-    return stored;
-  }
-
-  value(key: Uint8Array, timestamp: bigint): Buffer {
-    const stored = this.allocate(TABLE.values, TIMESTAMP_BYTES + key.length);
-    stored.set(key, stored.writeBigInt64BE(timestamp, this.offset));
-    return stored;
-  }
-
-  private allocate(table: number, restBytes: number): Buffer {
-    const stored = Buffer.allocUnsafe(this.offset + restBytes);
-    stored.set(this.prefix);
-    stored[this.offset - 1] = table;
-    return stored;
+  private start(table: number): ByteWriter {
+    return new ByteWriter().raw(this.prefix).byte(table);
   }
 }

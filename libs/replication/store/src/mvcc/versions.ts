@@ -1,4 +1,5 @@
 import {
+  ByteWriter,
   type PointReader,
   type PointSnapshot,
   type PointStore,
@@ -6,7 +7,7 @@ import {
   SynodError,
   withSnapshot,
 } from '@synod/runtime';
-import { TIMESTAMP_BYTES, VersionKeys } from './version-keys';
+import { VersionKeys } from './version-keys';
 
 /** State of a key after one write. */
 export interface Version {
@@ -43,6 +44,7 @@ export interface ScanPage {
 
 /** Location of a version's value. The row of a version contains the timestamp, one of these bytes, and any inline value. */
 const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
+const TIMESTAMP_BYTES = 8;
 const HEADER_BYTES = TIMESTAMP_BYTES + 1;
 /** Maximum size of an inline value. An inline value is written twice. A separate value costs one more row and one more read. */
 const INLINE_BYTES_MAX = 512;
@@ -66,30 +68,31 @@ export class Versions {
    * @param value undefined to delete the key
    */
   put(transaction: PointTransaction, key: Uint8Array, timestamp: bigint, value: Uint8Array | undefined): void {
-    const isInline = value !== undefined && value.length <= INLINE_BYTES_MAX;
-    const row = Buffer.allocUnsafe(HEADER_BYTES + (isInline ? value.length : 0));
-    row.writeBigInt64BE(timestamp);
-    row[TIMESTAMP_BYTES] = isInline ? TAG.inline : value === undefined ? TAG.deleted : TAG.separate;
-    if (isInline) row.set(value, HEADER_BYTES);
-    else if (value !== undefined) transaction.put(this.keys.value(key, timestamp), value);
-    transaction.put(this.keys.newest(key), row);
-    transaction.put(this.keys.history(key, timestamp), row);
+    const isSeparate = value !== undefined && value.length > INLINE_BYTES_MAX;
+    if (isSeparate) transaction.put(this.keys.value(key, timestamp).lend(), value);
+    const writer = new ByteWriter().int64(timestamp);
+    if (value === undefined) writer.byte(TAG.deleted);
+    else if (isSeparate) writer.byte(TAG.separate);
+    else writer.byte(TAG.inline).raw(value);
+    const row = writer.finish();
+    transaction.put(this.keys.newest(key).lend(), row);
+    transaction.put(this.keys.history(key, timestamp).lend(), row);
   }
 
   /** Returns the newest version of a key; undefined if the key was never written. */
   newest(reader: PointReader, key: Uint8Array): Version | undefined {
-    const row = reader.get(this.keys.newest(key));
+    const row = reader.get(this.keys.newest(key).lend());
     return row && this.decode(reader, key, row);
   }
 
   /** Returns the timestamp of the last write or deletion of a key; undefined if the key was never written. */
   newestTimestamp(reader: PointReader, key: Uint8Array): bigint | undefined {
-    return reader.get(this.keys.newest(key))?.readBigInt64BE();
+    return reader.get(this.keys.newest(key).lend())?.readBigInt64BE();
   }
 
   /** Returns the newest version of a key at or below `timestamp`. Needs a range read only if the key has changed since `timestamp`. */
   async readAt(store: PointStore, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {
-    const row = store.get(this.keys.newest(key));
+    const row = store.get(this.keys.newest(key).lend());
     if (row === undefined) return undefined;
     if (row.readBigInt64BE() <= timestamp) return this.decode(store, key, row);
     return withSnapshot(store, (snapshot) => this.readHistory(snapshot, key, timestamp));
@@ -114,7 +117,11 @@ export class Versions {
   }
 
   private async readHistory(snapshot: PointSnapshot, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {
-    const range = { start: this.keys.history(key, timestamp), end: this.keys.history(key, 0n), limit: 1 };
+    const range = {
+      start: this.keys.history(key, timestamp).finish(),
+      end: this.keys.history(key, 0n).finish(),
+      limit: 1,
+    };
     for await (const { value: row } of snapshot.range(range)) return this.decode(snapshot, key, row);
     return undefined;
   }
@@ -123,7 +130,7 @@ export class Versions {
     const version = row.readBigInt64BE();
     if (row[TIMESTAMP_BYTES] === TAG.inline) return { value: row.subarray(HEADER_BYTES), version };
     if (row[TIMESTAMP_BYTES] === TAG.deleted) return { value: undefined, version };
-    const value = reader.get(this.keys.value(key, version));
+    const value = reader.get(this.keys.value(key, version).lend());
     if (value === undefined) throw new SynodError('corrupt', `store: the value of version ${version} is missing`);
     return { value, version };
   }
