@@ -75,7 +75,7 @@ export class ServedMember {
 }
 
 function rejectAsStatus(error: unknown): Promise<never> {
-  return Promise.reject(asStatus(error) as Error);
+  return Promise.reject(asStatus(error));
 }
 
 /** Reports whether the client wants the call to fail while the cluster has no leader. */
