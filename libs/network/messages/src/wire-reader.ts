@@ -18,7 +18,7 @@ export class WireReader {
   }
 
   static of(bytes: Uint8Array): WireReader {
-    const buffer = bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     return new WireReader(buffer, 0, bytes.length);
   }
 
