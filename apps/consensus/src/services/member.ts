@@ -75,7 +75,8 @@ export class ServedMember {
 }
 
 function rejectAsStatus(error: unknown): Promise<never> {
-  return Promise.reject(asStatus(error));
+  const reason = asStatus(error) as Error;
+  return Promise.reject(reason);
 }
 
 /** Reports whether the client wants the call to fail while the cluster has no leader. */
