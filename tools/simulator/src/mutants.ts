@@ -151,7 +151,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (this.others.length === 0) return this.count(this.state.votes);',
     replace:
       "return [...this.others.map((shard) => ({ kind: 'prepare', shard })), ...this.count(new Map(this.others.map((shard) => [shard, 0n])))];",
-    killedBy: ['decision-never-changes', ...HISTORIES],
+    killedBy: ['one-attempt-commits', 'decision-never-changes', ...HISTORIES],
     seed: 2,
   },
   {
