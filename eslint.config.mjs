@@ -3,7 +3,7 @@ import path from 'node:path';
 import tseslint from 'typescript-eslint';
 import { projectsBelow } from './tools/build/projects.mjs';
 
-/** Layers from the bottom up, each with the layers that its projects may import. Specs and tools may also import `testing`. */
+/** Allowed imports for each layer, lowest layer first. Specs and tools may also import `testing`. */
 const MAY_IMPORT = {
   core: [],
   adapter: ['core', 'adapter'],
@@ -14,7 +14,7 @@ const MAY_IMPORT = {
   testing: ['core', 'adapter'],
   tool: ['core', 'adapter', 'kit', 'app'],
 };
-/** Libraries that every layer may import: the assertion of named invariants, which the cores share. */
+/** Libraries that every layer may import. `invariant` is listed because even the protocol cores need it. */
 const OPEN_TO_ALL = new Set(['invariant']);
 
 const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => {
@@ -23,7 +23,7 @@ const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => 
   return { name, root, layer };
 });
 
-/** Globals that read the clock, set timers or do I/O. Code that runs in the simulator gets these through ports. */
+/** Globals that access the clock, timers or I/O. Code that runs in the simulator must use injected interfaces instead. */
 const OUTSIDE_WORLD = [
   'Date',
   'performance',

@@ -1,7 +1,7 @@
 'use strict';
 const { paths } = require('./tsconfig.base.json').compilerOptions;
 
-/** Settings of all tests: TypeScript through esbuild, and the import names of tsconfig.base.json. */
+/** Shared Jest settings. They compile TypeScript with esbuild and resolve the path aliases in tsconfig.base.json. */
 module.exports = {
   testEnvironment: 'node',
   // The limit only stops tests that hang. A busy machine may be many times slower than a quiet one.

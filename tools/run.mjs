@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ensureBuilt, WORKSPACE } from './build/ensure.mjs';
 
-/** For each program: projects to build, and file to run. */
+/** Build targets and entry point of each program. */
 const PROGRAMS = {
   demo: { build: ['apps', 'tools/demo'], main: 'dist/tools/demo/main.js' },
   test: { build: [], main: 'tools/test/main.mjs' },

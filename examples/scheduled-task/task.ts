@@ -13,7 +13,7 @@ process.once('SIGINT', () => stop.abort());
 
 const synod = await connect();
 
-/** Counts the runs. Replace this with your own work. */
+/** Runs the example task, which increments a counter. Replace it with your own work. */
 async function runOnce({ fencingToken }: Leadership): Promise<void> {
   await synod.transaction(async (tx) => {
     // A former leader may still be running after a long pause. Its lower token keeps it from doing harm.

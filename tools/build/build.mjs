@@ -33,10 +33,7 @@ export function bundleOptions(overrides) {
   };
 }
 
-/**
- * Returns the path of the entry file for each bundle of a project. Entry files are `main.ts` and `*-main.ts` anywhere below `src`, or
- * `index.ts` if there are none.
- */
+/** Returns a project's entry points, by bundle name. These are all `main.ts` and `*-main.ts` files under `src`. The fallback is `index.ts`. */
 export function entriesOf(project) {
   const source = path.join(WORKSPACE, project, 'src');
   const mains = readdirSync(source, { recursive: true }).filter((name) => /(^|\/|-)main\.ts$/.test(name));

@@ -8,7 +8,7 @@ export const WORKSPACE = path.resolve(import.meta.dirname, '../..');
 
 /** Files and folders that bundles depend on. */
 const SOURCES = ['apps', 'libs', 'protos', 'tools', 'package-lock.json', 'tsconfig.base.json'];
-/** Files and folders that may change without a new build. The folder `gen` is generated from `protos`. */
+/** Pattern for paths that never trigger a rebuild. `gen` is among them because it is generated from `protos`. */
 const UNBUNDLED = /^(e2e|gen|node_modules)$|\.spec\.ts$/;
 
 /**
@@ -34,7 +34,7 @@ export function ensureGenerated() {
   step(['tools/contracts/generate.mjs']);
 }
 
-/** Returns the path of a project's stamp file. The modification time of this file shows when the last build began. */
+/** Returns the path of a project's stamp file. Its modification time marks the start of the last build. */
 function stampOf(project) {
   return path.join(WORKSPACE, 'dist', `.built-${project.replaceAll('/', '-')}`);
 }

@@ -5,8 +5,8 @@ const { readFileSync } = require('node:fs');
 const { transformSync, version } = require('esbuild');
 
 /**
- * Globals that the transform caches in file-level constants, because access to globals is slow under Jest. Clocks, timers and `process` are
- * excluded, because tests may mock them.
+ * Globals to cache in module-level constants, because global lookups are slow under Jest. Clocks, timers and `process` are excluded,
+ * because tests may mock them.
  */
 const TAKEN_ONCE = [
   ...['Array', 'ArrayBuffer', 'BigInt', 'Boolean', 'Buffer', 'DataView', 'Error', 'Infinity', 'JSON', 'Map', 'Math'],

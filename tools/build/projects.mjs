@@ -10,7 +10,7 @@ export function projectsBelow(folder) {
   return entries.filter((entry) => entry.isDirectory()).flatMap(({ name }) => projectsBelow(`${folder}/${name}`));
 }
 
-/** Returns the source file of each import name, such as `@synod/paxos`, from tsconfig.base.json. */
+/** Maps each path alias in tsconfig.base.json, such as `@synod/paxos`, to its source file. */
 export function importNames() {
   const { compilerOptions } = JSON.parse(readFileSync(path.join(WORKSPACE, 'tsconfig.base.json'), 'utf8'));
   return Object.fromEntries(

@@ -53,7 +53,7 @@ function generate() {
   }
 }
 
-/** Writes one file for each message, with proto-loader's generator and the options that the codecs use. */
+/** Generates one type file for each protobuf message. Runs proto-loader's generator with the same options as the codecs. */
 function writeTypes(folder) {
   const { longs, enums, defaults, oneofs } = JSON.parse(readFileSync(LOADER_OPTIONS, 'utf8'));
   execFileSync(

@@ -13,8 +13,8 @@ const TARGET = path.join(WORKSPACE, 'dist/package');
 const { version, license, description, engines, dependencies } = json('package.json');
 
 /**
- * Entry points of the package. `source` is bundled into `file`. `names` are the exported values. `types` are the files and folders that
- * declare the types.
+ * Package entry points. Each lists its source module (`source`), output bundle (`file`), exports (`names`) and type declaration paths
+ * (`types`).
  */
 const ENTRIES = {
   index: {
@@ -43,7 +43,7 @@ writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify(manifest(), u
 for (const file of ['README.md', 'CHANGELOG.md', 'LICENSE']) copy(file);
 pack();
 
-/** Bundles one entry point as CommonJS, with an ES module that exports the same objects. */
+/** Bundles one entry point as CommonJS. Also writes an ES module that re-exports the same objects. */
 async function addEntry(name, { file, source, names, types }) {
   await build(
     bundleOptions({
@@ -122,7 +122,7 @@ function json(file) {
   return JSON.parse(readFileSync(path.join(WORKSPACE, file), 'utf8'));
 }
 
-/** Returns a source file, or all source files of a folder. */
+/** Expands a file or folder path into a list of source file paths. */
 function sourcesIn(place) {
   if (place.endsWith('.ts')) return [path.join(WORKSPACE, place)];
   return readdirSync(path.join(WORKSPACE, place)).map((name) => path.join(WORKSPACE, place, name));

@@ -6,9 +6,9 @@ import { checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs'
 
 /** Number of seeds for each simulation area. A run of this size is expected to reach every rare state. */
 const SEEDS = 1_000;
-/** Number of times that all end-to-end tests run on a busy machine. */
+/** Number of end-to-end suite runs under load. */
 const RUNS_UNDER_LOAD = 5;
-/** Number of random frame sequences that our HTTP/2 layer and node:http2 must interpret identically. */
+/** Number of random frame sequences in the differential test against node:http2. */
 const HTTP2_RUNS = 500_000;
 /** Time limit for a stage. A stage that takes longer counts as hung. */
 const LIMIT = { minutesMax: 12 * 60 };

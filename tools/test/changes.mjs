@@ -38,10 +38,7 @@ function git(...args) {
   return output.split('\n').filter((line) => line !== '');
 }
 
-/**
- * Returns the unit tests to run for the changed files. For each source file, takes the tests in its folder, or else in the nearest parent
- * folder of the project that has tests.
- */
+/** Returns the unit tests nearest to each changed file. Searches the file's folder first, then its parent folders within the project. */
 export function specsFor(files) {
   const sources = files.filter(
     (file) => /^(apps|libs|tools)\/.*\.(ts|mjs|cjs|txt|json)$/.test(file) && !/\/e2e\//.test(file),

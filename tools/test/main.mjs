@@ -53,7 +53,7 @@ await runLanes(
   ...LANES.map((lane) => Object.fromEntries(Object.entries(lane).filter(([name]) => chosen.includes(name)))),
 );
 
-/** Returns the stages that check changed files. The type check covers the whole workspace. */
+/** Returns the stages of a quick check. They cover only the changed files, except for the workspace-wide type check. */
 function quickLanes(files) {
   ensureGenerated();
   const sources = files.filter((file) => file.endsWith('.ts'));

@@ -18,10 +18,10 @@ const running = new Set();
 const scratch = mkdtempSync(path.join(tmpdir(), 'synod-test-'));
 
 /**
- * Runs a command to its end.
- * @param minutesMax time after which the command counts as hung
- * @param report path of a file that the command writes after its last test
- * @returns exit code and output; the code is 1 if the command hung or left a process behind
+ * Runs a command to completion.
+ * @param minutesMax timeout for detecting a hang
+ * @param report path of the report file, which the command writes after its last test
+ * @returns exit code and output; the code is 1 if the command hung or leaked a process
  */
 function run(command, args, { onLine = () => undefined, report = undefined, minutesMax = 25 } = {}) {
   return new Promise((resolve) => {
@@ -75,7 +75,7 @@ function killGroup(pid) {
 
 export const bin = (name) => path.join(WORKSPACE, 'node_modules/.bin', name);
 
-/** Runs a command as a stage that passes or fails as a whole. */
+/** Runs a command as a test stage, which passes if the exit code is 0. */
 export async function check(command, args) {
   const { code, output } = await run(command, args);
   return { passed: code === 0 ? 1 : 0, failed: code === 0 ? 0 : 1, notRun: [], output };

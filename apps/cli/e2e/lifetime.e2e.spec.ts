@@ -10,7 +10,7 @@ beforeAll(async () => {
 });
 afterAll(() => place.remove());
 
-/** Returns all processes that `pid` has started, directly or through other processes. */
+/** Returns all descendants of process `pid`. */
 function everyProcess(pid: number): Seen[] {
   const seen = descendantsOf(pid);
   expect(seen.length).toBeGreaterThanOrEqual(TINY_COUNT);

@@ -16,7 +16,7 @@ function blocks(heading: string, language = 'sh'): string[] {
 }
 
 let place: Place;
-/** Path of the repository copy in which the test acts as a new user. */
+/** Path of the scratch copy of the repository, where the README's commands run. */
 let repository: string;
 let nx: ChildProcess;
 let printed = '';

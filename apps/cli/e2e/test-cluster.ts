@@ -44,7 +44,7 @@ export interface UpOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Environment variables that decide whether Node shows colours. Jest sets some of them, and a CI service sets others. */
+/** Environment variables that control Node's colour output. Jest or CI may have set them. */
 const COLOUR_VARIABLES = ['FORCE_COLOR', 'NO_COLOR', 'NODE_DISABLE_COLORS', 'CI'];
 
 /**
@@ -131,7 +131,7 @@ export class Up {
   }
 }
 
-/** Returns all network ports of a cluster of the default size whose first port is `base`. */
+/** Returns all ports of a default-sized cluster. `base` is the first port. */
 const portsFrom = (base: number): number[] =>
   planCluster(DEFAULT_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values<number>({ ...ports }));
 
@@ -166,7 +166,7 @@ export class Place {
     return processesNaming(this.folder);
   }
 
-  /** Removes the folder. If processes of the test are still running, kills them and throws an error. */
+  /** Removes the folder. Kills any leftover processes of the test, and throws an error if there were any. */
   async remove(): Promise<void> {
     const left = this.processes();
     for (const pid of left) process.kill(pid, 'SIGKILL');

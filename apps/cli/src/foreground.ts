@@ -10,7 +10,7 @@ export const PROGRAMS = path.resolve(__dirname, '..');
 /** Default data folder of a cluster, relative to the working folder. */
 export const DEFAULT_FOLDER = '.synod';
 
-/** Returns the name of the lock file for a service. Only one command at a time can run the service in a data folder. */
+/** Returns the name of a service's lock file. The lock stops two commands from running the service in the same data folder. */
 export function serviceLock(service: Service): string {
   return `${service}.lock`;
 }
@@ -41,14 +41,16 @@ export async function runInForeground(
 }
 
 /**
- * Period after a SIGHUP during which npm may exit without stopping the cluster. Under `nohup`, closing the terminal kills npm, but the
- * cluster must keep running.
+ * Grace period after a SIGHUP, to support `nohup`. Closing the terminal kills npm even under `nohup`, so the cluster ignores an npm exit
+ * during this period.
  */
 const HANGUP_MS = 2_000;
 
 /**
- * Resolves when this process receives a signal to stop, or when the `npx` command that started this process has ended. If a program has set
- * SYNOD_PARENT_PID to its own id, as `startCluster` does, also resolves when that program has ended.
+ * Resolves when this process should stop:
+ * - It receives a stop signal.
+ * - The `npx` command that started it ends.
+ * - The parent named in SYNOD_PARENT_PID ends. `startCluster` sets this variable.
  */
 export function stopRequested(): Promise<void> {
   return new Promise((resolve) => {

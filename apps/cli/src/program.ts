@@ -69,7 +69,7 @@ export async function runProgram(args: readonly string[], { stdout, stderr }: Ou
   }
 }
 
-/** Groups the items of a help text. The connection options, which all client commands share, follow the options of the command itself. */
+/** Groups the items of a help text. The command's own options come first, then the shared connection options. */
 function connectionLast<T extends Command | Option>(
   all: T[],
   visible: T[],

@@ -5,7 +5,7 @@ import path from 'node:path';
 /** Root folder of the repository, relative to the bundled program dist/apps/cli/main.js. */
 const WORKSPACE = path.resolve(__dirname, '../../..');
 
-/** Time from the last file change to the rebuild. Editors may save several files one after another. */
+/** Debounce delay before a rebuild, because editors may save several files in quick succession. */
 const QUIET_MS = 200;
 
 /**

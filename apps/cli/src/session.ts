@@ -66,7 +66,7 @@ export async function endpointsOf(options: EndpointOptions): Promise<string[]> {
   );
 }
 
-/** Returns the addresses and, unless they are the defaults, the name of the setting that supplied them. */
+/** Returns the endpoint addresses and their `source`: the flag or environment variable that set them. Default addresses have no `source`. */
 function namedEndpoints({ endpoints }: EndpointOptions): { addresses: readonly string[]; source?: string } {
   const text = endpoints ?? process.env['SYNOD_ENDPOINTS'] ?? '';
   if (endpoints === undefined && text === '') return { addresses: DEFAULT_ENDPOINTS };

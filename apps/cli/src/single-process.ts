@@ -20,7 +20,7 @@ const START: Readonly<Record<Service, (context: ServiceContext) => Promise<Runni
   'mapreduce-worker': startMapReduceWorker,
 };
 
-/** Time between two checks of whether a service is ready. */
+/** Polling interval while waiting for a service to become ready. */
 const READY_POLL_MS = 10;
 /** Time limit for stopping all services. After this time, the process exits. */
 const STOP_MS = 4_000;
@@ -29,7 +29,7 @@ export interface SingleProcessOptions {
   readonly plan: ClusterPlan;
   /** Folder that contains the data folders of all services, and their logs in `logs/`. */
   readonly folder: string;
-  /** Exits the process with an error. Called if a service does not start or cannot continue, because its state in memory may be wrong. */
+  /** Exits the process after a startup failure or fatal error in any service. The service's in-memory state can no longer be trusted. */
   readonly failed: (error: Error) => never;
 }
 

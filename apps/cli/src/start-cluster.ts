@@ -20,7 +20,7 @@ export interface TestCluster {
 
 /** Options of `startCluster`. */
 export interface TestClusterOptions {
-  /** Path of the program `synod`. By default `main.js` in the folder of this module. */
+  /** Path of the `synod` executable. Defaults to `main.js` next to this module. */
   readonly program?: string;
 }
 

@@ -16,8 +16,5 @@ export function colorsOf(stream: TextStream): Colors {
   return createColors(stream.isTTY === true && stream.hasColors?.() === true);
 }
 
-/**
- * Command that the user must type to run this CLI. It is `npx synod` if npm started this process, because `synod` may then be missing from
- * the user's PATH.
- */
+/** Command that runs this CLI. Under npm it is `npx synod`, because `synod` may be missing from the user's PATH. */
 export const SYNOD = process.env['npm_command'] === undefined ? 'synod' : 'npx synod';

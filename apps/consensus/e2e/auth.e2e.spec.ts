@@ -100,15 +100,15 @@ const REQUEST = {
   success: [{ requestRange: { key: bytes('secret') } }],
 };
 
-/** First response of a bidirectional stream. Depending on the method, an error is in `cancelReason` or in `responses`. */
+/** First response on a bidirectional stream. Some methods report errors in `cancelReason`, others in `responses`. */
 interface FirstAnswer {
   readonly cancelReason?: string;
   readonly responses?: readonly { readonly error: { readonly message: string } | null }[];
 }
 
 /**
- * Calls a method without a token.
- * @returns `done` if the call succeeds, or else the text of the error. A stream may report its error in the first message
+ * Calls a method without an access token.
+ * @returns `done` on success; otherwise the error text, from the status or from the stream's first message
  */
 async function refusalOf(method: MethodDefinition<MessageShape, MessageShape>): Promise<string> {
   // The Auth service has names of type string. Other services have names of type bytes.

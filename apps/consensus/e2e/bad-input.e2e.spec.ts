@@ -9,7 +9,7 @@ import { TestCluster, type TestMember } from './test-cluster';
 /** Seed of the random messages, from the environment variable `SYNOD_FUZZ_SEED`. */
 const SEED = Number(process.env['SYNOD_FUZZ_SEED'] ?? 1);
 const MESSAGES = Number(process.env['SYNOD_FUZZ_MESSAGES'] ?? 12);
-/** Time after which the test cancels a call that does not end by itself: a stream, or a wait for a lock. */
+/** Timeout for calls that could otherwise run forever, such as streams and lock waits. */
 const CALL_TIMEOUT_MS = 300;
 
 const KV = serviceDefinition('etcdserverpb.KV');
@@ -45,7 +45,7 @@ async function contents(): Promise<string> {
 }
 
 const garbage = fc.uint8Array({ minLength: 1, maxLength: 200 }).map((bytes) => Buffer.from(bytes));
-/** Random but valid protobuf message. Its field numbers are small, so that many of its fields exist in the real messages. */
+/** Random well-formed protobuf message. Its field numbers are small, so they often match real fields of the API. */
 const { message: wellFormed } = fc.letrec<{ message: Buffer; field: Buffer }>((tie) => ({
   field: fc.oneof(
     { maxDepth: 3 },

@@ -5,7 +5,7 @@ import type { TestMember } from './test-cluster';
 
 const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
 
-/** Returns a function that calls methods of members. Each call has a timeout of 20 s. */
+/** Returns a helper for making unary gRPC calls to members, with a 20 s timeout. */
 export function callerOver(channels: GrpcChannels) {
   return function call<Request extends MessageShape, Response extends MessageShape>(
     member: TestMember | undefined,
@@ -47,7 +47,7 @@ export function leaderAmong(call: Call, members: readonly TestMember[]): Promise
   });
 }
 
-/** Repeats a call that failed because of an election, until it succeeds. On a busy machine, a cluster may change its leader at any time. */
+/** Retries a call after each failure caused by an election. On a busy machine, a cluster may change its leader at any time. */
 export async function retryDuringElections<T>(ask: () => Promise<T>): Promise<T> {
   const { answer } = await eventually('an answer', () =>
     ask().then(

@@ -105,7 +105,7 @@ async function idOf(member: TestMember, name: string): Promise<string | undefine
 
 describe('a member with a corrupt disk', () => {
   let cluster: TestCluster;
-  /** Number of acknowledged writes. A background loop makes these writes. */
+  /** Number of background writes acknowledged so far. */
   let written = 0;
   /** Pause between background writes, so that the writer does not starve the members of CPU time. */
   const PAUSE_MS = 5;

@@ -8,7 +8,7 @@ import { snapshotStatus } from '../src/snapshot/snapshot-status';
 import { Keeper, keptFolders, pack, SMALL_LOG, unpack, type Contents } from './kept-folders';
 import { TestCluster, type TestMember } from './test-cluster';
 
-/** Name prefix for the data folders that this run saves for later tests. Without a prefix, the run saves none. */
+/** Name prefix for saving this run's data folders as test fixtures. If unset, nothing is saved. */
 const KEEP = process.env['SYNOD_KEEP_FOLDERS'];
 
 /** Expected hash of all records in the snapshot file `testdata/snapshot-1.gz`. */
@@ -49,7 +49,7 @@ async function filledSingle(cluster: TestCluster): Promise<Contents> {
   return contents;
 }
 
-/** Writes test data to a cluster of three members, and kills the members. The third member will need a snapshot to catch up. */
+/** Writes test data to a three-member cluster, then kills all members. The third member is left lagging, so it needs a snapshot. */
 async function filledTrio(cluster: TestCluster): Promise<Contents> {
   for (const member of cluster.members) member.start(SMALL_LOG);
   await cluster.ready();

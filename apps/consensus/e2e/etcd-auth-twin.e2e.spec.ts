@@ -14,7 +14,7 @@ const KV = serviceDefinition('etcdserverpb.KV');
 const LEASE = serviceDefinition('etcdserverpb.Lease');
 const channels = new GrpcChannels();
 
-/** Client that sends calls to one server. This server is either Synod or etcd. The client keeps the tokens that the server issued. */
+/** Client for one server under test, either Synod or etcd. Remembers the auth tokens that it receives. */
 class Server {
   private readonly tokens = new Map<string, string>();
   private enabled = false;
@@ -35,7 +35,7 @@ class Server {
     }
   }
 
-  /** Reports whether etcd versions differ in their answer to a call. */
+  /** Reports whether the response to this call depends on the etcd version. */
   isDisputed({ by, request }: AuthCall): boolean {
     return request.kind.endsWith('-lease') && this.enabled && this.tokenOf(by) === undefined;
   }

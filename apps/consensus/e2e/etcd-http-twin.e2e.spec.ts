@@ -323,7 +323,10 @@ function comparable(line: string): unknown {
   });
 }
 
-/** Metrics that only Synod exports in this test: Node.js process metrics, and peer traffic metrics, which a single-member etcd lacks. */
+/**
+ * Metrics that only Synod exports in this test. Some are specific to Node.js. The others count peer traffic, and the etcd under test has no
+ * peers.
+ */
 const OURS = new Set([
   'process_cpu_user_seconds_total',
   'process_cpu_system_seconds_total',
@@ -332,7 +335,7 @@ const OURS = new Set([
   'etcd_network_peer_received_bytes_total',
 ]);
 
-/** Metrics that common etcd dashboards and alerts use and that Synod also exports. */
+/** Metrics that Synod exports for common etcd dashboards and alerts. */
 const USED = [
   'etcd_cluster_version',
   'etcd_debugging_mvcc_db_total_size_in_bytes',

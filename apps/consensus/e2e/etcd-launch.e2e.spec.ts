@@ -197,8 +197,8 @@ describe("three members started with etcd's flags alone", () => {
     const put = () =>
       retryDuringElections(() => channels.callUnary(address, KV.Put, { key: bytes('old') }, { deadlineMs: 9_000 }));
     /**
-     * Reads the number of keys at a revision.
-     * @returns the number, or the text of the error
+     * Counts the keys at a revision.
+     * @returns the count, or the error message
      */
     const countAt = async (revision: string): Promise<string> => {
       const range = { key: bytes('old'), revision };

@@ -19,9 +19,9 @@ const LEASE = serviceDefinition('etcdserverpb.Lease');
 
 const SEED = 20_261_221;
 const WRITES = 150;
-/** Sizes of values. One page of the database has 4 KiB. */
+/** Value sizes to test: below, near and above the database's page size of 4 KiB. */
 const VALUE_SIZES = [0, 1, 50, 3_950, 4_050, 70_000, 1 << 20];
-/** Distance between the revisions at which the test compares states. */
+/** Number of revisions between state comparisons. */
 const STEP = 7n;
 
 /** Key range that holds the random test data. `Keeper.contents` skips this range because of its size. */
@@ -49,7 +49,7 @@ interface Server {
   readonly address: string;
 }
 
-/** Everything that clients can read: users, roles and leases, and the keys at many revisions. */
+/** Complete client-visible state: users, roles, leases and key history. */
 interface Everything extends Contents {
   readonly history: readonly string[];
 }

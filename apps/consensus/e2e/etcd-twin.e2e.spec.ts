@@ -98,7 +98,7 @@ async function commonRevision(a: string, b: string): Promise<number> {
   return revision;
 }
 
-/** Uses every operation that Synod's services need from the coordination store. */
+/** Exercises every coordination store operation that Synod's services use. */
 async function useCoordination(address: string): Promise<void> {
   const ports = { channels, clock: systemClock, timers: systemTimers, random: systemRandom };
   const coordination = new EtcdCoordination(ports, { endpoints: [address], identity: 'service' });

@@ -46,7 +46,7 @@ export class EtcdTwin {
     return new EtcdTwin(`127.0.0.1:${client}`, process, folder);
   }
 
-  /** Path of the server's database. The server must not run when a test copies this file. */
+  /** Path of the etcd database file. Stop the server before copying it. */
   get database(): string {
     return path.join(this.folder, 'data/member/snap/db');
   }

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { eventually, type RunOptions } from '@synod/harness';
 import type { Etcdctl } from './etcdctl';
 
-/** Settings for a run of etcdctl commands: how to call etcdctl, and a folder for its files. */
+/** Test fixture for etcdctl: a command runner and a scratch folder. */
 export interface EtcdctlBench {
   readonly etcdctl: Etcdctl;
   /** Client addresses of the running members. */
@@ -22,12 +22,12 @@ export function leaderChanged(output: string): boolean {
 
 class LeaderChanged extends Error {}
 
-/** Maximum number of attempts to run all commands. An attempt ends early if the leader changes. */
+/** Maximum number of runs of the etcdctl command suite. A leader change aborts the current run. */
 const RUNS_MAX = 3;
 
 /**
- * Tests all command groups of etcdctl 3.4, such as `lease`. Does not test the group `check`.
- * @param name prefix for the names of keys and files
+ * Tests every etcdctl 3.4 command group except `check`.
+ * @param name prefix for key names and file names
  */
 export async function runEveryGroup(bench: EtcdctlBench, name: string): Promise<void> {
   for (let run = 1; ; run++) {

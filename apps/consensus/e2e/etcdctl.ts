@@ -15,7 +15,7 @@ export class Etcdctl {
     return new Etcdctl(() => endpoints, this.flags);
   }
 
-  /** Returns a copy of this object that adds flags to each command, such as `--user`. */
+  /** Returns an `Etcdctl` that passes extra flags, such as `--user`, to every command. */
   with(...flags: string[]): Etcdctl {
     return new Etcdctl(this.endpoints, [...this.flags, ...flags]);
   }
@@ -67,7 +67,7 @@ export class Etcdctl {
     return error ?? canceled ?? output;
   }
 
-  /** Repeats a command until it succeeds. The command may take effect more than once, because an attempt can fail after it took effect. */
+  /** Retries a command until it succeeds. The command may take effect more than once. */
   async persist(...words: string[]): Promise<string> {
     const done = await eventually(`etcdctl ${words.join(' ')} to succeed`, async () => {
       const { code, out } = await this.run(words);
@@ -88,8 +88,8 @@ export class Etcdctl {
   }
 
   /**
-   * Moves the leadership to a follower with `etcdctl move-leader`. Repeats a failed move.
-   * @returns the new leader's endpoint, and the actual and expected output of etcdctl
+   * Transfers leadership to a follower with `etcdctl move-leader`, retrying on failure.
+   * @returns the new leader's endpoint, plus etcdctl's actual and expected output
    */
   async moveLeader(): Promise<{ readonly endpoint: string; readonly said: string; readonly expected: string }> {
     return eventually('a leader that stays one until it is moved', async () => {

@@ -62,10 +62,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-/**
- * Returns the member's client address for `http` or `https`. The TLS listener borrows the port that the test cluster reserves as
- * `ports.http`.
- */
+/** Returns the member's client address for a URL scheme. For `https`, this test reuses the port `ports.http`. */
 function address(scheme: string, host = '127.0.0.1'): string {
   const ports = cluster.members[0]?.ports;
   return `${host}:${scheme === 'http' ? ports?.client : ports?.http}`;

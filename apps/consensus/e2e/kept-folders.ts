@@ -11,7 +11,7 @@ const KV = serviceDefinition('etcdserverpb.KV');
 const LEASE = serviceDefinition('etcdserverpb.Lease');
 
 const TESTDATA = path.join(__dirname, '../testdata');
-/** Flags that keep the log small. After a few puts the log is truncated, and a member that missed these puts needs a snapshot. */
+/** Flags that truncate the log after a few puts, so a lagging member soon needs a snapshot. */
 export const SMALL_LOG = ['--snapshot-count', '20', '--log-segment-bytes', '65536'];
 const ROOT = { name: 'root', password: 'rootpw' };
 const OVERWRITES = 120;
@@ -26,7 +26,7 @@ export interface Contents {
   readonly earlier: { readonly revision: string; readonly keys: readonly string[] };
   /** Error message of a read at a compacted revision. */
   readonly compacted: string;
-  /** Each lease as text. For example, `77 600 s: a,b` stands for lease 77, which was granted for 600 seconds and has the keys `a` and `b`. */
+  /** Leases formatted as id, TTL and attached keys, such as `77 600 s: a,b`. */
   readonly leases: readonly string[];
   readonly authEnabled: boolean;
   /** Users with their roles, each as `user: roles`. */

@@ -4,8 +4,8 @@ import type { GrpcChannels } from '@synod/rpc';
 export type KvAnswer = consensusV1.KvResponse__Output | undefined;
 
 /**
- * Opens a stream of requests to one member.
- * @returns `ask`, which sends requests and returns a promise for each answer, and `close`, which ends the stream
+ * Opens a key-value request stream to one member.
+ * @returns the functions `ask` and `close`; `ask` sends requests and returns one promise per request
  */
 export function openKvStream(channels: GrpcChannels, address: string, metadata: Readonly<Record<string, string>> = {}) {
   const waiting = new Map<number, (answer: KvAnswer) => void>();

@@ -43,8 +43,8 @@ async function get(member: TestMember): Promise<string | undefined> {
 }
 
 /**
- * Suspends all members except `member`. Reads a key from `member` after `afterMs` milliseconds. Then resumes the other members.
- * @returns whether `member` answered before the other members resumed
+ * Reports whether `member` can serve a read while all other members are suspended. Resumes them afterwards.
+ * @param afterMs delay between the suspension and the read
  */
 async function readsAlone(member: TestMember, afterMs: number): Promise<boolean> {
   const others = cluster.members.filter((each) => each !== member);

@@ -45,8 +45,8 @@ const bytes = (text: string): Buffer => Buffer.from(text);
 const ALL = { key: bytes('k'), rangeEnd: bytes('l') };
 
 /**
- * Opens a watch that starts at a revision.
- * @returns the first message after the confirmation of the watch
+ * Opens a watch at `startRevision`.
+ * @returns the first response after the creation acknowledgement
  */
 function firstOfWatch(member: TestMember | undefined, startRevision: string): Promise<unknown> {
   return new Promise((resolve, reject) => {

@@ -11,7 +11,7 @@ const members = new Map<string, TestMember>();
 let ports: number[];
 /** Number of acknowledged writes. A background loop writes while members join and leave. */
 let written = 0;
-/** Pause between two writes of the background load. It leaves processor time for the members. */
+/** Delay between background writes, to avoid starving the members of CPU. */
 const PAUSE_MS = 50;
 let writing = true;
 let writer: Promise<void>;
@@ -37,10 +37,7 @@ async function leader(): Promise<TestMember> {
   return [...members.values()].find(({ address }) => address === endpoint)!;
 }
 
-/**
- * Reads from one member.
- * @returns the number of keys that the background load has written
- */
+/** Counts the background workload's keys on the member at `address`. */
 async function countAt(address: string): Promise<number> {
   return (await etcdctl.at(address).json('get', 'w/', '--prefix', '--limit=1'))['count'] as number;
 }

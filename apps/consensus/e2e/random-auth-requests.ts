@@ -23,7 +23,7 @@ const putRequest = fc
   .record({ at: point, value: fc.constantFrom('1', '2'), lease: fc.constantFrom(0, 0, 0, 1, 2), prevKv: fc.boolean() })
   .map(({ at, value, lease, prevKv }) => ({ key: at.key, value: Buffer.from(value), lease, prevKv }));
 const deleteRequest = fc.record({ at: range, prevKv: fc.boolean() }).map(({ at, prevKv }) => ({ ...at, prevKv }));
-/** Random put request for a transaction. It has no lease and no `prev_kv`, because old etcd releases do not check permissions for these fields. */
+/** Random put request for a transaction. Omits `lease` and `prev_kv`, because old etcd releases skip the permission checks for these fields. */
 const plainPut = putRequest.map((request) => ({ ...request, lease: 0, prevKv: false }));
 const operation = fc.oneof(
   rangeRequest.map((requestRange) => ({ requestRange })),
@@ -88,7 +88,7 @@ export type AuthCall = typeof authCalls extends fc.Arbitrary<infer T> ? T : neve
 
 const at = (key: string, rangeEnd: string) => ({ key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) });
 
-/** Calls that start every run. They create users and roles, enable authentication, and fetch tokens. */
+/** Setup requests at the start of every run. They create users and roles, enable authentication, and fetch tokens. */
 export const PRELUDE: readonly AuthCall[] = (
   [
     { kind: 'user-add', name: 'root', password: 'right', noPassword: false },

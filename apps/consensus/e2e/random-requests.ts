@@ -1,7 +1,7 @@
 import type { etcdserverpb } from '@synod/messages';
 import fc from 'fast-check';
 
-/** Random call to the etcd API. The call refers to the latest revision minus `back`. */
+/** Random etcd API call. `back` is the number of revisions to go back from the latest. */
 export type Call =
   | { readonly kind: 'range'; readonly request: etcdserverpb.RangeRequest; readonly back: number | undefined }
   | { readonly kind: 'put'; readonly request: etcdserverpb.PutRequest }
@@ -16,7 +16,7 @@ const key = fc
   .constantFrom('k/', 'k/a', 'k/b', 'k/b/c', 'k/d', 'k/\xff', '')
   .map((text) => Buffer.from(text, 'latin1'));
 const someKey = fc.constantFrom('k/a', 'k/b', 'k/b/c', 'k/d').map((text) => Buffer.from(text));
-/** Optional field `range_end`. The value is never empty, because etcd reads an empty value as "to the last key". */
+/** Generator for the optional `range_end` field. It avoids empty values, which etcd treats as an unbounded range. */
 const rangeEnd = fc.record(
   { rangeEnd: fc.constantFrom('k0', 'k/b', 'k/c').map((text) => Buffer.from(text)) },
   { requiredKeys: [] },
@@ -34,7 +34,7 @@ const small = fc.constantFrom(0, 0, 1, 2, 3, -1);
 const plainRange = ranged(fc.record({ key, keysOnly: flag, countOnly: flag, limit: small }));
 /** Generator of read requests for a compacted or future revision. */
 const strangeRange = fc.record({ key: someKey, revision: fc.constantFrom('1', '999999') });
-/** Random read that sorts by key. Keys are unique, so only one order is correct. */
+/** Generator of range requests that sort by key. Keys are unique, so each request has only one correct result order. */
 const sortedRange = ranged(
   fc.record({
     key,
@@ -93,7 +93,7 @@ const { txn } = fc.letrec<{ txn: etcdserverpb.TxnRequest; operation: etcdserverp
 }));
 const leaseId = fc.constantFrom('71', '72', '79');
 
-/** Random calls that share a small set of keys and leases, so that they often interact. */
+/** Generator of random API calls. They use only a few keys and leases, so that they often interact. */
 export const calls: fc.Arbitrary<Call> = fc.oneof(
   {
     weight: 6,

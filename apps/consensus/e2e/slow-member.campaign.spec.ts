@@ -7,22 +7,25 @@ import { TestCluster, type TestMember } from './test-cluster';
 const KV = serviceDefinition('etcdserverpb.KV');
 const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
 
-/** Flags that make the members truncate their logs while another member is suspended. */
+/** Flags that force frequent log truncation, so that a suspended member needs a snapshot to catch up. */
 const FLAGS = ['--snapshot-count', '200', '--log-segment-bytes', '4194304'];
 const VALUE = Buffer.alloc(100_000, 'v');
 /** Number of keys that the test overwrites. The total size of their values is 20 MB. */
 const KEYS = 200;
 const IN_FLIGHT = 16;
 const MB = 1_000_000;
-/** Number of bytes written while a follower is suspended. It is larger than the permitted memory growth of the leader. */
+/** Number of bytes to write while a follower is suspended. It exceeds the test's limit on the leader's memory growth. */
 const MISSED_BYTES = 170 * MB;
-/** Number of bytes written while a member receives a snapshot. The member keeps them in memory until it has installed the snapshot. */
+/**
+ * Number of bytes that the test writes during a snapshot transfer. The receiving member buffers these writes until it has installed the
+ * snapshot.
+ */
 const MEANWHILE_BYTES = 20 * MB;
 /** Time limit for a member to catch up. It only guards against a hanging test. */
 const CATCH_UP_MS_MAX = 400_000;
 /**
- * Maximum growth of a member's memory use, in kB. A leader normally needs 84,000 kB for log entries and for messages queued for a suspended
- * member.
+ * Maximum memory growth per member, in kB. A suspended follower normally costs the leader about 84,000 kB in log entries and queued
+ * messages.
  */
 const GROWTH_MAX_KB = 130_000;
 
@@ -35,8 +38,8 @@ let followers: TestMember[];
 let puts = 0;
 
 /**
- * Writes `bytes` bytes through the leader.
- * @returns the largest memory use of the watched members during the writes, in kB
+ * Writes the given amount of data through the leader.
+ * @returns peak memory use among the `watched` members, in kB
  */
 async function write(bytes: number, watched: readonly TestMember[]): Promise<number> {
   const last = puts + Math.ceil(bytes / VALUE.length);

@@ -27,9 +27,9 @@ afterAll(() => {
   earlier.remove();
 });
 
-/** Pause between two writes of the background load. It leaves processor time for the members. */
+/** Pause between background writes, to leave CPU time for the members. */
 const PAUSE_MS = 5;
-/** Pause before the next attempt, after a call that got no answer. */
+/** Delay before retrying an unanswered call. */
 const RETRY_MS = 50;
 
 /** Writes one key after another, and repeats each put until the cluster acknowledges it. */
@@ -97,7 +97,7 @@ async function expectAll(kept: KeptFolders, written: number): Promise<void> {
   }
 }
 
-/** Counts the client-visible keys that sort before the test keys. Synod's internal keys appear in this range until the upgrade is complete. */
+/** Counts Synod's internal keys in the client key space. Clients can see them until the upgrade completes. */
 async function foreignKeys({ address }: TestMember): Promise<number> {
   const range = { key: bytes('\0'), rangeEnd: bytes('a'), countOnly: true };
   return Number((await channels.callUnary(address, KV.Range, range, { deadlineMs: 20_000 })).count);

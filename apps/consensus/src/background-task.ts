@@ -5,13 +5,13 @@ import type { Applied } from './state/state-machine';
  * task to `BackgroundTasks.add`.
  */
 export interface BackgroundTask {
-  /** Processes the effects of commands that the store has committed. The proposers get their results only after this call. */
+  /** Called after the store commits a batch of commands, before the proposers receive their results. */
   applied?(effects: Applied): void;
-  /** Handles a snapshot that has replaced the member's whole state. */
+  /** Called after a snapshot has replaced the member's state. */
   reloaded?(): void;
-  /** Starts the part of the task that runs only on the leader. */
+  /** Starts the task's leader-only work. */
   lead?(): void;
-  /** Ends the part of the task that runs only on the leader. Has no effect if this member does not lead. */
+  /** Stops the task's leader-only work. Has no effect if this member is not the leader. */
   resign?(): void;
   /** Stops the task permanently. `resign` is always called first. */
   stop?(): void;

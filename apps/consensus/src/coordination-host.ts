@@ -61,18 +61,18 @@ export interface CoordinationHostOptions {
   readonly group: Group<ApplyResult>;
   /** State machine that applies the log. */
   readonly machine: EtcdStateMachine;
-  /** Background tasks that receive events from the Paxos group and the state machine. `CoordinationHost` adds its own tasks. */
+  /** Background tasks to notify of Paxos and state machine events. `CoordinationHost` registers its own tasks here too. */
   readonly tasks: BackgroundTasks;
   readonly members: Pick<Membership, 'numberOf' | 'includes' | 'change' | 'allSpeak'>;
   /** Forwards requests to the leader if another member is the leader. */
   readonly link: LeaderLink;
-  /** Issues and checks the tokens of logged-in users. The default is `SimpleTokens`: random tokens that members learn from the log. */
+  /** Provider that issues and checks login tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
   readonly tokens?: TokenProvider;
-  /** Whether a client without a token is identified by the name in its certificate. */
+  /** Whether to identify a client by its certificate name when it sends no token. */
   readonly certificatesName?: boolean;
-  /** Limits for one request: its maximum size, and its maximum number of operations. The defaults are those of etcd. */
+  /** Limits on a request's size and operation count. The defaults match etcd's. */
   readonly limits?: RequestLimits;
-  /** Election timeout, from which the time limits of requests are derived. */
+  /** Election timeout, used to derive request timeouts. */
   readonly times?: Pick<ReplicationTimes, 'electionTimeoutUs'>;
   /** Called once if this member's state differs from the state of a majority. */
   readonly stateDiffers?: () => void;
@@ -80,7 +80,7 @@ export interface CoordinationHostOptions {
 }
 
 export interface MaintenanceOptions {
-  /** Measurement of the store's size, and the limits for it. If absent, the store may grow without a limit. */
+  /** Storage usage gauge and quota limits. If absent, no quota applies. */
   readonly storage?: { readonly gauge: StorageGauge; readonly limits: QuotaLimits };
   /** Amount of history that automatic compaction keeps. If absent, there is no automatic compaction. */
   readonly retention?: Retention | undefined;
@@ -248,8 +248,8 @@ export class CoordinationHost {
   }
 
   /**
-   * Reads users and roles. The read is linearizable.
-   * @param question a function that checks the caller's permission; by default, the caller needs no permission
+   * Performs a linearizable read of users and roles.
+   * @param question permission check; the default allows every caller
    */
   async directory<T>(
     read: (space: AuthSpace, store: Store) => T,
@@ -290,7 +290,7 @@ export class CoordinationHost {
     }
   }
 
-  /** Waits until this member has removed the history before a revision. The time limit applies to each step of the removal. */
+  /** Waits until this member has removed the history before `revision`. The timeout restarts whenever the removal makes progress. */
   private async historyRemoved(revision: Revision): Promise<void> {
     const progress = (): VersionPlace => this.machine.keySpace.meta(this.options.store).removedBefore;
     while (progress().revision < revision) {
@@ -309,7 +309,7 @@ export class CoordinationHost {
     );
   }
 
-  /** Asks the leader for its log position, and waits until this member has applied the log up to this position. */
+  /** Waits until this member has caught up with the leader's current log position. */
   private async catchUpWithLeader(): Promise<void> {
     const { applied } = await this.access.ask({ kind: 'barrier' });
     await this.waits.until(() => this.group.status().appliedThrough >= applied);

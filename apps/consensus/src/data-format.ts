@@ -1,4 +1,4 @@
-/** Service name and format number in the VERSION file of a data folder. The format number covers all files in the folder. */
+/** Contents of a data folder's VERSION file: the service name and the on-disk format version. */
 export const DATA_FOLDER = { service: 'consensus', format: 1 } as const;
 
 /** Subfolder of the data folder that holds the write-ahead log. */

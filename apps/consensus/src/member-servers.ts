@@ -34,7 +34,7 @@ export class MemberServers {
   private readonly channels: readonly [GrpcChannels, GrpcChannels];
   private readonly peers: GrpcServer;
   private readonly status: StatusServer;
-  /** Node that the servers belong to; undefined while it is starting. */
+  /** Consensus node that handles the servers' requests; undefined until it has started. */
   private node: ConsensusNode | undefined;
 
   constructor(
@@ -80,13 +80,13 @@ export class MemberServers {
     for (const { address, tls } of peers.listeners) await this.peers.listen(address, tls ? this.peerTls : undefined);
   }
 
-  /** Lets the other members ask for the hash of this member's keys. Returns the functions that ask for their hashes. */
+  /** Starts serving this member's key-value hash to peers, and returns a client for fetching their hashes. */
   exchangeHashes(node: ConsensusNode): MemberHashes {
     serveHashes(this.peers, node);
     return memberHashes(this.channels[0], node);
   }
 
-  /** Starts the server for clients. Until `setReady` is called, the health service reports that this member does not serve. */
+  /** Starts the client-facing server. Health checks report NOT_SERVING until `setReady` is called. */
   async serveClients(node: ConsensusNode): Promise<void> {
     const { http, peers, clients } = this.config;
     this.node = node;
@@ -103,7 +103,7 @@ export class MemberServers {
     });
   }
 
-  /** Reports to clients and in the log whether this member can serve linearizable requests. */
+  /** Updates the gRPC health status and logs the change. A member is ready if it can serve linearizable requests. */
   setReady(ready: boolean, cluster: string): void {
     const { log } = this.ports;
     this.clients.health.set(ready);

@@ -15,8 +15,8 @@ export interface ConsensusNodeOptions {
   /** Initial members with their peer addresses, including this node. The list is the same on every member. */
   readonly initialMembers: readonly InitialMember[];
   /**
-   * Whether this node joins a running cluster. The list of members must already have an entry with this node's address. Ignored if the data
-   * folder already belongs to a member.
+   * Whether this node joins a running cluster. Its address must already be in the member list. Ignored if the data folder already belongs
+   * to a member.
    */
   readonly joins?: boolean;
   /** Id of the cluster to rejoin, if this node's data was corrupt. */
@@ -40,7 +40,7 @@ export interface ConsensusNodeOptions {
     readonly probes: Probes;
   };
   readonly store: Store;
-  /** Issues and checks the tokens of logged-in users. The default is `SimpleTokens`: random tokens that members learn from the log. */
+  /** Provider that issues and verifies auth tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
   readonly tokens?: TokenProvider;
   /** Whether a client without a token is identified by the name in its certificate. The default is false. */
   readonly certificatesName?: boolean;

@@ -10,7 +10,7 @@ import { get, put, under } from './testing/state-bench';
 
 const NAMES = ['n1', 'n2', 'n3'];
 
-/** Presents one folder of a simulated disk as a separate disk. A test can then replace the folder by an empty one. */
+/** Returns a view of `disk` rooted at `folder`. Tests simulate disk loss by switching to an empty folder. */
 function folderOf(disk: Disk, folder: string): Disk {
   const inside = (name: string): string => (name === '' ? folder : `${folder}/${name}`);
   return {
@@ -40,7 +40,7 @@ interface TestNode {
 class Cluster {
   readonly world: World;
   readonly nodes: SimNode<TestNode>[];
-  /** Names of members that the test removes from the cluster. Only these members may report a failure. */
+  /** Members removed by the test. Only these are allowed to report a failure. */
   readonly removed = new Set<string>();
   readonly tokens = new Map<string, string>();
   readonly incarnations: Map<string, string>;
@@ -60,7 +60,7 @@ class Cluster {
     this.nodes = names.map((name) => this.world.addNode<TestNode>(name, (ports) => this.makeHost(name, ports)));
   }
 
-  /** Adds a machine whose node is not an initial member. */
+  /** Adds a machine that will join the existing cluster. */
   addMachine(name: string): void {
     this.incarnations.set(name, `${name}-disk`);
     this.joining.add(name);

@@ -17,9 +17,9 @@ import { TimestampService } from './requests/timestamp-service';
 import type { ApplyResult } from './state/results';
 import { EtcdStateMachine } from './state/state-machine';
 
-/** Maximum time for a stopping node to remove its registration and transfer leadership. */
+/** Timeout for deregistering the node and transferring leadership during shutdown. */
 const FAREWELL_US = 1_000_000;
-/** Time that a removed member keeps running, so that it can answer pending requests. */
+/** Grace period for a removed member to answer pending requests before it stops. */
 const LAST_ANSWERS_US = 500_000;
 
 /** Consensus node, which replicates etcd's data model with Paxos. Uses clock, disk and network only through interfaces. */
@@ -145,7 +145,7 @@ export class ConsensusNode {
     return this.membership.members;
   }
 
-  /** Returns the number of bytes that this node has exchanged with another member since the start. */
+  /** Returns the byte counts of this node's traffic with `member` since startup. */
   peerTraffic(member: NodeId): Traffic {
     return this.replicas.peerTraffic(member);
   }
@@ -192,10 +192,7 @@ export class ConsensusNode {
     this.registration.start();
   }
 
-  /**
-   * Transfers leadership to another connected member. Without the transfer, the cluster would have no leader until an election timeout has
-   * passed.
-   */
+  /** Transfers leadership to another connected member, so that the cluster need not wait for an election timeout. */
   private async transferLeadership(): Promise<void> {
     const { group } = this.host;
     for (const { nodeId } of group.status().members) {

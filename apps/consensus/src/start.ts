@@ -28,7 +28,7 @@ import { ClusterPlanner } from './leader/cluster-planner';
 import { MemberServers } from './member-servers';
 import { ConsensusNode } from './node';
 
-/** Starts a consensus node: one member of the coordination service, which is a Paxos group behind the etcd v3 API. */
+/** Starts one member of the coordination service. The service is a Paxos group that serves the etcd v3 API. */
 export async function startConsensus(context: ServiceContext): Promise<Running> {
   const config = readConfig(context);
   const { end } = context;

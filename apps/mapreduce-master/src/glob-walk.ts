@@ -21,7 +21,7 @@ const FILES_MAX = 1_000_000;
 const STATS_AT_ONCE = 32;
 
 /**
- * Returns the regular files that match a glob pattern. `**` does not follow links to folders; all other patterns do.
+ * Returns the regular files that match a glob. Follows symlinked folders, except when expanding `**`.
  * @throws {SynodError} `not-found` if nothing matches; `failed-precondition` if a folder cannot be read
  */
 export async function findFiles(pattern: string): Promise<InputFiles> {

@@ -29,7 +29,7 @@ export interface InputPlan {
   readonly partitions: number;
 }
 
-/** Interface to the sharded store, for planning the input of a job. */
+/** Store access that the master needs to split a job's input. */
 export interface SnapshotStore {
   /** Returns the timestamp of a new snapshot. The snapshot contains all writes that were acknowledged before this call. */
   openSnapshot(): Promise<bigint>;
@@ -39,7 +39,7 @@ export interface SnapshotStore {
   }): AsyncIterable<{ readonly key: Buffer; readonly value: Buffer }>;
 }
 
-/** Input size for which one reducer is enough. */
+/** Number of input bytes per reducer, used to choose the default number of partitions. */
 const BYTES_PER_PARTITION = 16 * 1024 * 1024;
 const PARTITIONS_MAX = 256;
 /** Maximum number of keys that the master lists explicitly in an input split. For a larger split, the worker scans the key range. */

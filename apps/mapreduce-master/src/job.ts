@@ -4,9 +4,9 @@ import type { InputPlan, InputSplit } from './input-plan';
 import type { JobSpec } from './job-spec';
 import type { OutputFolder } from './output-folder';
 
-/** Number of failures of a single task after which the whole job fails. */
+/** Failure limit for one task. The whole job fails when a task reaches this limit. */
 const ATTEMPTS_MAX = 4;
-/** Number of times that the same map output may be lost before the job is allowed to fail. */
+/** Maximum number of times that a map task's output may be lost. Beyond that, a failed fetch fails the job. */
 const OUTPUTS_LOST_MAX = 5;
 
 type Stage =
@@ -107,7 +107,7 @@ export class Job {
     });
   }
 
-  /** Drops the program and the list of splits when the job ends, to save memory. */
+  /** Frees a finished job's program bundle and input splits. */
   private dropInput(): void {
     const { program } = this.asked;
     if (program.kind === 'user') this.asked = { ...this.asked, program: { ...program, bundle: Buffer.alloc(0) } };

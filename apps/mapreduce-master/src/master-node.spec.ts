@@ -123,7 +123,7 @@ class ScriptedWorker {
   }
 }
 
-/** Finishes every attempt that the worker receives, until the job ends. */
+/** Makes a scripted worker complete all its task attempts until the job ends. */
 async function serve(worker: ScriptedWorker, job: Job): Promise<void> {
   const done = new Set<string>();
   await eventually(() => {

@@ -22,7 +22,7 @@ import { WorkerSession } from './worker-session';
 
 export interface MasterTimes {
   readonly heartbeatMs: number;
-  /** Time without messages after which the master ends a worker's session. */
+  /** Timeout after which the master ends a silent worker's session. */
   readonly sessionTimeoutMs: number;
 }
 
@@ -42,13 +42,13 @@ export interface MasterParts {
 /** Interval at which the master checks for silent workers. */
 const WATCH_US = 500_000;
 /**
- * Timer delay above which the master assumes that its own process was paused. It then skips one check for worker timeouts, because messages
- * from workers may still be unread.
+ * Timer lag above which the master assumes that it was paused. It then skips one worker timeout check, because worker messages may still be
+ * unread.
  */
 const STALL_US = 1_000_000;
 /** Maximum number of running jobs. Further jobs are rejected. */
 const RUNNING_MAX = 64;
-/** Maximum number of ended jobs that are kept for clients. */
+/** Maximum number of finished jobs that clients can still look up. */
 const ENDED_MAX = 100;
 
 /**

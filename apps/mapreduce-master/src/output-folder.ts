@@ -17,7 +17,7 @@ export class OutputFolder {
   private constructor(
     readonly folder: string,
     job: JobId,
-    /** File with the path of the staging folder. Used to remove the staging folder after a crash. */
+    /** File that records the staging folder's path, so that the master can remove the folder after a crash. */
     private readonly note: string,
   ) {
     this.staging = path.join(path.dirname(folder), `.${path.basename(folder)}${STAGING}${job}`);
@@ -44,7 +44,7 @@ export class OutputFolder {
     return output;
   }
 
-  /** Returns the path of a reduce attempt's output file. The attempt creates the folder that contains this file. */
+  /** Returns the output path of a reduce attempt. The attempt itself creates the parent folder. */
   partFile(attempt: AttemptId): string {
     return path.join(this.staging, 'attempts', attempt, 'part');
   }

@@ -6,7 +6,7 @@ export type WorkerMessage = mapreduceV1.WorkerMessage__Output;
 /** Message from the master to a worker. */
 export type MasterMessage = mapreduceV1.MasterMessage;
 
-/** Returns the master's side of the protocol between master and workers. */
+/** Returns the master's codecs for the worker session protocol. */
 export function workerSessionProtocol(): Protocol<WorkerMessage, MasterMessage> {
   const up = messageCodec('synod.mapreduce.v1.WorkerSessionRequest');
   const down = messageCodec('synod.mapreduce.v1.WorkerSessionResponse');

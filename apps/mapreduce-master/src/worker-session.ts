@@ -2,7 +2,7 @@ import type { AttemptId, WorkerId } from '@synod/mapreduce';
 import type { Connection } from '@synod/runtime';
 import type { MasterMessage } from './session-protocol';
 
-/** Session of the master with one worker, from the worker's registration to the end of the connection. */
+/** Master's side of a worker session. It lasts from registration until the connection closes. */
 export class WorkerSession {
   /** Attempts that the worker is running, as far as the master knows. Each attempt occupies one slot. */
   readonly running = new Set<AttemptId>();

@@ -5,7 +5,7 @@ import { silentLog, systemClock, systemTimers } from '@synod/runtime';
 import { ExecutorPool, type ExecutorPoolOptions } from './executor-pool';
 import type { Order } from './executor/orders';
 
-/** Source code of an executor for tests. The name of an attempt determines what the executor does. */
+/** Source code of a fake executor. The attempt id selects its behaviour, such as `fail` or `hang`. */
 const EXECUTOR = `
 const { appendFileSync } = require('node:fs');
 process.on('message', (order) => {

@@ -9,7 +9,7 @@ export type AttemptEnd = Exclude<ExecutorReport, { kind: 'ready' | 'progress' }>
 export interface ExecutorPoolOptions extends ExecutorOptions {
   /** Maximum number of executors. Each executor runs one attempt at a time. */
   readonly slots: number;
-  /** Time without progress after which the pool kills an attempt. */
+  /** Stall timeout: the pool kills an attempt that makes no progress for this long. */
   readonly noProgressMs: number;
   /** Number of attempts after which an executor is replaced. This limits the effect of memory leaks in user code. */
   readonly attemptsPerExecutor: number;
@@ -32,10 +32,10 @@ interface Slot {
 
 /** Interval at which the pool checks the progress of attempts. */
 const WATCH_US = 1_000_000;
-/** Time to wait before the pool replaces an executor that failed to start. */
+/** Delay before replacing an executor that failed to start. */
 const RESTART_US = 500_000;
 
-/** Manages the executors of a worker. Starts them when attempts need them, and replaces those that fail, hang or have run many attempts. */
+/** Pool of a worker's executor processes. It starts them on demand, and replaces them after a failure, a hang or many attempts. */
 export class ExecutorPool {
   private readonly slots: Slot[] = [];
   private readonly queue: Job[] = [];
@@ -87,10 +87,7 @@ export class ExecutorPool {
     for (const { process } of this.slots) process.kill();
   }
 
-  /**
-   * Starts another executor if the pool has room and more attempts are queued than executors are starting up. Executors are started only on
-   * demand.
-   */
+  /** Adds an executor if the queue needs more than are already starting up. Does nothing if the pool is full. */
   private grow(): void {
     const starting = this.slots.filter(({ ready }) => !ready).length;
     if (this.queue.length > starting && this.slots.length < this.options.slots) this.slots.push(this.newSlot());

@@ -4,7 +4,7 @@ import type { ExecutorReport, Order } from './executor/orders';
 export interface ExecutorOptions {
   /** Path of the bundled `executor-main.js`. */
   readonly entry: string;
-  /** Addresses of the consensus members, for attempts that read the store. */
+  /** Addresses of the consensus members. Tasks need them to read input from the store. */
   readonly consensus: readonly string[];
   /** File with the user name and password for the store. Required if the cluster has authentication enabled. */
   readonly credentialsFile?: string | undefined;
@@ -14,10 +14,7 @@ export interface ExecutorOptions {
 /** Maximum number of characters of the executor's output in an error message. */
 const TAIL_CHARACTERS = 2_000;
 
-/**
- * One executor process. The process leads its own process group, so that the worker can kill it together with all processes that user code
- * has started.
- */
+/** Executor process. It has its own process group, so that the worker can also kill any processes spawned by user code. */
 export class ExecutorProcess {
   private readonly child: ChildProcess;
   private tail = '';

@@ -18,7 +18,7 @@ import { MapOutputs } from './map-outputs';
 import { MasterSession } from './master-session';
 import type { MasterMessage, WorkerMessage } from './session-protocol';
 
-/** Test double of the executors. The test decides when an attempt ends. */
+/** Fake executor pool. The test ends each task attempt manually. */
 class PoolDouble implements Pick<ExecutorPool, 'run' | 'stop' | 'progress'> {
   readonly running = new Map<string, { order: Order; end: (end: AttemptEnd) => void }>();
 
@@ -36,7 +36,7 @@ class PoolDouble implements Pick<ExecutorPool, 'run' | 'stop' | 'progress'> {
   }
 }
 
-/** Test double of a master and its network. Records the messages of the worker, and sends messages that the test chooses. */
+/** Fake master and network. Records the worker's messages and lets the test send messages back. */
 class MasterDouble implements Transport {
   readonly heard: WorkerMessage[] = [];
   sessions = 0;
@@ -68,7 +68,7 @@ class MasterDouble implements Transport {
     });
   }
 
-  /** Returns the worker's messages about ended attempts, for example `attemptFinished j-m00000.1`. */
+  /** Returns the attempt results reported by the worker, such as `attemptFinished j-m00000.1`. */
   get ends(): string[] {
     return this.heard.flatMap((message) =>
       Object.entries(message).flatMap(([kind, body]) =>
@@ -104,7 +104,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Writes the output file of a map attempt and reports the end of the attempt, as an executor would do. */
+/** Simulates an executor finishing a map attempt: writes the output file and reports completion. */
 async function finish(attempt: string): Promise<void> {
   await time.settle();
   const { order, end } = pool.running.get(attempt) ?? {};

@@ -4,9 +4,9 @@ import { SynodError } from '@synod/runtime';
 import type { Order, ProgramOrder, SplitOrder } from './executor/orders';
 
 /**
- * Converts the master's message about a map task into an order for an executor.
+ * Converts a map task from the master into an executor instruction.
  * @param bundle path of the user program; undefined for a built-in program
- * @param scratch folder for the temporary files of this attempt
+ * @param scratch folder for the attempt's temporary files
  */
 export function mapOrder(task: mapreduceV1.RunMap__Output, bundle: string | undefined, scratch: string): Order {
   const program = required(task.program, 'program');

@@ -6,7 +6,7 @@ export type WorkerMessage = mapreduceV1.WorkerMessage;
 /** Message from the master to a worker. */
 export type MasterMessage = mapreduceV1.MasterMessage__Output;
 
-/** Returns the worker's side of the protocol between master and workers. Encodes messages to the master, and decodes messages from it. */
+/** Returns the name and codecs of the protocol between a worker and the master. */
 export function workerSessionProtocol(): Protocol<WorkerMessage, MasterMessage> {
   const up = messageCodec('synod.mapreduce.v1.WorkerSessionRequest');
   const down = messageCodec('synod.mapreduce.v1.WorkerSessionResponse');

@@ -45,7 +45,7 @@ const LOG_LIMITS: LogLimits = {
 };
 /** Maximum number of requests that this node handles at the same time. */
 const REQUESTS_INFLIGHT_MAX = 8_192;
-/** Time between two searches for transactions that have been in doubt for a long time. */
+/** Interval between sweeps for old in-doubt transactions. */
 const SWEEP_US = 500_000;
 
 export interface StorageNodeOptions {
@@ -69,12 +69,12 @@ export interface StorageNodeOptions {
   readonly store: PointStore;
   /** Network transport between the replicas of a shard. */
   readonly peerTransport: Transport;
-  /** Network transport for snapshots, with connections of its own. By default the same as `peerTransport`. */
+  /** Separate transport for snapshot transfers. Defaults to `peerTransport`. */
   readonly bulkTransport?: Transport;
-  /** Network transport for requests of clients, coordinators and other shards. In the simulation, the same as `peerTransport`. */
+  /** Transport for requests from clients, coordinators and other shards. Simulations reuse `peerTransport`. */
   readonly clientTransport: Transport;
   readonly coordination: Coordination;
-  /** Addresses of the consensus members. Used until this node has read the current addresses. */
+  /** Initial addresses of the consensus members. The node uses them until it learns the current ones. */
   readonly consensus: readonly string[];
   /** Called once if the log or the store fails. The process must then end. */
   readonly failed: (error: unknown) => void;

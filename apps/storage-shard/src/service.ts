@@ -25,10 +25,13 @@ export interface ServedNode {
 }
 
 const SCAN_ROWS_DEFAULT = 1_000;
-/** Maximum time for which a unary call waits for a shard, even if the caller allows more time. */
+/** Upper limit on a unary call's timeout. It overrides longer client deadlines. */
 const TIMEOUT_US_MAX = 10_000_000;
 
-/** Serves unary gRPC calls for simple clients such as grpcurl. Every node accepts calls for all keys. Other clients use a stream instead. */
+/**
+ * Returns the storage node's unary gRPC handlers, for simple clients such as grpcurl. Any node accepts any key. Other clients use the
+ * streaming API.
+ */
 export function storageService(node: ServedNode): ServiceHandlers<'synod.storage.v1.Storage'> {
   return {
     Get: async ({ key, maxAgeMs }, { remainingMs }) => {

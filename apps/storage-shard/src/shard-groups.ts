@@ -13,13 +13,13 @@ export function groupOf(shard: ShardId): GroupId {
   return `shard-${shard}`;
 }
 
-/** Returns the shard to which a Paxos group belongs; undefined if the group does not belong to a shard. */
+/** Returns the shard id of a Paxos group, or undefined if the group is not a shard. */
 export function shardOfGroup(group: GroupId): ShardId | undefined {
   const digits = /^shard-(\d{1,5})$/.exec(group)?.[1];
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** Returns the prefix of all keys of a shard in the node's store. */
+/** Returns a shard's key prefix in the node's store. */
 export function prefixOf(shard: ShardId): Buffer {
   return Buffer.of(SHARD_ROWS, shard >> 8, shard & 0xff);
 }
@@ -33,8 +33,8 @@ export function foundingOf({ shard, members }: ShardPlacement): GroupBootstrap {
 }
 
 /**
- * Checks that this node's replica of the shard was created in the current data folder. A replica that has lost its data must not vote.
- * @throws {SynodError} `failed-precondition` if the check fails
+ * Checks that this node still has the data folder in which its shard replica was created. A replica that has lost its data must not vote.
+ * @throws {SynodError} `failed-precondition` if the folder was replaced
  */
 export function checkPlaced(
   { shard, members }: ShardPlacement,

@@ -11,7 +11,7 @@ import { storageService } from './service';
 const SERVICE = 'storage-shard';
 /** Maximum time for calls in progress to finish when the service stops. */
 const DRAIN_MS = 1_000;
-/** Interval of the check that every shard has a leader. */
+/** Health-check interval. The check verifies that every shard has a leader. */
 const HEALTH_MS = 250;
 
 /** Starts a storage node, which stores replicas of shards and serves the shards that it leads. */

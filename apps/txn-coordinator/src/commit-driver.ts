@@ -30,12 +30,12 @@ interface DriverPorts {
 }
 
 /**
- * Carries out the commit of one transaction attempt. Sends requests to the shards, and passes the answers and timeouts to the `Coordinator`
- * of @synod/two-phase-commit, which makes all decisions.
+ * Performs the I/O for one commit attempt. Sends requests to the shards and feeds replies and timeouts to the `Coordinator` state machine,
+ * which makes all decisions.
  */
 export class CommitDriver {
   /**
-   * Promise of the answer for the client: the outcome, or `unknown` after a timeout. The answer is available before all shards have applied
+   * Promise of the reply to the client: the transaction's outcome, or `unknown` after a timeout. It does not wait for all shards to apply
    * the decision.
    */
   readonly answer: Promise<Reply>;

@@ -45,7 +45,7 @@ function bench(count = 2, options: Partial<CoordinatorOptions> = {}) {
     return node;
   });
   const client = cluster.client();
-  /** Requests that the coordinators have sent to shards, except reads. */
+  /** Log of coordinator-to-shard requests, excluding reads. */
   const asked: StorageRequest[] = [];
   const state: { road: Road; coordinatorRoad: (direction: 'up' | 'down') => MessageFate } = {
     road: () => 'delivered',
@@ -69,7 +69,7 @@ function bench(count = 2, options: Partial<CoordinatorOptions> = {}) {
   return { cluster, nodes, client, asked, state };
 }
 
-/** Returns a network rule that loses the first message for which `when` returns true. */
+/** Returns a network rule that drops only the first matching message. */
 function loseOnce(
   fate: MessageFate,
   when: Road extends (...args: infer A) => unknown ? (...args: A) => boolean : never,

@@ -36,7 +36,7 @@ export interface CoordinatorParts {
   /** Addresses of the consensus members, which issue timestamps. */
   readonly oracle: readonly string[];
   readonly options?: Partial<CoordinatorOptions>;
-  /** Called for an error outside of any request. Such an error is a bug, and the process must end. */
+  /** Called when background work throws. This indicates a bug, so the process must exit. */
   readonly fault: (error: unknown) => void;
 }
 
@@ -69,7 +69,7 @@ export class CoordinatorNode {
     this.registration = new Registration(ports, { service: 'txn-coordinator', ...identity });
   }
 
-  /** Starts to answer requests, and registers this node as soon as the cluster is created. */
+  /** Starts serving requests. Registers this node once the cluster has been bootstrapped. */
   start(): void {
     this.serve();
     this.founded().then(
@@ -93,7 +93,7 @@ export class CoordinatorNode {
     this.registration.start();
   }
 
-  /** Rejects new clients, and waits until all commits in progress have ended, at most `atMostUs` microseconds. Call `stop` afterwards. */
+  /** Drains the node: rejects new clients, and waits up to `atMostUs` for in-flight commits. Call `stop` afterwards. */
   async drain(atMostUs: number): Promise<void> {
     await Promise.all([this.registration.stop(), this.commits.drain(atMostUs)]);
   }

@@ -8,13 +8,16 @@ export interface CoordinatorOptions {
   readonly prepareUs: number;
   /** Maximum time from the start of a commit to its answer. If the outcome is not known by then, the answer is `unknown`. */
   readonly replyUs: number;
-  /** Time limit for one request that sends a decision to a shard. Long enough for the election of a new leader. */
+  /** Timeout for sending a transaction's decision to a shard. It allows time for a leader election. */
   readonly phaseTwoUs: number;
   /** Length of the pause between two retries. */
   readonly tickUs: number;
   /** Maximum number of times that a decision is sent again. */
   readonly retriesMax: number;
-  /** Maximum number of open server-side transaction sessions, which clients such as grpcurl use. Further sessions fail with `overloaded`. */
+  /**
+   * Maximum number of open server-side transaction sessions. Simple clients such as grpcurl use these sessions. Further sessions fail with
+   * `overloaded`.
+   */
   readonly sessionsMax: number;
   /** Idle timeout of a transaction session. The coordinator drops the transaction if the client makes no call for this long. */
   readonly sessionIdleUs: number;

@@ -8,7 +8,7 @@ import type { CoordinatorNode } from './node';
 /** Maximum time for all attempts of a one-shot transaction, even if the caller allows more time. */
 const EXECUTE_US_MAX = 30_000_000;
 
-/** Serves unary gRPC calls for simple clients such as grpcurl. Other clients use a stream instead. */
+/** Returns the coordinator's unary gRPC handlers, for simple clients such as grpcurl. Other clients use the streaming API. */
 export function coordinatorService({
   thin,
   transactions,

@@ -85,8 +85,8 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
 }
 
 /**
- * Waits until the cluster is created, then registers this node. Calls `end` with any error, for example if the data folder belongs to
- * another cluster.
+ * Waits until the cluster is created, then registers this node.
+ * @param end error callback; called, for example, if the data folder belongs to another cluster
  */
 async function join(node: CoordinatorNode, data: DataFolder, end: (error: unknown) => void): Promise<void> {
   try {
@@ -98,7 +98,7 @@ async function join(node: CoordinatorNode, data: DataFolder, end: (error: unknow
 }
 
 /**
- * Copies the health of the node to the gRPC health service.
+ * Keeps the gRPC health status in sync with the node's readiness.
  * @returns function that stops the updates
  */
 function watchHealth(node: CoordinatorNode, server: GrpcServer, log: ServiceLog): () => void {

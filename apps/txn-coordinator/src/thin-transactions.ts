@@ -58,7 +58,7 @@ export class ThinTransactions {
 
   /**
    * Begins a transaction.
-   * @returns the read timestamp, and the name `coordinator/txn_id` that all later calls need
+   * @returns the transaction's read timestamp and its name (`coordinator/txn_id`). All later calls need this name.
    */
   async begin(): Promise<{ name: string; readTs: Timestamp }> {
     if (this.sessions.size >= this.options.sessionsMax) {
@@ -160,7 +160,7 @@ export class ThinTransactions {
   }
 
   /**
-   * Returns the id in a transaction's name.
+   * Extracts the id from a transaction name of the form `coordinator/txn_id`.
    * @throws {SynodError} `invalid-argument` if the name is invalid; `not-leader` if another coordinator began the transaction; `not-found`
    * if that other coordinator is not running
    */

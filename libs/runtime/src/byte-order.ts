@@ -1,13 +1,12 @@
 /**
- * Compares two keys in unsigned byte order, which is the order of keys everywhere in Synod. If one key is the beginning of the other, the
- * shorter key comes first.
+ * Compares two keys in unsigned byte order, Synod's standard key order. A prefix sorts before any longer key that starts with it.
  * @returns a negative number, 0 or a positive number, as for `Array.sort`
  */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return Buffer.compare(a, b);
 }
 
-/** Returns the smallest key that is greater than `key`. No other key lies between them. */
+/** Returns the immediate successor of `key` in byte order. */
 export function successor(key: Uint8Array): Buffer {
   const next = Buffer.alloc(key.length + 1);
   next.set(key);

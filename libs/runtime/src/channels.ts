@@ -11,21 +11,18 @@ export interface CalledMethod<Request, Response> {
 export interface CallOptions {
   /** gRPC metadata to send with the request. */
   readonly metadata?: Readonly<Record<string, string>>;
-  /**
-   * True if executing the call twice has the same effect as executing it once. If the connection breaks during such a call, the call fails
-   * with `unavailable`, and the caller may retry it.
-   */
+  /** Whether the call is idempotent. If so, a broken connection is reported as `unavailable`, and the caller may retry. */
   readonly idempotent?: boolean;
   /** Signal that cancels the call. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Callbacks of a client for the messages and the end of a stream. */
+/** Client callbacks for a stream's message and end events. */
 export interface StreamHandler<T> {
   receive(message: T): void;
   /**
-   * Called once when the stream ends. No message follows. Not called if the client ended the stream with `close`.
-   * @param error absent if the server ended the stream without an error
+   * Called once when the stream ends, unless the client itself called `close`. No messages follow.
+   * @param error absent if the stream ended normally
    */
   closed(error: SynodError | undefined): void;
 }
@@ -37,7 +34,7 @@ export interface ClientStream<T> {
    * @returns false if the message was not sent, because the stream is closed or its queue is full
    */
   send(message: T): boolean;
-  /** Ends the stream. The handler is not called. Repeated calls do nothing. */
+  /** Closes the stream without notifying the local handler. Idempotent. */
   close(): void;
 }
 

@@ -1,12 +1,10 @@
 import { SynodError } from './errors';
 
 /**
- * Splits a file name on a `Disk` into its parts. All implementations of `Disk` call this function. They therefore accept the same names,
- * and no name leads out of the data folder.
+ * Validates a relative path and splits it at `/`. Every `Disk` implementation uses this check, so no path can escape the data folder.
  *
- * A valid name consists of parts with `/` between them. Each part has 1 to 255 bytes. The parts `.` and `..` are not allowed. Backslashes
- * and NUL bytes are not allowed either.
- * @throws {SynodError} `invalid-argument` for any other name
+ * Each component must be 1 to 255 bytes long, must not be `.` or `..`, and must not contain a backslash or NUL.
+ * @throws {SynodError} `invalid-argument` if the path is invalid
  */
 export function diskNameParts(name: string): string[] {
   const parts = name.split('/');
@@ -16,10 +14,7 @@ export function diskNameParts(name: string): string[] {
   return parts;
 }
 
-/**
- * Splits a folder name on a `Disk` into its parts. Accepts the same names as `diskNameParts`. Also accepts the empty name, which means the
- * data folder itself.
- */
+/** Splits a folder path into its components. Unlike `diskNameParts`, it accepts the empty path, which means the data folder itself. */
 export function diskFolderParts(folder: string): string[] {
   return folder === '' ? [] : diskNameParts(folder);
 }

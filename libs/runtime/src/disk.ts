@@ -36,10 +36,7 @@ export interface Disk {
 
 export interface OpenOptions {
   readonly create?: boolean;
-  /**
-   * True to make every write durable before its promise resolves, so that no `sync` is needed. On Linux, this needs one system call
-   * (O_DSYNC) instead of two, which is faster.
-   */
+  /** Whether each write is durable on completion, without a `sync`. On Linux this uses O_DSYNC, which saves a system call. */
   readonly durable?: boolean;
 }
 

@@ -29,7 +29,7 @@ export type ErrorKind =
   | 'corrupt'
   | 'unimplemented';
 
-/** Error that a caller may have to handle. Its message contains what went wrong, where it happened, and what to do next. */
+/** Error that callers are expected to handle. Its message describes the failure, its location and the remedy. */
 export class SynodError extends Error {
   constructor(
     readonly kind: ErrorKind,

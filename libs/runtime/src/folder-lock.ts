@@ -17,12 +17,12 @@ export class FolderInUse extends SynodError {
 }
 
 /**
- * Locks a folder, so that no other process uses the same data by mistake. Creates the folder if it is missing.
+ * Locks a folder against use by other processes, creating it if necessary.
  *
- * The lock file contains the pid and the start time of the lock's owner. On Linux, the owner also opens an abstract socket. The name of the
- * socket contains the folder's inode. Only one process can open this socket, even if two processes try it at the same moment.
- * @param name name of the lock file; locks with different names do not exclude each other
- * @throws {FolderInUse} if another running process has locked the folder
+ * The lock file holds the owner's pid and start time. On Linux, the owner also binds an abstract socket named after the folder's inode.
+ * Binding is atomic, so only one of two racing processes gets the lock.
+ * @param name name of the lock file; locks with different names are independent
+ * @throws {FolderInUse} if another running process holds the lock
  * @throws {SynodError} `failed-precondition` if the folder cannot be created
  */
 export async function lockFolder(folder: string, name = 'synod.lock'): Promise<FolderLock> {
@@ -72,10 +72,7 @@ function isAlive({ pid, startTime }: Holder): boolean {
   }
 }
 
-/**
- * Returns the start time of a process, in clock ticks of the kernel. Returns undefined if the process has ended or the system does not
- * report its start time.
- */
+/** Returns a process's start time in kernel clock ticks. Returns undefined if the process has exited or /proc is unavailable. */
 function startTimeOf(pid: number): string | undefined {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'utf8');

@@ -1,7 +1,7 @@
 /** Structured fields of a log line. They may contain ids and numbers, but never secrets or data of users. */
 export type LogFields = Readonly<Record<string, string | number | boolean | bigint | undefined>>;
 
-/** Interface to the log of a node. In production, the log lines go to winston. In a simulation, the simulator writes the log lines to its trace. */
+/** Logger of a node. Writes to winston in production and to the trace in a simulation. */
 export interface Log {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;

@@ -1,4 +1,4 @@
-/** Interface to random numbers. They come from the operating system in production, and from a seeded generator in simulation. */
+/** Source of random numbers: the operating system in production, or a seeded generator in simulation. */
 export interface Random {
   /**
    * Returns a random integer from 0 to `bound - 1`. All values are equally likely.

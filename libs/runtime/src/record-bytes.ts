@@ -6,18 +6,18 @@ interface Scratch {
   /** Length of the buffer. Node 20 reads this field several times faster than `bytes.length`. */
   readonly size: number;
   readonly view: DataView;
-  /** Cached views of this buffer. The view at index n contains the first n bytes. */
+  /** Cached prefixes of the buffer, indexed by length. */
   readonly lent: Buffer[];
 }
 
 const SCRATCH_BYTES = 4_096;
-/** Maximum size of a buffer that is kept for the next record, in bytes. */
+/** Maximum size of a buffer kept for reuse, in bytes. */
 const SCRATCH_BYTES_MAX = 4 << 20;
 
 /** Buffer left over from the last finished record. The next record reuses it to avoid an allocation. */
 let spare: Scratch | undefined;
 
-/** Builds a record from its fields, one after the other. Integers are big-endian. A varint stores seven bits in each byte. */
+/** Builds a binary record field by field. Fixed-size integers are big-endian, and varints use seven bits per byte. */
 export class ByteWriter {
   private scratch = spare ?? scratchOf(SCRATCH_BYTES);
   private length = 0;
@@ -128,7 +128,10 @@ export class ByteReader {
   private readonly size: number;
   private offset = 0;
 
-  /** Creates a reader for one record. Error messages use `what` as the name of the record, for example `command`. */
+  /**
+   * Creates a reader for one record.
+   * @param what name of the record in error messages, such as `command`
+   */
   constructor(
     bytes: Uint8Array,
     private readonly what: string,
@@ -178,7 +181,7 @@ export class ByteReader {
     return this.bytes.subarray(start, start + length);
   }
 
-  /** Whether all bytes have been read. Decoders use this to detect a record from an older release, which may lack the last fields. */
+  /** Whether all bytes have been read. Lets decoders accept records from older releases, which may lack trailing fields. */
   get isAtEnd(): boolean {
     return this.offset === this.size;
   }

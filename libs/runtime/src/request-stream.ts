@@ -3,13 +3,13 @@ import { SynodError, type ErrorKind } from './errors';
 import type { Random } from './random';
 import type { Connection, Protocol, Transport } from './transport';
 
-/** Request or response with an id. A response has the id of its request. The id is unique within one connection. */
+/** Request or response tagged with a correlation id. Ids are unique per connection. */
 export interface Numbered<T> {
   readonly id: number;
   readonly body: T;
 }
 
-/** Protocol for requests. The client sends only requests, and the server answers each of them with one response. */
+/** Request-response protocol. The server sends exactly one response per request. */
 export type RequestProtocol<Req, Res> = Protocol<Numbered<Req>, Numbered<Res | ErrorResponse>>;
 
 /** `SynodError` in the form in which the server sends it to a client. */
@@ -20,10 +20,7 @@ export interface RemoteError {
   readonly hint?: string;
 }
 
-/**
- * Response which reports that a request has failed. The server may send it instead of any other response. The connection stays open for
- * further requests.
- */
+/** Error response. The server may send it in place of any other response. The connection stays open for further requests. */
 export interface ErrorResponse {
   readonly kind: 'error';
   readonly error: RemoteError;
@@ -50,16 +47,16 @@ const BACKOFF_MIN_US = 50_000;
 /** Maximum pause before reconnecting, in microseconds. A longer pause would turn a short network failure into an outage. */
 const BACKOFF_MAX_US = 250_000;
 
-/** Interval at which a server sends keep-alive messages on a connection that has a request in progress. */
+/** Interval between keep-alive messages from the server while a request is in progress. */
 const SIGN_US = 200_000;
-/** Interval at which a client checks whether it has heard from the server since the last check. */
+/** Interval between a client's checks for a silent server. */
 const CHECK_US = 250_000;
-/** Number of consecutive liveness checks without a message from the server, after which the client closes the connection. */
+/** Number of consecutive failed liveness checks before the client closes the connection. */
 const SILENT_CHECKS_MAX = 4;
 /** Request id that marks a response as a heartbeat from the server, rather than the answer to a request. */
 const NO_REQUEST = 0;
 
-/** Maximum number of requests that wait for a response. Further requests fail with `overloaded`. */
+/** Maximum number of in-flight requests. Further requests fail with `overloaded`. */
 const INFLIGHT_MAX = 4_096;
 
 interface Waiting<Res> {
@@ -84,9 +81,9 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private closed = false;
   private brokenUntilUs = 0;
   private brokenReason = '';
-  /** Whether a request was sent after the last message from the server. Stays true if the request times out. */
+  /** Whether the client has sent a request since it last heard from the server. A timeout does not reset this flag. */
   private unanswered = false;
-  /** Number of consecutive checks without a message from the server. */
+  /** Number of consecutive liveness checks that found the server silent. */
   private silentChecks = 0;
   private cancelCheck: Cancel | undefined;
 
@@ -100,8 +97,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     private readonly protocol: RequestProtocol<Req, Res>,
     readonly address: string,
     /**
-     * Whether pending requests fail when the server stops responding. This can mistake a busy server for a dead one, so use false if the
-     * caller has its own failure detector.
+     * Whether pending requests fail when the server stops responding. The check can mistake a busy server for a dead one. Callers with
+     * their own failure detector should pass false.
      */
     private readonly endsAtSilence = true,
   ) {}
@@ -110,7 +107,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     return this.waiting.size;
   }
 
-  /** True if a connection is open, as far as this client knows. If it is false, the next request opens a new connection. */
+  /** Whether the client considers itself connected. If not, the next request reconnects. */
   get isOpen(): boolean {
     return this.connection !== undefined;
   }
@@ -215,7 +212,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
 ): void {
   let inflight = 0;
   transport.serve(protocol, (connection) => {
-    /** Number of requests of this connection that are in progress. */
+    /** Number of in-flight requests on this connection. */
     let handled = 0;
     let signing = false;
     const signLater = (): void => {

@@ -9,11 +9,10 @@ export interface KeyRange extends ForwardRange {
 /** Synchronous read access to keys and ranges. */
 export interface StoreReader extends PointReader {
   /**
-   * Returns the entries of a range in order. Each entry is read only when the caller asks for it. Except for snapshots, the iteration must
-   * end within one turn of the event loop.
+   * Iterates lazily over a key range, in order. The iteration must finish within one event-loop turn, unless it reads a snapshot.
    *
-   * `StoreTransaction.range` includes the transaction's own writes. During an iteration over `Store.range`, the caller must not commit a
-   * transaction (invariant `range-reads-one-version`).
+   * `StoreTransaction.range` includes the transaction's own writes. The caller must not commit a transaction while iterating over
+   * `Store.range` (invariant `range-reads-one-version`).
    */
   range(range: KeyRange): Iterable<Entry>;
 }

@@ -12,8 +12,8 @@ export interface Codec<T> {
 }
 
 /**
- * Messages of a connection between two nodes. The node that opens the connection sends `Up` messages. The other node sends `Down` messages.
- * `name` is the gRPC method of the connection, in the form `/package.Service/Method`.
+ * Message protocol between two nodes. The dialling node sends `Up` messages, and the accepting node sends `Down` messages. `name` is the
+ * gRPC method path, `/package.Service/Method`.
  */
 export interface Protocol<Up, Down> {
   readonly name: string;
@@ -21,7 +21,7 @@ export interface Protocol<Up, Down> {
   readonly down: Codec<Down>;
 }
 
-/** Number of bytes that one end of a connection has exchanged with the other end. */
+/** Bytes sent and received on a connection. */
 export interface Traffic {
   readonly sentBytes: number;
   readonly receivedBytes: number;
@@ -35,13 +35,13 @@ export interface Connection<Out> {
    * @returns false if the message was certainly not sent, because the connection is closed or its queue is full
    */
   send(message: Out): boolean;
-  /** Traffic so far. Missing if the transport does not count bytes. */
+  /** Bytes sent and received so far; undefined if the transport does not count them. */
   readonly traffic?: Traffic;
   /** Closes the connection. Only the other node's `closed` callback is called. Repeated calls do nothing. */
   close(): void;
 }
 
-/** Callbacks for the messages and the end of a connection. The transport never calls them inside `connect` or `send`. */
+/** Callbacks for a connection's message and close events. They are never called synchronously from `connect` or `send`. */
 export interface ConnectionHandler<In> {
   receive(message: In): void;
   /**

@@ -22,7 +22,7 @@ export async function consensusLeader(cluster: DemoCluster, channels: GrpcChanne
   return leader;
 }
 
-/** Returns whether a member itself claims to lead. Other members may still name an old leader. */
+/** Reports whether a member considers itself the leader. Other members' views may be stale. */
 async function leads(channels: GrpcChannels, address: string): Promise<boolean> {
   try {
     const status = serviceDefinition('etcdserverpb.Maintenance').Status;

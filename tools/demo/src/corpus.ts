@@ -34,10 +34,7 @@ export async function* readCorpus(folder: string, names: readonly string[]): Asy
   for (const name of names) yield { name, bytes: await readFile(path.join(folder, name)) };
 }
 
-/**
- * Splits `bytes` into pieces. Each piece has at most `bytesMax` bytes. Each line stays in one piece, unless the line has more than
- * `bytesMax` bytes.
- */
+/** Splits a buffer at line ends into pieces of at most `bytesMax` bytes. Cuts a line only if it exceeds that limit. */
 export function cutAtLineEnds(bytes: Buffer, bytesMax: number): Buffer[] {
   const pieces: Buffer[] = [];
   for (let start = 0; start < bytes.length;) {

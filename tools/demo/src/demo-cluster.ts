@@ -40,7 +40,7 @@ export class DemoCluster {
     return addressesOf(this.plan, service);
   }
 
-  /** Returns the ids of the processes that do not run. */
+  /** Returns the ids of the processes that are down. */
   dead(): string[] {
     const running = new Set(this.supervisor.running().map(({ id }) => id));
     return this.plan.processes.map(({ id }) => id).filter((id) => !running.has(id));

@@ -36,7 +36,10 @@ export class Latencies {
     };
   }
 
-  /** Returns the longest latency in whole milliseconds. Considers operations that are still running or that ended after the time `since`. */
+  /**
+   * Returns the longest latency in whole milliseconds, including operations still in progress. Ignores operations that had ended by the
+   * time `since`.
+   */
   longest(since: number): number {
     const now = performance.now();
     const recent = this.operations.filter(({ endedAt }) => endedAt > since);

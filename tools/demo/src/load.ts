@@ -7,7 +7,7 @@ import type { Document } from './sequential-reference';
 
 const AT_ONCE = 32;
 const PREFIX = 'doc/';
-/** Errors that a busy machine may cause. The demo repeats the write after such an error. */
+/** Transient error kinds that can occur on a busy machine. The demo retries writes that fail with them. */
 const PASSING: readonly ErrorKind[] = ['outcome-unknown', 'unavailable', 'overloaded'];
 const TRIES_MAX = 5;
 
@@ -61,7 +61,7 @@ export async function loadText(
   return { stored, figures: { documents: total, megabytes: rounded(megabytes), ...figures } };
 }
 
-/** Repeats a write until it is acknowledged. A repeat is harmless: nobody else writes the key, and the value is the same. */
+/** Retries a write until it is acknowledged. Retries are safe, because the key has no other writer. */
 async function write(client: SynodClient, name: string, bytes: Buffer): Promise<void> {
   for (let tries = 1; ; tries++) {
     try {

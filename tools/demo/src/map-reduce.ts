@@ -13,7 +13,7 @@ const SPLIT_BYTES = 64 << 10;
 /** Minimum number of map tasks. A job with fewer tasks could end before the demo kills a worker. */
 const MAPS_MIN = 60;
 const REDUCERS = 4;
-/** The demo kills a worker after this fraction of the map tasks has finished. */
+/** Fraction of the map tasks that must finish before the demo kills a worker. */
 const WORKER_DIES = 0.3;
 
 /** Runs word count and inverted index over files and over the store, and compares the results with a sequential program. */
@@ -66,7 +66,7 @@ export async function showMapReduce(
 
 type Request = Omit<Parameters<typeof runJob>[0], 'masters'>;
 
-/** Runs a job, and kills one worker while reduce tasks still need map outputs of this worker. */
+/** Runs a job, and kills a worker whose map outputs are still needed. */
 async function runKillingAWorker(
   report: Report,
   cluster: DemoCluster,

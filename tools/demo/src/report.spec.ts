@@ -1,7 +1,7 @@
 import { Report } from './report';
 import { Screen } from './screen';
 
-/** Reports a short sample demo phase, and returns the printed text. */
+/** Runs a short sample phase through `Report`, and returns the printed text. */
 async function output(stream: { readonly isTTY?: boolean }, balance: number): Promise<string> {
   let text = '';
   const write = (chunk: string): boolean => ((text += chunk), true);

@@ -41,7 +41,7 @@ export class Report {
     this.say(`${this.screen.colors.yellow(`Killed ${id}`)} ${when}`);
   }
 
-  /** Prints an effect of killing the process `id`, and saves it for the final summary. */
+  /** Prints an observed effect of killing a process, and records it for the final summary. */
   consequence(id: string, text: string): void {
     this.kills.get(id)?.push(text);
     this.say(`→ ${text}`);

@@ -12,7 +12,7 @@ const TRANSFERS = 4_000;
 const CLIENTS = 16;
 const ACCOUNTS = 200;
 const OPENING_BALANCE = 1_000;
-/** The demo kills the consensus leader after this fraction of the transfers has been acknowledged. */
+/** Fraction of the bank transfers that complete before the demo kills the consensus leader. */
 const LEADER_DIES = 0.25;
 const LEADER_RETURNS = 0.35;
 const STORAGE_DIES = 0.5;
@@ -31,7 +31,7 @@ interface Ledger {
   readonly balances: Map<string, number>;
 }
 
-/** Lets many clients transfer money between accounts on different shards. Meanwhile, kills the consensus leader and a storage node. */
+/** Runs concurrent cross-shard bank transfers while killing the consensus leader and a storage node. */
 export async function showTransfers(report: Report, cluster: DemoCluster): Promise<Record<string, number | string>> {
   const endpoints = cluster.addresses('consensus');
   const clients = await Promise.all(Array.from({ length: CLIENTS }, () => connect({ endpoints })));
@@ -82,10 +82,7 @@ export async function showTransfers(report: Report, cluster: DemoCluster): Promi
   };
 }
 
-/**
- * Returns the progress of the bank transfers, including throughput and latency over the last second and the processes that are currently
- * down.
- */
+/** Returns the progress of the bank transfers. Includes the last second's throughput and latency, and lists the processes that are down. */
 function progressOf(cluster: DemoCluster, { acknowledged }: Ledger, latencies: Latencies): Progress {
   const { operationsPerSecond, p50Ms } = latencies.figures(performance.now() - 1000);
   const latency = operationsPerSecond === 0 ? 'no answer' : `latency ${Math.round(p50Ms)} ms`;
@@ -176,7 +173,10 @@ async function transfer(
   }
 }
 
-/** Requests the outcome of a transaction until a request succeeds. */
+/**
+ * Looks up the outcome of an in-doubt transaction, retrying on errors.
+ * @returns whether it committed
+ */
 async function resolve(client: SynodClient, lost: OutcomeUnknownError, ledger: Ledger): Promise<boolean> {
   ledger.unknown++;
   const deadline = performance.now() + SETTLE_MS;

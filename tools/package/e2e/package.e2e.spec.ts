@@ -8,7 +8,7 @@ import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
 const SIZE_MAX_MB = 80;
 const NPM_INSTALL = ['install', '--no-audit', '--no-fund', '--loglevel=error'];
 
-/** Empty folder in which a new user installs the package. */
+/** Empty folder for testing a fresh install of the package. */
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-package-'));
 let endpoints: string;
 

@@ -13,10 +13,7 @@ interface Area {
   readonly runSeed: (options: SeedOptions) => Promise<SeedResult>;
   /** Coverage goals: rare states that must each occur in at least one run of a simulation campaign. */
   readonly rareStates: readonly string[];
-  /**
-   * Minimum number of runs that a campaign needs before it is required to reach all `rareStates`. A smaller campaign may miss a rare state
-   * by chance.
-   */
+  /** Minimum campaign size for the `rareStates` coverage check, in runs. A smaller campaign may miss a rare state by chance. */
   readonly rareStatesFromSeeds: number;
 }
 

@@ -10,7 +10,7 @@ export class Campaign {
   virtualSeconds = 0;
   cpuSeconds = 0;
   readonly faults = new Map<string, number>();
-  /** Statistics for each rare state. `seeds` is the number of runs that reached the state. `first` is the lowest seed of these runs. */
+  /** Coverage of each rare state: total hits, number of seeds that reached it, and the lowest such seed. */
   readonly states = new Map<string, { hits: number; seeds: number; first: number }>();
 
   add(result: SeedResult): void {

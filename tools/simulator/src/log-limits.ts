@@ -1,10 +1,7 @@
 import { DEFAULT_LOG_LIMITS, type LogLimits } from '@synod/groups';
 import { Draws } from '@synod/simulation';
 
-/**
- * Chooses random limits for the logs of the nodes. The limits are usually small, so that nodes truncate their logs often. As a result,
- * nodes that were down need a snapshot more often.
- */
+/** Chooses random log size limits. They are usually small, to force frequent log truncation and snapshot transfers. */
 export function drawLogLimits(seed: number): LogLimits {
   const draws = new Draws(seed, 'plan', 'log limits');
   if (draws.chance(1, 4)) return DEFAULT_LOG_LIMITS;

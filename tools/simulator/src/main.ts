@@ -10,7 +10,7 @@ import { runSeeds, SeedProcess } from './seed-pool';
 import type { SeedResult } from './seed-result';
 import { SoundSeeds } from './sound-seeds';
 
-/** Path of the bundle of `seed-main.ts`, next to this bundle. */
+/** Path of the bundled `seed-main.ts`. */
 const SEED_PROGRAM = path.join(__dirname, 'seed-main.js');
 
 interface Options {

@@ -5,7 +5,7 @@ import type { Mutant } from './mutants';
 /** Root of the workspace. The path is relative to the bundle, `dist/tools/simulator/main.js`. */
 export const WORKSPACE = path.resolve(__dirname, '../../..');
 
-/** Child process that bundles the simulator with a planted bug. It builds one bundle at a time. */
+/** Child process that builds simulator bundles, one at a time. Each bundle contains one planted bug. */
 export class MutantBuilder {
   private readonly child: ChildProcess = fork(path.join(WORKSPACE, 'tools/build/mutant-builder.mjs'), {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],

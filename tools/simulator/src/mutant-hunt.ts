@@ -19,14 +19,14 @@ export interface Verdict {
 export interface HuntOptions {
   /** Whether to try only the seed recorded for the mutant. */
   readonly recordedOnly: boolean;
-  /** Highest seed up to which all runs are known to pass without the planted bug. `hunt` skips the control run for these seeds. */
+  /** Highest seed known to pass on unmodified code. Seeds up to this one need no control run. */
   readonly soundThrough: number;
   readonly builder: MutantBuilder;
 }
 
 /**
- * Plants a bug, and simulates runs until an expected check catches the bug. Without the bug, the same run must pass.
- * @param sound simulates a run of the program without the bug
+ * Plants a bug, and searches for a seed that fails an expected check. The same seed must pass without the bug.
+ * @param sound runs a control simulation without the bug
  */
 export async function hunt(
   mutant: Mutant,

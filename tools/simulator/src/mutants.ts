@@ -1,6 +1,6 @@
 import type { AreaName } from './areas';
 
-/** Known bug, planted by a source patch while the simulator is bundled. The checks of the simulator must catch every mutant. */
+/** Mutant: a deliberate bug that the simulator's checks must catch. A source patch plants the bug at build time. */
 export interface Mutant {
   readonly name: string;
   /** Kind of simulation that must find the bug. */
@@ -17,7 +17,7 @@ export interface Mutant {
   readonly seed: number;
 }
 
-/** Names of the checkers that examine the answers to clients. */
+/** Names of the checkers that examine client-visible results. */
 const HISTORIES = [
   'coordination-linearizable',
   'coordination-in-revision-order',

@@ -11,7 +11,7 @@ import {
 } from '@synod/paxos';
 import type { Member, RecoveredState, ReplicationObserver } from '@synod/groups';
 
-/** Promises and votes that a replica has sent. The replica must still know all of them after a crash. */
+/** Promises and votes that a replica has sent and must remember after a crash. */
 interface Vouched {
   promised: Ballot;
   readonly votes: Map<number, Ballot>;
@@ -64,7 +64,7 @@ export class ReplicaWatcher implements ReplicationObserver {
     } else invariant(known === digest, 'one-command-per-instance', () => `${place} differs on ${by.nodeId}`);
   }
 
-  /** Checks that a value from a deposed leader executes no commands. Called when the first replica applies the value. */
+  /** Checks that commands from a deposed leader have no effect. Runs once per log entry, when the first replica applies it. */
   private appliedFirst(group: string, { instance, value, commands }: Delivery): void {
     const stamp = fencingBallotOf(value);
     if (stamp === undefined) return;

@@ -2,9 +2,9 @@ import { coordinatorProtocol, oracleProtocol, storageProtocol } from '@synod/mes
 import type { Connection, ConnectionHandler, Numbered, Protocol, Transport } from '@synod/runtime';
 import type { NodePorts } from '@synod/simulation';
 
-/** On average, one request in this many is delayed, and one answer in this many is lost. */
+/** Rate of delayed requests and lost replies, as "one in N". */
 const FAULT_ONE_IN = 10;
-/** Upper bounds for delays. The longest outlasts a simulated session. */
+/** Choices for the maximum injected delay. The largest is long enough to expire a session. */
 const DELAYS_US = [2_000, 2_000, 20_000, 20_000, 100_000, 1_000_000];
 /** Maximum delay of a timestamp. Other replicas can take over a shard and hand it back within this time. */
 const TIMESTAMP_DELAY_US = 200_000;
@@ -14,9 +14,9 @@ const COPY_DELAY_US = 10_000;
 const TIMED_OUT = { kind: 'error', error: { kind: 'outcome-unknown', message: 'simulated timeout' } };
 
 /**
- * Wraps a client's transport to delay requests to shards and to lose their answers. In both cases the client sees a timeout and sends the
- * request again, so the shard receives two copies.
- * @param active reports whether faults are currently wanted
+ * Wraps a client's transport with faults that delay shard requests or drop their answers. The client then times out and retries, so the
+ * shard receives the request twice.
+ * @param active reports whether faults are currently enabled
  */
 export function withRequestFaults({ transport, random, timers, probes }: NodePorts, active: () => boolean): Transport {
   const { name } = storageProtocol();

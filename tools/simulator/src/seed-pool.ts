@@ -19,7 +19,7 @@ export class SeedProcess {
   private child: ChildProcess | undefined;
 
   /**
-   * @param program path of the bundle of `seed-main.ts`; the bundle may contain a planted bug
+   * @param program path of the bundled `seed-main.ts`, which may contain a planted bug
    * @param flags command-line flags for Node
    */
   constructor(
@@ -38,7 +38,7 @@ export class SeedProcess {
     return result;
   }
 
-  /** Kills the process. If a run is in progress, the result of this run contains a failure of the kind `crash`. */
+  /** Kills the child process. Any simulation that it was running is reported as a crash. */
   kill(): void {
     this.child?.kill('SIGKILL');
     this.child = undefined;
@@ -46,8 +46,8 @@ export class SeedProcess {
 }
 
 /**
- * Simulates one run for each seed, in several child processes. Yields the results in the order of completion.
- * @param program path of the bundle of `seed-main.ts`; the bundle may contain a planted bug
+ * Runs one simulation per seed in a pool of child processes. Yields results as they finish.
+ * @param program path of the bundled `seed-main.ts`, which may contain a planted bug
  */
 export async function* runSeeds(
   program: string,

@@ -14,7 +14,7 @@ export interface SeedFault {
 /** Result of one run. Plain data, because it is sent between processes. */
 export interface SeedResult {
   readonly seed: number;
-  /** Digest of the trace. It is the same in every process with the same commit and Node version. */
+  /** Trace digest. It is reproducible for a given seed, Git commit and Node version. */
   readonly digest: string;
   readonly virtualSeconds: number;
   readonly events: number;

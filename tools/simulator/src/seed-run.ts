@@ -28,7 +28,7 @@ export interface SeedRunOptions<H> {
 
 /** One simulation, either of the whole cluster or only of the consensus service. */
 interface Area {
-  /** Executes the run. Rejects on the first failure. */
+  /** Runs the simulation. Rejects on the first failure. */
   go(): Promise<void>;
   result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult;
 }
@@ -47,10 +47,7 @@ export async function runSeed(begin: () => Area): Promise<SeedResult> {
   return area.result(fault, (user + system) / 1e6);
 }
 
-/**
- * Common part of the cluster simulation and the consensus simulation. This class runs the clients, waits for conditions, and collects the
- * verdicts of the checkers.
- */
+/** Shared driver for the cluster and consensus simulations. It runs the clients, waits for conditions and collects the checkers' verdicts. */
 export class SeedRun<H extends { readonly random: Random; readonly timers: Timers }> {
   private working = 0;
   private ending = false;
@@ -74,7 +71,7 @@ export class SeedRun<H extends { readonly random: Random; readonly timers: Timer
     }
   }
 
-  /** Waits until at least `acknowledgedMin` operations are acknowledged, but not longer than `patienceUs`. Then stops the clients. */
+  /** Stops the clients after `acknowledgedMin` acknowledged operations or the `patienceUs` timeout, whichever comes first. */
   async endClients(): Promise<void> {
     const { world, tally, acknowledgedMin, patienceUs } = this.options;
     // With many faults, the clients may need more time to reach the minimum.

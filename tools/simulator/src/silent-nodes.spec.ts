@@ -4,7 +4,7 @@ import { SimulatedCluster } from './simulated-cluster';
 import type { ClientHost } from './workload/workload';
 
 const SECOND_US = 1_000_000;
-/** Maximum time without a successful operation after a process is suspended. */
+/** Longest acceptable outage after a process is suspended. */
 const GAP_MAX_US = 2.5 * SECOND_US;
 const SHAPE = {
   consensus: 3,
@@ -30,7 +30,10 @@ const OPERATIONS: Readonly<Record<string, (host: ClientHost, round: number) => P
     coordination.transaction({ compare: [], success: [{ kind: 'put', key: KEY, value: KEY }], failure: [] }),
 };
 
-/** Measures availability gaps. Each client runs each operation in a loop; a gap is the time between two successes in the same loop. */
+/**
+ * Measures availability gaps. Each client runs one loop per kind of operation. A gap is the time between two consecutive successes in one
+ * loop.
+ */
 class Gaps {
   longestUs = new Map<string, number>();
   private readonly lastUs = new Map<string, number>();
@@ -51,7 +54,7 @@ class Gaps {
     for (const loop of this.lastUs.keys()) this.lastUs.set(loop, this.world.now);
   }
 
-  /** Returns the longest time that each client loop went without a successful operation, including the time since its last success. */
+  /** Returns each client loop's longest gap between successful operations. The time since the last success also counts as a gap. */
   end(): Record<string, number> {
     for (const loop of this.lastUs.keys()) this.note(loop);
     return Object.fromEntries(this.longestUs);

@@ -29,7 +29,7 @@ function addServices(server: Pick<GrpcServer, 'addService'>): void {
 interface Bench {
   readonly channels: Channels;
   readonly address: string;
-  /** Returns the result of a promise. If the network is simulated, the function first runs the simulation until the promise is settled. */
+  /** Waits for a promise, advancing the simulation if there is one. */
   settle<T>(promise: Promise<T>): Promise<T>;
   stop(): Promise<void>;
 }

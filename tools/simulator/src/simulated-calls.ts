@@ -15,16 +15,13 @@ type Asked = { readonly metadata: Readonly<Record<string, string>>; readonly ide
 type Answered = string | { readonly failure?: RequestFailure };
 
 type AnyMethod = MethodDefinition<MessageShape, MessageShape>;
-/** Handler of any type. The types were checked where the handler was registered. */
+/** Type-erased handler. Its types are checked at registration. */
 type AnyHandler = (...args: unknown[]) => unknown;
 
-/** Time for which the server pauses when a client's send queue is full. */
+/** Duration of the server's pause when a client's send queue is full. */
 const QUEUE_FULL_US = 10_000;
 
-/**
- * Returns channels for gRPC calls over the simulated network, with one connection for each call. `GrpcChannels` does
- * the same over HTTP/2.
- */
+/** Returns a simulated counterpart of `GrpcChannels`. Each gRPC call opens its own connection. */
 export function simulatedChannels({ transport, timers }: Ports): Channels {
   const channels: Channels = {
     callUnary: (address, method, request, options) =>
@@ -172,7 +169,7 @@ class ServedCall {
   }
 }
 
-/** Returns the protocol (name and codecs) for calls of a gRPC method. */
+/** Returns the simulated transport protocol for a gRPC method. */
 function protocolOf(path: string): Protocol<Asked, Answered> {
   return { name: path, up: json(), down: json() };
 }

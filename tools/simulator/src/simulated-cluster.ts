@@ -38,23 +38,20 @@ function prefixOfGroup(group: string): Buffer {
 const PORT = 1;
 /** Time between two state digests of a member. */
 const AUDIT_PERIOD_US = 2_000_000;
-/** Maximum pause between two attempts of a storage node to transfer a leadership. */
+/** Maximum interval between a storage node's random leadership transfers. */
 const TRANSFER_US_MAX = 150_000;
 const addressOf = (name: string): string => `${name}:${PORT}`;
 const named = (service: string, count: number): string[] =>
   Array.from({ length: count }, (_, index) => `${service}-${index + 1}`);
 
-/**
- * Simulated cluster: the production hosts of consensus, storage and coordinators on simulated machines, and machines
- * for clients.
- */
+/** Simulated cluster and its clients. The consensus members, storage nodes and coordinators run production code on simulated machines. */
 export class SimulatedCluster {
   readonly watcher = new ReplicaWatcher();
   readonly consensus: readonly SimNode<ConsensusNode>[];
   readonly storage: readonly SimNode<StorageNode>[];
   readonly coordinators: readonly SimNode<CoordinatorNode>[];
   readonly clients: readonly SimNode<ClientHost>[];
-  /** While true, requests to shards are delayed, answers are lost, and shards transfer their leadership. */
+  /** Whether faults are injected: delayed requests, lost answers and leadership transfers in shards. */
   turbulent = false;
   /** While true, one storage node that leads no shard hears late from the other storage nodes. */
   lagging = false;
@@ -81,7 +78,7 @@ export class SimulatedCluster {
     );
   }
 
-  /** All machines except those of clients. Faults may crash them. */
+  /** Server machines, which injected faults may crash. */
   get servers(): readonly SimNode<unknown>[] {
     return [...this.consensus, ...this.storage, ...this.coordinators];
   }
@@ -104,7 +101,7 @@ export class SimulatedCluster {
     return this.consensus.find((node) => node.host?.host.isLeader === true)?.name;
   }
 
-  /** Returns the groups and log positions at which replicas have different states. The result must be empty. */
+  /** Returns the groups and log positions at which replicas have different states. A correct run has none. */
   diverged(): string[] {
     const digests = new Map<string, Set<string>>();
     const groups = [
@@ -184,7 +181,7 @@ export class SimulatedCluster {
       ?.nodeId;
   }
 
-  /** Keeps asking random shards on a node to transfer their leadership. */
+  /** Repeatedly triggers leadership transfers for random shards on `node`. */
   private transferLater(node: StorageNode, ports: NodePorts): void {
     const { random, timers } = ports;
     timers.after(random.below(TRANSFER_US_MAX), () => {

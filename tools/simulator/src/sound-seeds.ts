@@ -4,14 +4,13 @@ import type { SeedResult } from './seed-result';
 
 export type RunSeed = (area: AreaName, seed: number) => Promise<SeedResult>;
 
-/** Cache for the results of simulations without a planted bug. */
+/** Cached results of simulations that ran the correct code, with no planted bug. */
 export class SoundSeeds {
   private readonly results = new Map<string, Promise<SeedResult>>();
 
   /**
-   * Returns a function that simulates one run without a planted bug. If the cache contains the result of this run, the function returns the
-   * cached result.
-   * @param process child process for runs that are not in the cache
+   * Returns a memoized function that runs a control simulation (no planted bug).
+   * @param process child process that runs the simulation on a cache miss
    */
   runOn(process: SeedProcess): RunSeed {
     return (area, seed) => {

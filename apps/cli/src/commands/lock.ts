@@ -5,7 +5,7 @@ import { SynodError } from '@synod/runtime';
 import { connect, type Lock } from '@synod/sdk';
 import { credentialsOf, endpointsOf, tlsOf, withEndpoints, type EndpointOptions } from '../session';
 
-/** Time to wait for the lock before printing a notice to the user. */
+/** Delay before telling the user that the command is waiting for the lock. */
 const PATIENCE_MS = 1_000;
 
 /** Returns the `lock` command, which holds a lock while another command runs. */

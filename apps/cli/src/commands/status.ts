@@ -21,7 +21,7 @@ async function status(options: EndpointOptions & { readonly json?: boolean }): P
   } else process.stdout.write(statusText(found, process.stdout));
 }
 
-/** Returns the status of a cluster as text: a summary, and a table of the nodes in the order of the services. */
+/** Formats the cluster status as a summary and a table of nodes, sorted by service. */
 export function statusText({ cluster, nodes, shards }: ClusterStatus, stream: TextStream): string {
   const { bold, green, red } = colorsOf(stream);
   const led = shards.filter(({ leader }) => leader !== undefined).length;

@@ -92,7 +92,7 @@ async function up(options: UpOptions, command: Command): Promise<void> {
   }
 }
 
-/** Whether the cluster has one node of each service, so that one process can run all of them. */
+/** Reports whether the plan has one node per service, and so can run in a single process. */
 function isSingle(plan: ClusterPlan): boolean {
   return SERVICES.every((service) => countOf(plan, service) === SINGLE_SHAPE[service]);
 }
@@ -110,7 +110,7 @@ function checkSingle(folder: string, plan: ClusterPlan): void {
   );
 }
 
-/** Returns a cluster that runs each node in a process of its own, or with `--single` all nodes in this process. */
+/** Returns a cluster with one process per node. With `--single`, all nodes run in this process. */
 async function clusterOf(plan: ClusterPlan, folder: string, options: UpOptions): Promise<ForegroundCluster> {
   const { single, restart } = options;
   if (single !== true) return new Supervisor({ plan, folder, programs: PROGRAMS, restart, report: reportEvent });

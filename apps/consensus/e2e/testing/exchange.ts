@@ -62,7 +62,7 @@ defrag
 
 interface Variant {
   readonly scheme: 'http' | 'https';
-  /** Flags for certificates in the start script. `$1` is the name of the member. */
+  /** TLS flags for the start script. `$1` expands to the member name. */
   readonly security: string;
   readonly etcdctl: readonly string[];
 }
@@ -83,7 +83,7 @@ const VARIANTS = {
   },
 } as const satisfies Readonly<Record<string, Variant>>;
 
-/** Starts three members with the script, runs all commands, restarts the members, and returns the output of all commands. */
+/** Starts three members from a shell script, runs the test commands, and restarts the members. Returns the output of the commands. */
 async function session(program: string, { scheme, security, etcdctl: flags }: Variant, ports: readonly number[]) {
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-exchange-'));
   const authority = await TestAuthority.create('authority');

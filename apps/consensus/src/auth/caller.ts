@@ -6,13 +6,13 @@ export type Caller =
   | 'service'
   /** Anonymous client: it sends no token and has no certificate. */
   | 'client'
-  /** Identifying data of the client that made a gRPC call. */
+  /** Identity and credentials of a gRPC caller. */
   | {
-      /** Kind of caller: a Synod service or another client. This value comes from the call's metadata. */
+      /** Caller type from the call's metadata: a Synod service or an external client. */
       readonly identity: Identity;
       /** Auth token from the call's metadata, or undefined without a token. */
       readonly token: string | undefined;
-      /** Returns the user named in the caller's TLS certificate. The member uses this user only if the call has no token. */
+      /** Returns the user name from the caller's TLS certificate. A token takes precedence over this name. */
       readonly certified?: () => string | undefined;
     };
 

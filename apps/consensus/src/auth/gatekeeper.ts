@@ -24,7 +24,7 @@ export class Gatekeeper implements BackgroundTask {
     readonly tokens: TokenProvider,
     /** Waits until this member has applied every change that the cluster acknowledged before the call. */
     private readonly barrier: () => Promise<void>,
-    /** Whether a caller without a token acts as the user named in its TLS certificate. etcd calls this option `--client-cert-auth`. */
+    /** Whether callers without a token are authenticated by their TLS certificate (etcd's `--client-cert-auth`). */
     private readonly certificatesName = false,
   ) {}
 
@@ -73,7 +73,7 @@ export class Gatekeeper implements BackgroundTask {
     return accessCheck(this.authorities, this.store, authority);
   }
 
-  /** Returns the caller's identity, updated to the current auth revision. Permission checks reject an identity with a stale revision. */
+  /** Returns the caller's identity with the current auth revision, so that permission checks do not reject it as stale. */
   renewed(authority: Authority): Authority {
     return authority.kind === 'user' ? { ...authority, revision: this.meta.revision } : authority;
   }

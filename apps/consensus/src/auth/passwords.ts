@@ -34,8 +34,8 @@ export class Passwords {
   }
 
   /**
-   * Reports whether a password matches a hash. The check takes equally long for existing users and for unknown users.
-   * @param hash hash of the user's password, or undefined if the user does not exist
+   * Reports whether a password matches a hash. The timing does not reveal whether the user exists.
+   * @param hash the user's password hash, or undefined for an unknown user
    * @throws {EtcdError} `too-many-requests`
    */
   matches(password: string, hash: string | undefined): Promise<boolean> {

@@ -25,7 +25,7 @@ const HEARTBEATS_PER_ELECTION = 5;
 
 type Read = ReadSettings<typeof SETTINGS>;
 
-/** Addresses and certificate for one kind of caller: clients or other members. */
+/** Listen addresses and TLS certificate for either client or peer traffic. */
 export interface Served {
   readonly listeners: readonly Listener[];
   /** Addresses that callers connect to. */
@@ -104,7 +104,7 @@ export function readConfig(given: ConfigSources) {
     clientStreamsMax: values.maxConcurrentStreams || Infinity,
     strictReconfigCheck: values.strictReconfigCheck,
     repairFromPeers: values.repairFromPeers,
-    /** Whether the name in a client's certificate identifies the user. */
+    /** Whether to authenticate clients by the name in their TLS certificate. */
     clientCertAuth: values.clientCertAuth,
     shards: values.shards,
     foundingStorageNodes: values.foundingStorageNodes,

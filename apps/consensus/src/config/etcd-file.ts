@@ -9,9 +9,9 @@ const SECTIONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Reads a configuration file of etcd, which is in YAML.
- * @param known names of all flags, such as `--data-dir`
- * @returns the settings as command-line arguments, and the keys that belong to no flag
+ * Reads an etcd YAML configuration file.
+ * @param known valid flag names, such as `--data-dir`
+ * @returns the settings as command-line arguments, plus any unrecognized keys
  * @throws {UsageError} if the file cannot be read
  */
 export function readEtcdFile(path: string, known: ReadonlySet<string>): { argv: string[]; unknownKeys: string[] } {

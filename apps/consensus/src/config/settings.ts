@@ -24,7 +24,7 @@ const MEMBERS_MAX = 7;
 /** Highest possible value of `--max-request-bytes`. Larger requests could delay heartbeats. */
 const REQUEST_BYTES_BOUND = 4 * 1024 * 1024;
 
-/** Member in the list `--initial-cluster`, with the scheme (http or https) of its peer address. */
+/** Entry in `--initial-cluster`: a member and the scheme of its peer URL. */
 export interface ListedMember extends InitialMember {
   readonly scheme: 'http' | 'https' | undefined;
 }
@@ -94,8 +94,8 @@ const logOutputs = z
   .describe('where to log: default, stderr, stdout or files, with commas');
 
 /**
- * Returns a setting that parses a Go duration, such as `5m`, into microseconds. A number without a unit means nanoseconds, as in etcd's
- * configuration files.
+ * Returns a schema that parses a Go duration, such as `5m`, into microseconds. Bare numbers are nanoseconds, as in etcd's configuration
+ * files.
  */
 const duration = (description: string) =>
   z
@@ -126,12 +126,15 @@ const namesSetting = (description: string) =>
     .transform((text) => (text ? new Set(text.split(',').map((name) => name.trim())) : undefined))
     .describe(description);
 
-/** Adds the names that etcd uses for a setting: flags and `ETCD_` variables. */
+/** Adds etcd's flag names and `ETCD_` environment variables as aliases for a setting. */
 function etcd<S extends z.ZodType>(names: string | readonly string[], schema: S): AliasedSetting<S> {
   return { schema, aliases: [names].flat().map((name) => ({ name, variablePrefix: 'ETCD_' })) };
 }
 
-/** Returns a setting that uses its default if its value is `unset`. etcd reads an empty text or 0 in this way for some flags. */
+/**
+ * Wraps a setting's schema so that an empty string or 0 selects the default, as with some etcd flags.
+ * @param unset the value that selects the default
+ */
 function defaultIf<S extends z.ZodType>(unset: '' | '0', schema: S) {
   const withoutUnset = (value: unknown): unknown => (String(value) === unset ? undefined : value);
   const { description = '' } = schema instanceof z.ZodOptional ? (schema.unwrap() as z.ZodType) : schema;
@@ -142,8 +145,8 @@ const loopback = (port: number): Endpoint => ({ scheme: undefined, address: `127
 const NO_DISCOVERY = 'there is no discovery of members: list them in --initial-cluster';
 
 /**
- * etcd settings that Synod ignores. They are accepted with a warning, so that existing etcd start scripts work. None of them affects access
- * control or data safety.
+ * Ignored etcd settings. Synod accepts them with a warning, so existing start scripts keep working. None affects access control or data
+ * safety.
  */
 export const WITHOUT_EFFECT = [
   'initialElectionTickAdvance',
@@ -178,7 +181,7 @@ export const WITHOUT_EFFECT = [
 ] as const;
 const ignored = z.unknown().transform(() => undefined);
 
-/** All settings of the service. Many settings have two names: one from Synod and one from etcd. The service accepts both names. */
+/** Settings of the consensus service. Many also accept their etcd name as an alias. */
 export const SETTINGS = {
   nodeId: etcd('name', nodeIdSetting().default('default').describe('name of this node; must stay the same')),
   dataDir: etcd('dataDir', dataDirSetting().optional().describe('data folder, for this node only; default: NAME.etcd')),

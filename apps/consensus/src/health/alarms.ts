@@ -9,7 +9,7 @@ import type { ApplyResult } from '../state/results';
 
 /** Reads the cluster's alarms from this member's state, and changes them through the log. */
 export class Alarms implements BackgroundTask {
-  /** Alarms as they were last read from the store; undefined if the state has changed since then. */
+  /** Cached alarms. Reset to undefined when the state changes. */
   private cached: readonly Alarm[] | undefined;
 
   constructor(
@@ -23,7 +23,7 @@ export class Alarms implements BackgroundTask {
     },
   ) {}
 
-  /** Raised alarms in this member's state, which may be behind the leader's state. */
+  /** Active alarms according to this member's state. This state may lag behind the leader's. */
   get raised(): readonly Alarm[] {
     return (this.cached ??= this.keySpace.meta(this.store).alarms);
   }
@@ -46,7 +46,7 @@ export class Alarms implements BackgroundTask {
     return resultOf('alarms', await this.log.propose({ kind: 'alarm', ...change }, caller));
   }
 
-  /** Raises or clears an alarm without an operator's request. Never rejects. */
+  /** Raises or clears an alarm on the member's own initiative. Ignores errors. */
   async changeAutomatically(action: AlarmChange['action'], { member, type }: Omit<Alarm, 'automatic'>): Promise<void> {
     await this.change({ action, member, type, automatic: true }, 'service').catch(() => undefined);
   }

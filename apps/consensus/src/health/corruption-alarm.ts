@@ -3,16 +3,16 @@ import type { BackgroundTask } from '../background-task';
 import type { Alarm } from '../state/requests';
 import type { Alarms } from './alarms';
 
-/** Time between two checks for an alarm about this member. A check is cheap, because the alarms are cached. */
+/** Interval at which this member checks for a corruption alarm against itself. Checks are cheap, because alarms are cached. */
 const CHECK_US = 1_000_000;
 
 export interface CorruptionAlarmOptions {
   readonly alarms: Alarms;
   /** Returns the number that identifies this member in alarms. */
   readonly self: () => bigint;
-  /** Reports whether a member number from an alarm belongs to a current member. */
+  /** Reports whether a current member has this etcd member id. */
   readonly isMember: (member: bigint) => boolean;
-  /** Called once if an alarm says that this member's state differs from the state of a majority. */
+  /** Called once if a corruption alarm reports that this member has diverged from the majority. */
   readonly differs: () => void;
 }
 
@@ -37,7 +37,10 @@ export class CorruptionAlarm implements BackgroundTask {
     this.cancel = ports.timers.after(CHECK_US, () => this.check());
   }
 
-  /** Raises the alarm, unless it is already raised. @param member number of the member whose state is wrong; 0n if unknown */
+  /**
+   * Raises the corruption alarm, unless it is already raised.
+   * @param member id of the corrupt member; 0n if unknown
+   */
   async raise(member: bigint): Promise<void> {
     const { alarms, isMember } = this.options;
     // Raise no alarm for a member that was replaced in the meantime: its wrong state no longer exists.

@@ -10,13 +10,13 @@ const NAMES = ['n1', 'n2', 'n3'];
 const FOUNDERS = NAMES.map((nodeId) => ({ nodeId, address: `${nodeId}:2380` }));
 const SECOND_US = 1_000_000;
 
-/** Simulated machine that runs a consensus node. Its fields stand in for the VERSION file in the data folder. */
+/** Simulated machine that runs a consensus node. It keeps in memory the metadata that a real node stores in its VERSION file. */
 class Member {
   clusterId: string | undefined;
   returnsTo: string | undefined;
   node: ConsensusNode | undefined;
   failure: string | undefined;
-  /** Corruption that is recorded in the data folder's VERSION file. */
+  /** Corruption report, if any. It stands in for the report in a real data folder's VERSION file. */
   private noted: string | undefined;
   private store: Store | undefined;
   private repair: SelfRepair | undefined;

@@ -9,7 +9,7 @@ import { BootstrapStore } from '../membership/bootstrap-store';
 /** Contents of a data folder, for the corruption check at startup. */
 export interface FolderContents {
   readonly disk: Disk;
-  /** Corruption that the node found in an earlier run, and recorded in the data folder. */
+  /** Corruption report saved in the data folder by an earlier run. */
   readonly recorded?: string;
   /** Checks the store. Rejects with `corrupt` if a page is corrupt. */
   readonly checkStore: () => Promise<void>;
@@ -17,11 +17,14 @@ export interface FolderContents {
 
 /** Data folder that contains corrupt files. */
 export interface CorruptFolder {
-  /** Id of the cluster that the folder's node belongs to; undefined if the node never joined a cluster. */
+  /** Cluster id recorded in the data folder; undefined if the node never joined a cluster. */
   readonly clusterId: string | undefined;
-  /** Throws a `SynodError` if the folder has already reached its maximum number of quarantines. */
+  /**
+   * Checks that another quarantine folder may be created.
+   * @throws {SynodError} if the limit has been reached
+   */
   checkQuarantineRoom(): Promise<void>;
-  /** Returns the id that the folder will have after `quarantine`. A restart does not change this id. */
+  /** Reserves the incarnation id that the data folder will use after quarantine. The reservation survives restarts. */
   reserveIncarnation(): Promise<string>;
   /**
    * Moves the contents of the data folder to quarantine. Gives the folder a new id.
@@ -39,7 +42,7 @@ export interface DiskRecoveryOptions {
   readonly ports: { readonly timers: Timers; readonly random: Random; readonly log: Log };
 }
 
-/** Time between two log messages while a node with corrupt data waits for the other members. */
+/** Interval between log reminders that a corrupt node is still waiting for the other members. */
 const REMINDER_US = 30_000_000;
 
 /**

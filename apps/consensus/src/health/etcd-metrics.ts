@@ -143,7 +143,7 @@ function exposeCalls(metrics: Metrics): void {
 
 type CallLabels = Readonly<Record<'grpc_type' | 'grpc_service' | 'grpc_method', string>>;
 
-/** Returns the labels of each method of a service, by the path of the method. */
+/** Returns the path and the metric labels of each method of a service. */
 function methodsOf(service: ServiceName): [string, CallLabels][] {
   const methods: Readonly<Record<string, { path: string; requestStream: boolean; responseStream: boolean }>> =
     serviceDefinition(service);

@@ -7,7 +7,7 @@ const DIFFERENT: PeerHash = { hash: 2, compacted: 5n };
 const COMPACTED_LATER: PeerHash = { hash: 2, compacted: 6n };
 const DOWN = new SynodError('unavailable', 'connection refused');
 
-/** Runs the check on a member whose peers give these answers. */
+/** Runs the startup corruption check against fake peers that return `answers`. */
 function check(answers: Record<string, PeerHash | SynodError>): Promise<void> {
   return checkInitialState(
     {

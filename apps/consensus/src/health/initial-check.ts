@@ -18,15 +18,15 @@ export interface MemberHashes {
   ofPeer(peer: NodeId, revision: Revision, timeoutUs: number): Promise<PeerHash>;
 }
 
-/** Time to wait for another member's hash, in addition to twice the time that this member's own hash took. */
+/** Base timeout for fetching a peer's hash. It is extended by twice the time that the local hash took. */
 const ANSWER_US = 3_000_000;
 
 /**
- * Compares this member's keys with those of the other members (`--initial-corrupt-check`). Skips each member that cannot be compared, so
- * that a cluster can start one member at a time.
+ * Runs the startup corruption check (`--initial-corrupt-check`), which compares key-value hashes with the peers. Peers without a comparable
+ * hash are skipped, so that members can start one at a time.
  * Source: etcd, `CheckInitialHashKV`.
- * Differs from etcd: a member that agrees with a majority passes, so that one corrupt member cannot keep the others from starting.
- * @throws {SynodError} `corrupt` if another member has a different hash, and no majority has this member's hash
+ * Differs from etcd: agreement with a majority is enough, so one corrupt member cannot block the others.
+ * @throws {SynodError} `corrupt` if a peer disagrees and no majority confirms the local hash
  */
 export async function checkInitialState(
   hashes: MemberHashes,

@@ -4,7 +4,7 @@ import type { BackgroundTask } from '../background-task';
 /** Polling interval for detecting leader changes. It is shorter than the election timeout, so that even short-lived leaders are noticed. */
 const CHECK_US = 100_000;
 
-/** Counts how often this member has learned of a new leader. */
+/** Counter of leader changes seen by this member. */
 export class LeaderChanges implements BackgroundTask {
   private changes = 0;
   private known: string | undefined;

@@ -4,15 +4,15 @@ import { SynodError } from '@synod/runtime';
 import { createFolder, type DataFolder } from '@synod/service-kit';
 import { WAL_FOLDER } from '../data-format';
 
-/** File in the log folder that identifies the matching data folder by its incarnation id. */
+/** File that ties the log folder to its data folder. It contains the data folder's incarnation id. */
 const OWNER = 'OWNER';
 
 /**
- * Makes sure that the write-ahead log belongs to the data folder. With `--wal-dir`, replaces the subfolder for the log by a link to the given
- * folder. Call this function before the log is read, and again after a quarantine.
+ * Checks that the write-ahead log belongs to the data folder. If `--wal-dir` is set, the log subfolder first becomes a symlink to that
+ * directory. Call this function before reading the log, and again after a quarantine.
  *
- * Invariant `log-stays-with-its-store`: a member that has joined a cluster never starts with an empty log, or with the log of another node.
- * @param walDir folder from `--wal-dir`; undefined to use the log where it is
+ * Invariant `log-stays-with-its-store`: after joining a cluster, a member never starts with an empty log or another node's log.
+ * @param walDir value of `--wal-dir`; undefined keeps the log's current location
  * @throws {SynodError} `failed-precondition` if the log is missing or belongs to another node
  */
 export async function claimLogFolder(data: DataFolder, walDir: string | undefined): Promise<void> {
@@ -41,7 +41,10 @@ export async function claimLogFolder(data: DataFolder, walDir: string | undefine
   await writeFile(path.join(inside, OWNER), `${incarnation}\n`, { flag: 'wx', flush: true });
 }
 
-/** Makes the path `inside` a symbolic link to the folder `target`. Fails if `inside` is a folder that already contains log files. */
+/**
+ * Creates a symlink to the log folder `target`.
+ * @param inside path of the symlink; must not be a non-empty folder
+ */
 async function link(inside: string, target: string): Promise<void> {
   await createFolder(target);
   const former = await linkTarget(inside);

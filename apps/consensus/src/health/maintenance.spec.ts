@@ -17,7 +17,7 @@ const codeOf = (promise: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error instanceof EtcdError ? error.code : error),
   );
 
-/** Simulated disk of a member, with sizes that the test sets. */
+/** Fake disk usage gauge. The test sets its readings. */
 class Gauge {
   inUseBytes = 0;
   free = 10 * MIB;

@@ -10,7 +10,7 @@ import { WAL_FOLDER } from '../data-format';
 import { claimLogFolder } from './log-folder';
 import { corruptFolder } from './quarantine';
 
-/** Manages the data folder of this node. Finds corrupt files before they are used, and gets their data back from the other members. */
+/** Manages this node's data folder. Detects corrupt files before use and restores their data from the other members. */
 export class NodeStorage {
   private readonly storeFolder: string;
   private readonly corrupt: CorruptFolder;
@@ -38,13 +38,16 @@ export class NodeStorage {
     return openStore({ folder: this.storeFolder, written });
   }
 
-  /** Error for a store whose state differs from the state of a majority. */
+  /** Corruption error for a store that has diverged from the majority of members. */
   get differentState(): SynodError {
     const text = 'holds another state than a majority of the members does at the same place in the log';
     return new SynodError('corrupt', `store: ${this.storeFolder} ${text}`);
   }
 
-  /** Returns the free bytes on the data folder's file system or the log's file system, whichever is lower. Excludes space reserved for root. */
+  /**
+   * Returns the free disk space in bytes, excluding space reserved for root. If the data and the log are on different file systems, the
+   * lower value counts.
+   */
   async freeBytes(): Promise<number> {
     const folders = [this.data.folder, path.join(this.data.folder, WAL_FOLDER)];
     const found = await Promise.all(folders.map((folder) => statfs(folder)));
@@ -88,7 +91,7 @@ export class NodeStorage {
     await checkRepairable(initialMembers, this.corrupt);
   }
 
-  /** Reports the quarantined files as a metric and in the log. */
+  /** Exports the number of quarantine folders as a metric. Logs a warning if there are any. */
   async reportQuarantine(metrics: Metrics, log: Log): Promise<void> {
     const folders = await this.data.quarantines();
     metrics.gauge('synod_harmed_folders', 'Quarantined copies of corrupt contents in the data folder.', [], () => [

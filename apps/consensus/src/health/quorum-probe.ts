@@ -2,7 +2,7 @@ import type { Cancel, Clock, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 
 const CHECK_US = 1_000_000;
-/** Minimum time for which a member still reports ready after losing its quorum, as a multiple of the election timeout. */
+/** Grace period after a loss of quorum, in election timeouts. The member still reports ready for at least this long. */
 const TIMEOUT_ELECTIONS = 4;
 
 /** Periodically runs a read barrier to check whether this member can serve linearizable requests. The health service reports the result. */
@@ -49,7 +49,7 @@ export class QuorumProbe implements BackgroundTask {
     this.set(true);
   }
 
-  /** Time without a quorum after which this member reports that it is not ready. */
+  /** Grace period between losing the quorum and reporting this member as not ready. */
   private get timeoutUs(): number {
     return Math.max(2 * CHECK_US, TIMEOUT_ELECTIONS * this.electionTimeoutUs);
   }

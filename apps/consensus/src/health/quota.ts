@@ -20,22 +20,21 @@ export interface QuotaLimits {
 }
 
 const MEASURE_US = 500_000;
-/** Estimated space that a request takes in the log and in the store, in addition to its own size. */
+/** Estimated log and store overhead per request, in bytes. */
 const OVERHEAD_BYTES = 512;
-/** Fraction of the quota below which usage must fall before a NOSPACE alarm is cleared. The margin keeps the alarm from flapping. */
+/** Threshold for clearing a NOSPACE alarm, as a fraction of the quota. The margin keeps the alarm from flapping. */
 const RESUME_QUOTA_PART = 0.9;
 const RESUME_RESERVE_PART = 0.25;
 const RESUME_RESERVE_BYTES_MAX = 64 * 2 ** 20;
-/** Quota usage (0 to 1) at which a rejected request raises a NOSPACE alarm. */
+/** Fraction of the quota at which the store counts as full. In a full store, an out-of-space rejection also raises the NOSPACE alarm. */
 const FULL_QUOTA_PART = 0.95;
 
 /**
- * Keeps a member's store within its quota, and keeps some space free on the member's disk.
+ * Enforces a member's storage quota and its reserve of free disk space.
  *
- * Rejects requests that add data if there is no space for them. When the store is full, the member raises a NOSPACE alarm, and all members
- * reject such requests.
+ * Rejects writes that do not fit. A full store raises the NOSPACE alarm, which makes all members reject requests that add data.
  *
- * Invariant `reserve-is-for-making-room`: no request that adds data uses the reserved space on the disk.
+ * Invariant `reserve-is-for-making-room`: requests that add data never use the reserve.
  */
 export class Quota implements BackgroundTask {
   private usage: { readonly fileBytes: number; readonly inUseBytes: number };
@@ -58,7 +57,7 @@ export class Quota implements BackgroundTask {
     void this.measure();
   }
 
-  /** Size of the store's file and of the part in use, at the last measurement. */
+  /** Total size and used size of the store file, as last measured. */
   get stored(): { readonly fileBytes: number; readonly inUseBytes: number } {
     return this.usage;
   }

@@ -6,7 +6,10 @@ const STEP_PAUSE_US = 250_000;
 const FIRST_PASS_US = 10_000_000;
 
 export interface ScrubberOptions {
-  /** Checks some pages of the store. @returns the value of `from` for the next call; undefined after the last page */
+  /**
+   * Checks the next few pages of the store, starting at `from`.
+   * @returns the position at which to continue; undefined after the last page
+   */
   readonly checkPages: (from: Buffer | undefined) => Buffer | undefined;
   /** Pause between two passes over the store. */
   readonly periodUs: number;

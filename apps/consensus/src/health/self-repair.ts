@@ -3,11 +3,14 @@ import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { Membership } from '../membership/membership';
 
-/** Interval between checks of whether the cluster can continue without this member. */
+/** Polling interval while waiting until the cluster can run without this member. */
 const CHECK_US = 1_000_000;
-/** Number of consecutive checks that must confirm that the cluster can run without this member, before the member restarts for repair. */
+/**
+ * Number of consecutive safety checks required before a self-repair restart. Each check must confirm that the cluster can run without this
+ * member.
+ */
 const SPARED_CHECKS = 5;
-/** Interval at which the log message about corrupt data is repeated, as a multiple of `CHECK_US`. */
+/** Interval between repeated corruption warnings, counted in self-repair checks. */
 const REMINDER_CHECKS = 30;
 
 export interface SelfRepairOptions {
@@ -24,8 +27,8 @@ export interface SelfRepairOptions {
 }
 
 /**
- * Restarts a member to repair its corrupt data, but only once the other members can form a majority without it. Invariant
- * `withdraws-when-spared`: repairing one disk never makes the cluster lose its quorum.
+ * Restarts a member to repair its corrupt data. First waits until the other members can form a majority on their own.
+ * Invariant `withdraws-when-spared`: repairing one disk never makes the cluster lose its quorum.
  */
 export class SelfRepair implements BackgroundTask {
   /** List of the cluster's members; undefined until this node takes part in the cluster. */

@@ -7,7 +7,7 @@ export type Unsettled = Exclude<
   { readonly kind: 'applied' | 'ready' | 'changed' | 'conflict' }
 >;
 
-/** Converts a failed result to an error. The kind of the error shows whether the request had no effect or its outcome is unknown. */
+/** Converts a failed result to an error. The error kind distinguishes a definite failure from an unknown outcome. */
 export function failure(result: Unsettled): SynodError {
   switch (result.kind) {
     case 'not-leader': {

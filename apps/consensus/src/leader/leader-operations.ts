@@ -12,7 +12,7 @@ import type { KeySpaces } from '../state/key-spaces';
 import type { LeaseId } from '../state/requests';
 import type { ApplyResult } from '../state/results';
 
-/** Executes operations that only the leader may execute. The requests come from this member or are forwarded by other members. */
+/** Executes leader-only requests, both local and forwarded. */
 export class LeaderOperations {
   constructor(
     private readonly group: Group<ApplyResult>,
@@ -50,7 +50,7 @@ export class LeaderOperations {
     }
   }
 
-  /** Proposes commands of clients and services together, and returns their results in the same order. */
+  /** Proposes a batch of client and service commands, and returns their results in order. */
   propose(commands: readonly Uint8Array[]): Promise<ProposeResult<readonly ApplyResult[]>> {
     if (this.separation.comesFirst) return Promise.resolve({ kind: 'not-leader', leader: undefined });
     return this.group.proposeAll(commands);

@@ -19,7 +19,7 @@ export type LeaderRequest =
   | { readonly kind: 'keep-alive'; readonly lease: LeaseId }
   | { readonly kind: 'time-to-live'; readonly lease: LeaseId }
   | { readonly kind: 'change-members'; readonly operation: MemberOperation }
-  /** Reports a member's hash of one part of its state to the leader. */
+  /** Sends the leader a member's hash for one state range. */
   | { readonly kind: 'report-state'; readonly report: StateReport };
 
 export type LeaderResponse =

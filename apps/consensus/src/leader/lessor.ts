@@ -11,7 +11,7 @@ const SWEEP_US = 500_000;
 /** Maximum number of leases to revoke in one sweep. There are two sweeps a second. */
 const REVOKED_PER_SWEEP_MAX = 500;
 
-/** Minimum time between two checkpoints of a lease. A checkpoint writes the lease's remaining time to the log. */
+/** Minimum interval between lease checkpoints. A checkpoint records a lease's remaining TTL in the log. */
 const CHECKPOINT_MIN_US = 5_000_000;
 const CHECKPOINT_MAX_US = 300_000_000;
 /** Maximum number of leases to checkpoint in one sweep. */
@@ -21,7 +21,10 @@ const CHECKPOINTS_PER_SWEEP_MAX = 1_000;
 export interface LeaseLog {
   /** Proposes to revoke a lease. Resolves when the attempt has ended, even if it failed. Never rejects. */
   revoke(id: LeaseId): Promise<void>;
-  /** Writes the remaining time of leases to the log. @returns true if the log contains the remaining time; false if this is not certain */
+  /**
+   * Checkpoints each lease's remaining TTL in the log.
+   * @returns true if the write definitely succeeded
+   */
   checkpoint(leases: readonly LeaseRemaining[]): Promise<boolean>;
 }
 
@@ -30,21 +33,21 @@ interface Held {
   expiresAtUs: number;
   checkpointAtUs: number;
   /**
-   * Whether the log may hold a checkpoint of the lease's remaining TTL. If so, the next renewal must be logged too, or a new leader would
-   * use the stale checkpoint and expire the lease early. Invariant `renewal-outlives-its-leader`.
+   * Whether the lease's remaining TTL may be checkpointed in the log. If so, the next renewal must be logged too, or a new leader would
+   * expire the lease early. Invariant `renewal-outlives-its-leader`.
    */
   checkpointed: boolean;
-  /** Number of renewals that are being written to the log. The lease must not expire while any are pending. */
+  /** Number of renewals still being written to the log. The lease must not expire until they finish. */
   renewals: number;
   /** Whether the leader has proposed to revoke the lease. If so, the lease can no longer be renewed. */
   revoking: boolean;
 }
 
 /**
- * Decides when leases expire. Only the leader does so, with its monotonic clock.
+ * Expires leases. Runs only on the leader and uses its monotonic clock.
  *
- * The leader regularly writes remaining times to the log, so that a new leader can continue the countdown. A lease never expires too early,
- * but may expire too late.
+ * The leader periodically checkpoints the remaining TTLs to the log, so that its successor can resume the countdown. A lease may expire
+ * late, but never early.
  *
  * Source: etcd, server/lease/lessor.go.
  */

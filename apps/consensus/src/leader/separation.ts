@@ -9,12 +9,12 @@ const PEER_VERSION = 2;
 const CHECK_US = 1_000_000;
 
 /**
- * Moves Synod's internal keys to a separate key space; see `KeySpaces`. The leader does this once. In a new cluster, it does so
- * immediately. After an upgrade, it waits until every member supports the move.
+ * Moves Synod's internal keys to a separate key space, once per cluster; see `KeySpaces`. In a new cluster, the leader starts the move
+ * immediately. After an upgrade, the leader waits until every member supports the move.
  */
 export class Separation implements BackgroundTask {
   private leads = false;
-  /** False once the store is known to contain data. Never becomes true again. */
+  /** Whether the store may still be empty. Once false, it stays false. */
   private maybeNew = true;
   private proposing = false;
   private cancelNext: Cancel = () => undefined;
@@ -38,8 +38,8 @@ export class Separation implements BackgroundTask {
   }
 
   /**
-   * Whether the leader must hold back requests so that `separate` becomes the first command in a new cluster's log. Otherwise, a request
-   * accepted during the election, or left over from an earlier leader, could precede it.
+   * Whether requests must wait for the `separate` command, which gives internal keys their own key space. In a new cluster, this command
+   * must be the first in the log.
    */
   get comesFirst(): boolean {
     return this.isNew && this.members.allSpeak(PEER_VERSION, true);

@@ -8,29 +8,29 @@ import type { ApplyResult } from '../state/results';
 
 /** Maximum number of records that one step hashes. */
 const STEP_ENTRIES = 500;
-/** Pause between two steps of a pass over the state. A pass over a million keys takes about seven minutes. */
+/** Pause between steps of the state hash check. At this rate, hashing a million keys takes about seven minutes. */
 const STEP_PAUSE_US = 100_000;
 const FIRST_PASS_US = 10_000_000;
-/** Maximum number of unfinished state checks on the leader. */
+/** Maximum number of state-hash comparisons in progress on the leader. */
 const OPEN_MAX = 64;
 /** Default pause between two corruption checks of the entire replicated state. */
 export const DIGEST_PERIOD_US = 600_000_000;
 
-/** Hash of a part of a member's state. `position` is the log position of this state. */
+/** Partial state hash reported by a member for a given log position. */
 export interface StateReport {
   readonly nodeId: NodeId;
   readonly position: Position;
   readonly hash: bigint;
 }
 
-/** Hash that a node has computed for a part of its state. */
+/** Partial state hash reported by one node. */
 interface Found {
   readonly nodeId: NodeId;
   readonly member: bigint;
   readonly hash: bigint;
 }
 
-/** Member with a wrong hash; undefined if no majority agrees on a hash. */
+/** Result of comparing state hashes: the diverged member, or undefined if no hash has a majority. */
 type Verdict = Found | undefined;
 
 /**
@@ -77,7 +77,7 @@ export class StateDigests implements BackgroundTask {
     for (const verdict of verdicts) this.reportDifference(place, verdict);
   }
 
-  /** Ends the oldest state checks until only `openMax` remain. Reports members whose states differ. */
+  /** Finishes the oldest state-hash comparisons early, leaving at most `openMax` pending. Reports any members with mismatched hashes. */
   private closeOldest(openMax: number): void {
     for (const [place, hashes] of this.open) {
       if (this.open.size <= openMax) return;
@@ -116,7 +116,7 @@ const START = Buffer.alloc(0);
 
 /**
  * Finds the members whose hash differs from the majority's.
- * @param members number of all members; a majority is more than half of them
+ * @param members cluster size
  * @param final true if no more hashes will arrive
  */
 function judge(hashes: ReadonlyMap<NodeId, Found>, members: number, final = false): Verdict[] {

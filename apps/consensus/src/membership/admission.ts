@@ -5,12 +5,12 @@ import type { JoiningReport } from './bootstrap-protocol';
 import type { MemberOperation } from './member-changes';
 import type { Membership } from './membership';
 
-/** Admits nodes with an empty data folder to the cluster. The list of members must already contain an entry with the node's address. */
+/** Lets new nodes (with an empty data folder) join the cluster. A node's address must already be in the member list. */
 export class Admission {
   constructor(
     private readonly clusterId: string,
     private readonly membership: Membership,
-    /** Changes the members through the current leader, which may be another member. */
+    /** Sends a membership change to the current leader, local or remote. */
     private readonly changeMembers: (operation: MemberOperation) => Promise<GroupConfiguration>,
   ) {}
 

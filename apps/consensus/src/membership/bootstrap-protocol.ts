@@ -10,11 +10,14 @@ export interface BootstrapReport {
   readonly token: string;
   /** Bootstrap record of the sender; undefined while the sender's data folder is empty. */
   readonly record: BootstrapRecord | undefined;
-  /** Peer address of the sender, if it wants to join a running cluster. The list of members must have an entry with this address. */
+  /**
+   * Peer address of the sender. Present only if the sender wants to join a running cluster. The cluster's member list must already contain
+   * this address.
+   */
   readonly joinsAt?: string;
-  /** Current members, including the joining node. Sent to a joining node that was admitted. */
+  /** Member list sent to a newly admitted node. It includes that node. */
   readonly membersNow?: GroupConfiguration;
-  /** Reason for the rejection. Sent to a joining node that was rejected. */
+  /** Reason for rejecting a node's join request. */
   readonly refusal?: string;
 }
 

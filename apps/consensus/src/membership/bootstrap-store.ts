@@ -1,10 +1,7 @@
 import type { GroupConfiguration, Member } from '@synod/groups';
 import { type Disk, SynodError } from '@synod/runtime';
 
-/**
- * Result of the bootstrap: the cluster's id, and the initial members with the ids of their data folders. The record is the same on all
- * initial members, and never changes.
- */
+/** Bootstrap record: the cluster id, the initial members and their data folder ids. It is immutable and identical on all initial members. */
 export interface BootstrapRecord {
   readonly clusterId: string;
   /** Initial members, sorted by node id. */

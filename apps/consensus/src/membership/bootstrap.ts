@@ -17,7 +17,7 @@ export interface BootstrapOptions {
   readonly incarnation: string;
   /** All initial members, including this node. */
   readonly initialMembers: readonly InitialMember[];
-  /** Whether this node joins a running cluster. The list of members must already have an entry with this node's address. */
+  /** Whether this node joins a running cluster. Its address must already be in the member list. */
   readonly joins?: boolean;
   /** Id of the cluster to rejoin, if this node's data was corrupt. */
   readonly returnsTo?: string;
@@ -49,15 +49,15 @@ export class Bootstrap {
   private readonly protocol = bootstrapProtocol();
   private readonly incarnations = new Map<NodeId, string>();
   private readonly connections = new Set<Connection<BootstrapReport>>();
-  /** Nodes that belong to other clusters, with the ids of these clusters. Each node causes only one error message. */
+  /** Cluster id of each peer from a different cluster, kept so that each mismatch is logged only once. */
   private readonly foreignClusters = new Map<NodeId, string>();
   private record: BootstrapRecord | undefined;
-  /** Whether this node is writing the bootstrap record. Records that arrive in the meantime are ignored. */
+  /** Whether the bootstrap record is being written to disk. Meanwhile, the node ignores incoming bootstrap records. */
   private isWriting = false;
   private stopped = false;
   /** Whether this node joins a running cluster instead of bootstrapping one. */
   private joins: boolean;
-  /** Admits a joining node. Undefined until this node itself takes part in the cluster. */
+  /** Handler for join requests. Undefined until this node is itself a cluster member. */
   admit: ((report: JoiningReport) => Promise<GroupConfiguration>) | undefined;
   private resolve: (record: BootstrapRecord) => void = () => undefined;
   private reject: (error: unknown) => void = () => undefined;
@@ -171,7 +171,7 @@ export class Bootstrap {
     this.decideIfFirst();
   }
 
-  /** Logs that another node has a different cluster token than this node, and so belongs to another cluster. */
+  /** Logs a cluster token mismatch, which means that the peer belongs to another cluster. */
   private logOtherToken(from: NodeId): void {
     this.options.ports.log.error('an initial member has another --initial-cluster-token; ignoring it', { node: from });
   }
@@ -207,7 +207,7 @@ export class Bootstrap {
     this.write(record);
   }
 
-  /** Asks the cluster to accept this node as a new replica, because its data folder is empty. */
+  /** Asks the cluster to accept this node as a new replica. Called when the node has lost its previous data folder. */
   private askToRejoin(lost: string): void {
     const { ports, incarnation } = this.options;
     ports.log.warn('the cluster knows this node with another data folder; asking to rejoin as a new replica', {

@@ -6,7 +6,7 @@ const founding: GroupConfiguration = initialConfiguration(
   [1, 2, 3].map((replicaId) => ({ replicaId, nodeId: `n${replicaId}`, incarnation: `d${replicaId}` })),
 );
 
-/** Returns the cluster as its leader sees it. All members are connected and up to date, unless the test sets other values. */
+/** Builds a leader's view of the cluster. By default, all members are connected and up to date. */
 function view(configuration: GroupConfiguration, others: Partial<MemberView> = {}): MemberView {
   return {
     configuration,

@@ -2,7 +2,7 @@ import type { GroupConfiguration, GroupMember, NodeId } from '@synod/groups';
 import { type Instance, type ReplicaId, voters } from '@synod/paxos';
 import { EtcdError, type EtcdErrorName } from '../state/errors';
 
-/** Change of the cluster's members. Every `address` is the peer address of a member. */
+/** Cluster membership change. The `address` fields hold peer addresses. */
 export type MemberOperation =
   | { readonly kind: 'add'; readonly address: string; readonly learner: boolean }
   | { readonly kind: 'remove'; readonly replicaId: ReplicaId }
@@ -26,7 +26,7 @@ export interface MemberView {
 
 /** Maximum number of learners in the cluster, as in etcd. The leader sends a copy of all its traffic to each learner. */
 const LEARNERS_MAX = 1;
-/** Maximum number of log entries by which a member may lag and still count as up to date. */
+/** Maximum lag, in log entries, for a member to count as caught up. */
 const LAG_MAX = 256;
 
 /**
@@ -85,7 +85,7 @@ function add(view: MemberView, address: string, learner: boolean): GroupConfigur
   return { ...added, highestId: replicaId };
 }
 
-/** Rejects adding a voter if the voters that have started would be too few for a quorum of the enlarged cluster. */
+/** Rejects adding a voter if too few voters have started to form the new quorum. */
 function rejectTooFewStarted(configuration: GroupConfiguration): void {
   const started = startedVoters(configuration).length;
   const count = voters(configuration).length;
@@ -136,7 +136,7 @@ function voting({ returns: _, ...learner }: GroupMember): GroupMember {
   return { ...learner, learner: false };
 }
 
-/** Rejects the removal of a member if the remaining voters might have no quorum. */
+/** Rejects a member's removal if it could leave the cluster without a quorum. */
 function rejectLossOfQuorum(view: MemberView, leaving: GroupMember): void {
   const { configuration } = view;
   // This rule applies even if the strict check is off: with no voter left, the cluster could never change again.

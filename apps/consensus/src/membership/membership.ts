@@ -58,7 +58,7 @@ export class Membership {
     return found === undefined ? 0n : memberNumber(this.options.clusterId, found.replicaId);
   }
 
-  /** Reports whether a current member has this id in etcd's API. */
+  /** Reports whether an etcd member id belongs to a current member. */
   includes(number: bigint): boolean {
     return this.members.some(({ replicaId }) => memberNumber(this.options.clusterId, replicaId) === number);
   }
@@ -77,11 +77,10 @@ export class Membership {
   }
 
   /**
-   * Changes the members. Works only on the leader.
-   * @returns the configuration after the change
+   * Changes the cluster membership. Must be called on the leader.
+   * @returns the new configuration
    * @throws {EtcdError} if the change is not allowed
-   * @throws {SynodError} if the change failed. If the error's kind is `outcome-unknown`, the members may have changed. Otherwise, the
-   * members have not changed.
+   * @throws {SynodError} `outcome-unknown` if the change may have taken effect; any other kind means that it did not
    */
   async change(operation: MemberOperation): Promise<GroupConfiguration> {
     const { group, nodeId: self, strict } = this.options;

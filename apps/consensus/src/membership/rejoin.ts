@@ -5,7 +5,7 @@ import type { BackgroundTask } from '../background-task';
 /** Interval at which a rejoined member asks to be promoted to voter. Retries are cheap: a rejected request costs only one message. */
 const PERIOD_US = 1_000_000;
 
-/** Asks the leader to make this member a voter again after a disk loss. Repeats the request until it succeeds. */
+/** Task that restores this member's voter status after a disk loss. It keeps asking the leader until the request succeeds. */
 export class Rejoin implements BackgroundTask {
   private cancel: Cancel = () => undefined;
   private stopped = false;

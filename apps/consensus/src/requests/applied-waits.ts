@@ -7,7 +7,7 @@ interface Waiter {
   readonly resolve: () => void;
 }
 
-/** Lets requests wait until this member has applied certain log entries. */
+/** Queue of requests waiting for this member to apply log entries. */
 export class AppliedWaits implements BackgroundTask {
   private waiters: Waiter[] = [];
 

@@ -14,10 +14,7 @@ export function requestTimeoutUs(electionTimeoutUs: number): number {
 
 const RETRY_MIN_US = 10_000;
 const RETRY_SPREAD_US = 20_000;
-/**
- * Interval at which a waiting request checks for a leader change. Long enough for the old leader to answer its remaining requests after a
- * leadership transfer.
- */
+/** Interval between leader-change checks while a request is pending. It gives an outgoing leader time to answer after a leadership transfer. */
 const LOOK_US = 200_000;
 
 type ResponseTo<R extends LeaderRequest> = Extract<
@@ -34,7 +31,7 @@ type ResponseTo<R extends LeaderRequest> = Extract<
   }
 >;
 
-/** Command that waits for the end of the event-loop turn. */
+/** Command queued for the batch that is proposed at the end of this event-loop turn. */
 interface Gathered {
   readonly command: Buffer;
   readonly resolve: (result: ApplyResult) => void;
@@ -46,7 +43,7 @@ interface Gathered {
  * harmless to execute twice.
  */
 export class LeaderAccess {
-  /** Number of pending commands, and number of commands that have failed since startup. */
+  /** Command counters: currently pending, and failed since startup. */
   readonly counts = { pending: 0, failed: 0 };
   private gathered: Gathered[] = [];
 
@@ -156,8 +153,8 @@ export class LeaderAccess {
   }
 
   /**
-   * Waits for the answer to a request that was forwarded to `leader`. Fails with `outcome-unknown` if a different member becomes leader
-   * first. Keeps waiting while there is no leader, because `leader` is often re-elected.
+   * Waits for the answer to a forwarded request. Fails with `outcome-unknown` if another member replaces `leader`. An election alone does
+   * not end the wait, because the same leader often wins again.
    */
   private whileLeading<T>(leader: NodeId, answer: Promise<T>): Promise<T> {
     const { timers } = this.ports;

@@ -42,13 +42,13 @@ interface LinkPorts {
   readonly log: Log;
 }
 
-/** Time limit for a test request. This member sends a test request on each new connection. */
+/** Timeout for the probe request that verifies each new connection to the leader. */
 const PROOF_TIMEOUT_US = 1_000_000;
 
 /** Connection to one member, with the state of its connectivity probe. */
 interface Link {
   readonly stream: RequestStream<LeaderRequest, LeaderResponse>;
-  /** Connectivity probe that resolves on the member's first reply. Undefined if the connection has not been probed yet, or is broken. */
+  /** Connectivity probe, which resolves on the member's first reply. Undefined before probing and after a disconnect. */
   probed: Promise<void> | undefined;
 }
 

@@ -104,7 +104,7 @@ export class Leases {
     return state;
   }
 
-  /** Lists the leases of clients. The caller must be an administrator, or have permission to read all keys that are attached to leases. */
+  /** Lists client leases. The caller must be an administrator or have read access to every leased key. */
   async list(caller: Caller = 'client'): Promise<LeaseId[]> {
     const { keySpaces, store, gate, gatekeeper } = this.parts;
     await gate.pass();
@@ -123,10 +123,7 @@ export class Leases {
   }
 }
 
-/**
- * Returns the shortest time to live that a lease can have, in seconds: one and a half election timeouts, rounded up, as in etcd. A shorter
- * lease could expire during an election.
- */
+/** Returns the minimum lease TTL in seconds: 1.5 election timeouts, rounded up, as in etcd. A shorter lease could expire during an election. */
 function ttlMinSeconds(electionTimeoutUs: number): bigint {
   return BigInt(Math.ceil((1.5 * electionTimeoutUs) / 1_000_000));
 }

@@ -5,7 +5,7 @@ import type { Command } from '../state/command';
 import { encodeCommand } from '../state/command-codec';
 import type { ApplyResult } from '../state/results';
 
-/** Proposes commands that the leader creates by itself, without a request of a client. These commands need no permissions. */
+/** Proposes the leader's internal commands. Unlike client commands, they need no permissions. */
 export class MemberCommands {
   constructor(
     private readonly group: Pick<Group<ApplyResult>, 'propose'>,
@@ -14,9 +14,8 @@ export class MemberCommands {
   ) {}
 
   /**
-   * Proposes a command. This method throws no errors.
-   * @returns true if this member has applied the command. False if the command was not proposed, or if the outcome of the command is
-   * unknown
+   * Proposes a command. Never throws.
+   * @returns true once this member has applied it; false if it was rejected or its outcome is unknown
    */
   async propose(command: Command): Promise<boolean> {
     const { enabled } = this.authorities.meta(this.store);

@@ -21,7 +21,7 @@ export interface Proposer {
   readonly quota: Quota | undefined;
 }
 
-/** Proposes the commands of clients and services. Adds the caller's identity to each command, and rejects commands for which there is no space. */
+/** Proposes client and service commands, tagged with the caller's identity. Rejects them if storage space is insufficient. */
 export class Proposals {
   constructor(private readonly proposer: Proposer) {}
 
@@ -35,8 +35,8 @@ export class Proposals {
   }
 
   /**
-   * Checks that there is space for a request that adds data. Called before the request takes space in the log.
-   * @throws {EtcdError} `no-space` if there is no space
+   * Checks that a write fits in the available space, before it is appended to the log.
+   * @throws {EtcdError} `no-space`
    */
   admit(bytes: number): void {
     const { alarms, quota } = this.proposer;

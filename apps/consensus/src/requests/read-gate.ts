@@ -2,7 +2,7 @@ import { invariant } from '@synod/invariant';
 import type { Timers } from '@synod/runtime';
 
 interface Waiter {
-  /** Number of round trips to the leader that had started when this read arrived. */
+  /** Number of leader round trips started before this read arrived. Only a later round trip can confirm the read. */
   readonly after: number;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -19,7 +19,10 @@ export class ReadGate {
 
   constructor(
     private readonly timers: Timers,
-    /** Makes one round trip to the leader. Resolves when this member's state includes all changes that were acknowledged before the call. */
+    /**
+     * Runs a read barrier with one round trip to the leader. Resolves once this member has applied every change acknowledged before the
+     * call.
+     */
     private readonly round: () => Promise<void>,
   ) {}
 

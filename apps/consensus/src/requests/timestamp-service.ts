@@ -14,7 +14,7 @@ import {
 import type { BackgroundTask } from '../background-task';
 import type { LocalCoordination } from './local-coordination';
 
-/** Maximum number of requests for timestamps that are processed at the same time. */
+/** Maximum number of concurrent timestamp requests. */
 const INFLIGHT_MAX = 16_384;
 const FORWARDED_TIMEOUT_US = 5_000_000;
 
@@ -37,7 +37,7 @@ export class TimestampService implements BackgroundTask {
   private readonly oracle: TimestampOracle;
   /** The oracle's record at one log position. The record cannot change until this member applies another entry. */
   private cached: { readonly applied: number; readonly record: CoordinationEntry | undefined } | undefined;
-  /** Connection to the leader that received the last forwarded request. */
+  /** Connection for forwarding requests to the leader. It may still point to a former leader. */
   private forwarding: RequestStream<TimestampRequest, TimestampResponse> | undefined;
 
   constructor(private readonly options: TimestampServiceOptions) {

@@ -12,7 +12,7 @@ import type { ServedMember } from './member';
 
 const ACCESSES: Readonly<Record<string, Access>> = { READ: 'read', WRITE: 'write', READWRITE: 'readwrite' };
 const PERMISSION_TYPES = { read: 'READ', write: 'WRITE', readwrite: 'READWRITE' } as const;
-/** Permission that the API reports for the root role. The root role has no stored permissions, because it may use every key. */
+/** Full-access permission shown by the API for the root role. It is never stored, because root's access is implicit. */
 const EVERYTHING: Permission = { access: 'readwrite', key: Buffer.alloc(0), rangeEnd: Buffer.from([0]) };
 
 type Permissions = NonNullable<etcdserverpb.AuthRoleGrantPermissionRequest__Output['perm']>;
@@ -107,7 +107,10 @@ function selfOrAdministrator(user: string): AccessCheck {
     authority.kind === 'user' && authority.name === user ? undefined : ADMINISTRATOR(authorities, store, authority);
 }
 
-/** Returns the access check for reading a role. With authentication enabled, only administrators and users who have that role pass. */
+/**
+ * Returns the access check for reading a role's definition. When authentication is enabled, the caller must hold that role or be an
+ * administrator.
+ */
 function ownRoleOrAdministrator(role: string): AccessCheck {
   return (authorities, store, authority) =>
     authorities.holds(store, authority, role) ? undefined : ADMINISTRATOR(authorities, store, authority);

@@ -9,9 +9,9 @@ export function clusterService(member: ServedMember): ServiceHandlers<'etcdserve
   const change = async (operation: MemberOperation): Promise<GroupConfiguration> =>
     member.host.changeMembers(operation);
   /**
-   * Changes one member of the cluster.
-   * @param number id of the member in etcd's API
-   * @returns the header and all members after the change
+   * Applies a membership change to one member.
+   * @param number etcd member id
+   * @returns the response header and the updated member list
    */
   const changeOne = async (
     number: string,
@@ -66,8 +66,8 @@ function encodeMember(served: ServedMember, member: GroupMember): etcdserverpb.M
 }
 
 /**
- * Returns the address from a peer URL. For example, the address in `http://10.0.0.1:2380` is `10.0.0.1:2380`.
- * @throws {EtcdError} `invalid-member-urls` if `peerUrls` does not contain exactly one URL, or if this URL is invalid
+ * Extracts `host:port` from a member's peer URL.
+ * @throws {EtcdError} `invalid-member-urls` unless `peerUrls` is a single valid URL
  */
 function addressIn(peerUrls: readonly string[]): string {
   const [url = '', ...more] = peerUrls;

@@ -132,10 +132,7 @@ function decodeCompare(message: etcdserverpb.Compare__Output): CompareRequest {
   return { key: message.key, rangeEnd: message.rangeEnd, target, result, operand: operandOf(message, target) };
 }
 
-/**
- * Returns the operand of a comparison. The parameter `target` determines which field of the message contains the operand. If this field is
- * missing, the function returns 0 or an empty buffer.
- */
+/** Returns a comparison's operand from the field selected by `target`. Defaults to 0 or an empty buffer. */
 function operandOf(message: etcdserverpb.Compare__Output, target: CompareTarget): Buffer | bigint {
   switch (target) {
     case 'version':

@@ -61,7 +61,7 @@ export function electionService(member: ServedMember): ServiceHandlers<'v3electi
   };
 }
 
-/** Yields the present leader of an election, then each new leader and each new value. If several changes follow quickly, yields only the last one. */
+/** Yields an election's current leader, and then every change of the leader or its value. Rapid changes are coalesced. */
 async function* observe(
   member: ServedMember,
   candidates: LockQueue,

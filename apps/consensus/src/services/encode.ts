@@ -6,7 +6,7 @@ import type { WatchStreamResponse } from '../watch/watch-stream';
 
 // This file converts the types of `state/` to etcd's messages.
 
-/** Function that creates the header of a response. The header contains the ids of cluster and member, and the given revision. */
+/** Factory for response headers. A header contains the cluster id, the member id and the given revision. */
 export type MakeHeader = (revision: Revision) => etcdserverpb.ResponseHeader;
 
 export const ALARM_NAMES = { none: 'NONE', 'no-space': 'NOSPACE', corrupt: 'CORRUPT' } as const;

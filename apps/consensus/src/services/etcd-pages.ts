@@ -6,7 +6,10 @@ import { ALARM_NAMES } from './encode';
 const TEXT = { 'content-type': 'text/plain; charset=utf-8' };
 const VERSION = JSON.stringify({ etcdserver: ETCD_API_VERSION, etcdcluster: ETCD_API_VERSION });
 
-/** Maximum duration of the read that tests whether a member can serve. Source: etcd, `checkHealth`. */
+/**
+ * Time limit for the read in a health check.
+ * Source: etcd, `checkHealth`.
+ */
 const READ_MS = 1_000;
 
 type HealthSource = Pick<CoordinationHost, 'hasLeader' | 'readBarrier'> & {
@@ -14,8 +17,8 @@ type HealthSource = Pick<CoordinationHost, 'hasLeader' | 'readBarrier'> & {
 };
 
 /**
- * Returns the HTTP pages `/health` and `/version`, with the answers of etcd 3.4.
- * @param member returns the member; undefined while the member is starting
+ * Returns etcd 3.4-compatible HTTP handlers for `/health` and `/version`.
+ * @param member returns the local member, or undefined during startup
  */
 export function etcdPages(member: () => HealthSource | undefined): Readonly<Record<string, PageHandler>> {
   return {

@@ -18,10 +18,10 @@ import { watchService } from './watch';
 
 /** Number of bytes by which a gRPC message may exceed `--max-request-bytes`. Source: etcd, `grpcOverheadBytes`. */
 const OVERHEAD_BYTES = 512 * 1024;
-/** Options for calls that wait for a lock or an election. Such calls have no maximum deadline. */
+/** Options that lift the deadline cap for blocking lock and election calls. */
 const WAITING = { deadlineMsMax: Infinity };
 
-/** Adds all gRPC services for clients to a server, except the stream of timestamps. The node serves that stream itself. */
+/** Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately. */
 export function addEtcdServices(
   server: Pick<GrpcServer, 'addService'>,
   node: ConsensusNode,

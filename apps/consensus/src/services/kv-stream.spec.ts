@@ -20,7 +20,7 @@ class StreamBench {
   readonly messages: consensusV1.KvStreamExchangeResponse__Output[] = [];
   readonly metadata = new Map<string, string>();
   readonly context = { aborted: false, metadata: (key: string) => this.metadata.get(key) };
-  /** Whether the client reads responses. Set to false to simulate a client whose response queue is full. */
+  /** Whether the fake client consumes responses. Set it to false to simulate backpressure. */
   reads = true;
   private readonly sent: Buffer[] = [];
   private readonly resume: (() => void)[] = [];
@@ -227,10 +227,7 @@ it('a follower forwards the puts of a message to the leader', async () => {
 const many = (count: number, first = 1): consensusV1.KvRequest[] =>
   Array.from({ length: count }, (_, index) => put(first + index, 'k'));
 
-/**
- * Creates a handler for put requests. Each request waits until the test calls `release`. The function `count` returns the number of waiting
- * requests.
- */
+/** Creates a put handler that blocks until the test calls `release()`. `count()` returns the number of blocked requests. */
 function held(): { readonly kv: Partial<Kv>; readonly release: () => void; readonly count: () => number } {
   const waiting: (() => void)[] = [];
   return {

@@ -7,16 +7,13 @@ import { bytesOf } from './kv-answer-bytes';
 import { asStatus } from './member';
 
 /**
- * Largest number of requests in progress, over all streams of a member. Further requests fail with `too-many-requests`. The timestamp
- * oracle has the same limit.
+ * Limit on a member's in-flight requests across all streams. Further requests fail with `too-many-requests`. The timestamp oracle has the
+ * same limit.
  */
 const INFLIGHT_MAX = 16_384;
-/** Largest number of requests on one stream that are not answered yet. At this limit, the member stops reading the stream. */
+/** Maximum number of outstanding requests per stream. At this limit, the member stops reading the stream. */
 const STREAM_INFLIGHT_MAX = 4_096;
-/**
- * Largest total size of the keys and values in one response message, in bytes. The gRPC clients of some languages accept messages of at
- * most 4 MiB.
- */
+/** Maximum bytes of keys and values per response message. Some gRPC clients reject messages over 4 MiB. */
 const MESSAGE_BYTES_MAX = 1024 * 1024;
 
 type KvHandlers = Required<ServiceHandlers<'etcdserverpb.KV'>>;
@@ -31,8 +28,8 @@ interface Load {
 }
 
 /**
- * Creates the service that handles many requests for keys on one stream.
- * @param kv handlers of the service `KV`, with their access checks
+ * Creates the service that multiplexes key-value requests over one stream.
+ * @param kv `KV` service handlers, including their access checks
  */
 export function kvStreamService(kv: KvHandlers): ServiceHandlers<'synod.consensus.v1.KvStream'> {
   const load: Load = { inProgress: 0 };
@@ -47,8 +44,8 @@ export function kvStreamService(kv: KvHandlers): ServiceHandlers<'synod.consensu
  */
 class KvExchange {
   /**
-   * Number of requests in progress, plus the number of answers that are not sent yet. Invariant `stream-inflight-bounded`: never more than
-   * STREAM_INFLIGHT_MAX.
+   * Number of in-flight requests, including those with an unsent reply. It never exceeds `STREAM_INFLIGHT_MAX` (invariant
+   * `stream-inflight-bounded`).
    */
   private unsent = 0;
   private answered: Response[] = [];
@@ -145,10 +142,7 @@ class KvExchange {
     this.sending = false;
   }
 
-  /**
-   * Dequeues the responses for the next message to the client, up to a total size of `MESSAGE_BYTES_MAX`. A response that exceeds this
-   * limit is returned alone.
-   */
+  /** Dequeues the next batch of responses, up to `MESSAGE_BYTES_MAX` in total. An oversized response forms its own batch. */
   private nextBatch(): Response[] {
     const { answered } = this;
     let count = 0;

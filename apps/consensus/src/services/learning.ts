@@ -8,8 +8,8 @@ import { asStatus, type ServedMember } from './member';
 type AnyHandler = (...args: [...unknown[], CallContext]) => unknown;
 
 /**
- * Client calls that a learner serves: status requests, local reads and snapshots. A learner rejects all other client calls. Source: etcd,
- * v3rpc/interceptor.go.
+ * Methods that clients may call on a learner: status requests, local reads and snapshots. A learner rejects all other client calls.
+ * Source: etcd, v3rpc/interceptor.go.
  */
 const ANSWERED: Readonly<Record<string, (request: unknown) => boolean>> = {
   '/etcdserverpb.KV/Range': (request) => (request as etcdserverpb.RangeRequest__Output).serializable,
@@ -18,8 +18,8 @@ const ANSWERED: Readonly<Record<string, (request: unknown) => boolean>> = {
 };
 
 /**
- * Wraps the handlers of a service so that they reject most client calls while this member is a learner, whose state may be stale. Calls
- * from Synod's own services are still accepted.
+ * Wraps a service's handlers to reject most client calls while this member is a learner. A learner's state may be stale. Calls from Synod's
+ * own services are still accepted.
  */
 export function withLearnerCheck<Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
   name: Name,

@@ -16,9 +16,8 @@ async function enlisted(bench: ClusterBench, queue: LockQueue): Promise<Place> {
 }
 
 /**
- * Counts the calls of `host.range`. After `READS_MAX` calls, every further call throws an error. An endless loop in the tested code
- * therefore ends.
- * @returns a function that returns the current number of calls
+ * Counts calls to `host.range`, and throws after `READS_MAX` calls to break infinite loops.
+ * @returns a getter for the count
  */
 function countReads({ host }: ClusterBench): () => number {
   const range = host.range.bind(host);

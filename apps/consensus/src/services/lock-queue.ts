@@ -13,7 +13,7 @@ import { prefixRangeEnd, spanOf, type Span } from '../state/span';
 
 const POINT = Buffer.alloc(0);
 
-/** Position of a lease in a lock queue. Each position has its own key in the store. */
+/** Position of a waiter in a lock queue. Each position is one key in the store, attached to the waiter's lease. */
 export interface Place {
   readonly key: Buffer;
   readonly createRevision: Revision;
@@ -31,7 +31,8 @@ export class PlaceLost extends Error {
 }
 
 /**
- * Queue of leases that wait for a lock or an election. Each lease has one key in the store. The lease with the oldest key holds the lock.
+ * Queue of clients that wait for a lock or an election. Each client has one key in the store, attached to its lease. The client with the
+ * oldest key holds the lock.
  * Source: etcd's client/v3/concurrency (mutex.go, election.go, key.go), after Burrows, "The Chubby Lock Service" (OSDI 2006), §2.4.
  */
 export class LockQueue {
@@ -43,7 +44,7 @@ export class LockQueue {
     private readonly caller: Caller,
   ) {}
 
-  /** Adds a lease to the end of the queue. If the lease is already in the queue, returns its present position. */
+  /** Enqueues a waiter, identified by its lease, and returns its position. A waiter that is already queued keeps its position. */
   async enlist(lease: LeaseId, value: Buffer): Promise<Place & { readonly present: KeyValue | undefined }> {
     const key = Buffer.concat([this.prefix, Buffer.from(BigInt.asUintN(64, lease).toString(16))]);
     const result = await this.host.txn(
@@ -70,7 +71,7 @@ export class LockQueue {
     // Latest revision at which this member saw the waiter's own key. The watch of this key starts after this revision, because older
     // revisions may already be compacted.
     let seen = place.revision;
-    /** Revision when the queue was last read. */
+    /** Store revision at the last read of the lock queue. */
     let turn = seen;
     for (;;) {
       signal.throwIfAborted();
@@ -109,9 +110,9 @@ export class LockQueue {
   }
 
   /**
-   * Checks that a lease is still in the lock queue.
+   * Checks that a waiter is still in the lock queue.
    * @returns the revision of the store
-   * @throws {PlaceLost} if the lease is missing
+   * @throws {PlaceLost} if the waiter's key is gone
    */
   private async requireOwn(place: Place): Promise<Revision> {
     const own = await this.host.range(rangeRequest(place.key, POINT), false, this.caller);
@@ -120,9 +121,8 @@ export class LockQueue {
   }
 
   /**
-   * Reads the first key of the queue. This key belongs to the holder of the lock.
-   * @returns `entry` contains the first key and its value. If the queue is empty, `entry` is undefined. `revision` is always the revision
-   * of the store at the time of this read
+   * Reads the lock holder's entry at the head of the queue.
+   * @returns the entry (undefined if the queue is empty) and the read revision
    */
   async holder(): Promise<{ readonly entry: KeyValue | undefined; readonly revision: Revision }> {
     const result = await this.host.range(
@@ -133,7 +133,7 @@ export class LockQueue {
     return { entry: result.entries[0], revision: result.revision };
   }
 
-  /** Yields the lock holder's entry: first the current one, then each new one. Entries that are replaced quickly may be skipped. */
+  /** Yields the current lock holder's key-value entry, then each successor's. May miss short-lived holders. */
   async *holders(
     signal: AbortSignal,
   ): AsyncGenerator<{ readonly entry: KeyValue; readonly revision: Revision }, void, undefined> {
@@ -150,7 +150,7 @@ export class LockQueue {
 
   /**
    * Waits for a change to the key at revision `fromRevision` or later. Returns immediately if that revision is already compacted.
-   * @param counts returns true for a change that ends the wait
+   * @param counts predicate that selects the changes to wait for
    */
   private changed(
     key: Buffer,
@@ -161,7 +161,7 @@ export class LockQueue {
     return this.event(spanOf(key, POINT), fromRevision, signal, counts);
   }
 
-  /** Waits for a new entry in this lock queue at `fromRevision` or later. */
+  /** Waits until a client joins this lock queue, watching from `fromRevision`. */
   private enlisted(fromRevision: Revision, signal: AbortSignal): Promise<void> {
     return this.event(spanOf(this.prefix, prefixRangeEnd(this.prefix)), fromRevision, signal, (type) => type === 'put');
   }

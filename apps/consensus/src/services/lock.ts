@@ -5,7 +5,7 @@ import { PlaceLost, LockQueue } from './lock-queue';
 import { callerOf } from './caller-of';
 import type { ServedMember } from './member';
 
-/** Time to live of the lease that the server creates for a caller without a lease. Equals the default of etcd's sessions. */
+/** TTL of the lease that is created automatically if the caller supplies none. It matches etcd's default session TTL. */
 const SESSION_TTL_SECONDS = 60n;
 
 const POINT = Buffer.alloc(0);

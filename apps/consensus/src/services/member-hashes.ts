@@ -10,13 +10,13 @@ import { ServedMember } from './member';
 
 const MAINTENANCE = 'etcdserverpb.Maintenance';
 
-/** Serves `HashKV` on the peer port. Members cannot use the client port for it, because they have no user and no client certificate. */
+/** Serves `HashKV` on the peer port. Members cannot call it on the client port, because they have no client credentials. */
 export function serveHashes(peers: Pick<GrpcServer, 'addService'>, node: ConsensusNode): void {
   const { HashKV } = maintenanceService(new ServedMember(node));
   peers.addService(MAINTENANCE, { HashKV });
 }
 
-/** Returns functions that hash this member's keys, and that call `HashKV` on the peer ports of the other members. */
+/** Returns accessors for each member's key-value hash. The local hash is computed directly, and peers are queried with `HashKV`. */
 export function memberHashes(channels: Pick<GrpcChannels, 'callUnary'>, node: ConsensusNode): MemberHashes {
   const { HashKV } = serviceDefinition(MAINTENANCE);
   return {

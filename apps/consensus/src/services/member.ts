@@ -8,7 +8,7 @@ import { EtcdError } from '../state/errors';
 import type { Revision } from '../state/requests';
 import type { MakeHeader } from './encode';
 
-/** Member of the cluster, as the gRPC services see it. Contains the functions that several services share. */
+/** The gRPC services' view of the local member, with their shared helpers. */
 export class ServedMember {
   readonly clusterNumber: bigint;
   readonly number: bigint;
@@ -37,7 +37,7 @@ export class ServedMember {
     return memberNumber(this.node.cluster.clusterId, replicaId);
   }
 
-  /** Finds a member by the number that clients use as its id. Returns undefined if no member has this number. */
+  /** Returns the member with the given etcd member id, or undefined if there is none. */
   find(number: string): GroupMember | undefined {
     return this.node.members.find((each) => this.numberOf(each) === BigInt(number));
   }
@@ -49,10 +49,7 @@ export class ServedMember {
   readonly header = (revision: Revision = this.host.revision): etcdserverpb.ResponseHeader =>
     this.headersOfThisTurn()(revision);
 
-  /**
-   * Returns a function that creates response headers with the current election term. The term may change later, so use the function only in
-   * this event-loop turn.
-   */
+  /** Returns a response header factory. The factory caches the election term, so it is valid only in this event-loop turn. */
   headersOfThisTurn(): MakeHeader {
     const { clusterId, memberId } = this.signature;
     const raftTerm = this.host.group.status().promised.round;
@@ -61,7 +58,7 @@ export class ServedMember {
 
   /** Handles a call. If `work` throws an error, converts the error to a gRPC status with etcd's text. */
   answer<T>(context: CallContext, work: () => Promise<T> | T): Promise<T>;
-  /** Handles a call, and encodes the result of `work` with `encode`. */
+  /** Runs the handler `work` and encodes its result. Converts etcd errors to gRPC statuses. */
   answer<R, T>(context: CallContext, work: () => Promise<R> | R, encode: (result: R) => T): Promise<T>;
   answer<R>(context: CallContext, work: () => Promise<R> | R, encode?: (result: R) => unknown): Promise<unknown> {
     // Thousands of calls may wait here. With `then`, each needs less memory than in an async function.
@@ -79,7 +76,7 @@ function rejectAsStatus(error: unknown): Promise<never> {
   return Promise.reject(reason);
 }
 
-/** Reports whether the client wants the call to fail while the cluster has no leader. */
+/** Reports whether the client set etcd's require-leader option. Such a call fails if the cluster has no leader. */
 export function wantsLeader(context: CallContext): boolean {
   return context.metadata('hasleader') === 'true';
 }

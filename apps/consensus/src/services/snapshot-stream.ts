@@ -5,7 +5,7 @@ import type { StateSnapshot } from '../snapshot/state-snapshot';
 import { ETCD_API_VERSION } from './api-version';
 import { asStatus, type ServedMember } from './member';
 
-/** Largest number of snapshot bytes in one message of the stream. etcd sends 32 KiB. */
+/** Maximum size of a snapshot chunk, in bytes. etcd uses 32 KiB. */
 const PIECE_BYTES = 64 * 1024;
 
 /**

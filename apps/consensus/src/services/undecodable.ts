@@ -1,8 +1,8 @@
 import { status, StatusError, type Undecodable } from '@synod/rpc';
 
 /**
- * Creates the error that etcd returns for an undecodable message: status INTERNAL with grpc-go's error text, which differs between
- * streaming and unary calls.
+ * Creates etcd's error for an undecodable message: status INTERNAL with the text of grpc-go. The text differs between streaming and unary
+ * calls.
  */
 export const undecodable: Undecodable = (cause, { stream }) => {
   const what = stream ? 'failed to unmarshal the received message' : 'error unmarshalling request:';

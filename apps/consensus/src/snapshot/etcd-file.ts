@@ -9,7 +9,7 @@ import { BUCKETS, decodePlace } from './etcd-records';
 import { DIGEST_BYTES } from './snapshot-file';
 import type { RestoreStep, SnapshotSource, SnapshotStatus } from './snapshot-source';
 
-/** Number of bytes to which a database's size is aligned. An unaligned snapshot file size indicates a trailing checksum. */
+/** Block size used to detect a snapshot's trailing checksum. A database without the checksum is always a multiple of this size. */
 const ALIGNMENT = 512;
 const READ_BYTES = 1 << 20;
 
@@ -21,7 +21,7 @@ const READ_BYTES = 1 << 20;
  */
 export type DigestCheck = 'required' | 'if-present' | 'skipped';
 
-/** Snapshot that etcd or Synod saved, or a copy of etcd's database; see `snapshotFile`. */
+/** File in etcd's database format: an etcd or Synod snapshot, or a raw database copy. See `snapshotFile`. */
 export class EtcdFile implements SnapshotSource {
   private constructor(
     private readonly path: string,

@@ -36,10 +36,10 @@ const ROLE = messageCodec('authpb.Role');
 
 const PLACE_BYTES = 17;
 const SEPARATOR = '_'.charCodeAt(0);
-/** Last byte of the record's key if the change is a deletion. */
+/** Byte that marks a change record as a deletion. It is appended to the record's key. */
 const DELETION = 't'.charCodeAt(0);
 
-/** One change of a key, as etcd stores it. `Version.previous` is missing, because etcd does not store it. */
+/** Key version in etcd's storage format, which has no link to the previous version. */
 export type StoredVersion = Omit<Version, 'previous'>;
 
 export function encodePlace({ revision, sub }: VersionPlace, isDeletion = false): Buffer {
@@ -89,8 +89,8 @@ export function decodeVersion({ key: place, value: message }: Entry): StoredVers
 }
 
 /**
- * Returns a dummy record that advances etcd's revision to `revision`. etcd derives its current revision from its last record. The dummy is
- * a deletion of the empty key, which never exists, so no data changes.
+ * Returns a dummy record that advances etcd to `revision`, because etcd takes its revision from the last record. The record is harmless: it
+ * deletes the empty key, which never exists.
  */
 export function revisionMark(revision: Revision): Entry {
   return encodeVersion({

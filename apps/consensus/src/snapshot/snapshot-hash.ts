@@ -50,7 +50,7 @@ function addVersion({ meta, keySpace, reader }: StateSnapshot, hash: SetHash, ve
   if (isKept(version, compacted)) hash.add(hashVersion(version));
 }
 
-/** Reports whether compaction keeps the latest version of a key. */
+/** Reports whether a key's latest version survives compaction. Only tombstones older than the compaction revision are dropped. */
 function isKept({ place, version }: Version, compacted: Revision): boolean {
   return version > 0n || place.revision >= compacted;
 }

@@ -17,7 +17,7 @@ const jobSchema = z.discriminatedUnion('kind', [
   }),
 ]);
 
-/** Runs one job of the command `synod snapshot`. Takes the job as JSON and prints the result as JSON. */
+/** Runs one operation for `synod snapshot`. Input and output are JSON. */
 async function main(text: string | undefined): Promise<void> {
   const job = jobSchema.parse(JSON.parse(text ?? ''));
   const outcome = await run(job);

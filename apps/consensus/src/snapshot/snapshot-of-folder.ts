@@ -15,12 +15,9 @@ import { StateSnapshot } from './state-snapshot';
 export interface FolderSnapshotOptions {
   /** Data folder of a stopped member. */
   readonly folder: string;
-  /**
-   * Path of the snapshot file to write. The caller must first create it as an empty file. Its folder also holds a temporary copy of the
-   * store while the snapshot is written.
-   */
+  /** Output path of the snapshot; must be an existing empty file. Its folder also holds a temporary copy of the store. */
   readonly file: string;
-  /** Whether to leave out log entries that are not in the store yet. */
+  /** Whether to build the snapshot from the store alone, without replaying the log. */
   readonly withoutLog: boolean;
 }
 
@@ -30,17 +27,17 @@ export interface FolderSnapshot {
   /** Last log instance that the snapshot contains. */
   readonly instance: number;
   /**
-   * Ballot round of the last known leader. To restore a cluster, use the snapshot with the highest `round`. If two are equal, use the
-   * higher `instance`.
+   * Ballot round of the last known leader. When restoring a cluster, choose the snapshot with the highest `round`, breaking ties by highest
+   * `instance`.
    */
   readonly round: number;
   /** Number of log entries that were replayed on top of the store to build the snapshot. */
   readonly fromLog: number;
   /** Number of log entries in the snapshot that are not known to be chosen. */
   readonly unconfirmed: number;
-  /** Whether the cluster had removed this member before the member stopped. */
+  /** Whether this member was removed from the cluster before it stopped. */
   readonly removed: boolean;
-  /** Corruption that the member detected while it ran, or undefined. An undefined value does not prove that the state is correct. */
+  /** Corruption that the member detected while running, if any. Undetected corruption is still possible. */
   readonly harm?: string;
   readonly sizeBytes: number;
 }
@@ -48,8 +45,7 @@ export interface FolderSnapshot {
 const STORE_FILE = 'data.mdb';
 
 /**
- * Writes a snapshot file with the state of a stopped member. The function reads this state from the member's data folder. Use this function
- * after a cluster has lost the majority of its members.
+ * Writes a snapshot file from the data folder of a stopped member. Use this function after a cluster has lost the majority of its members.
  *
  * Invariant `survivor-holds-what-it-applied`: the snapshot contains every change that the member had applied, unless `withoutLog` is true.
  * @throws {SynodError} `failed-precondition` if the folder cannot be used; `corrupt` if data in the folder is damaged or missing
@@ -113,8 +109,8 @@ async function copyStore(from: string, to: string): Promise<void> {
 }
 
 /**
- * Reads the state of the consensus group, and the log entries that are not in the store yet.
- * @param disk disk with the log; undefined to leave out the log
+ * Reads the consensus group's stored state and its unapplied log entries.
+ * @param disk disk that holds the log; undefined to skip the log
  */
 async function readGroup(store: Store, disk: Disk | undefined): Promise<OfflineGroup> {
   const log = disk && { disk, folder: WAL_FOLDER };

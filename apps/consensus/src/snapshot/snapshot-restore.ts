@@ -16,18 +16,18 @@ import type { SnapshotSource } from './snapshot-source';
 
 export interface RestoreOptions {
   readonly file: string;
-  /** Folder to create. It will contain one data folder for each member. It must not exist yet. */
+  /** Output folder, which must not exist yet. It receives one data folder per member. */
   readonly folder: string;
   /** Node ids of the new cluster. */
   readonly members: readonly NodeId[];
-  /** Number added to the snapshot's revision. The sum should be higher than every revision that clients of the old cluster have seen. */
+  /** Amount added to the snapshot's revision on restore. The result should exceed every revision that clients saw in the old cluster. */
   readonly bumpRevision: bigint;
   /**
    * Whether to mark all revisions of the old cluster as compacted. A client that resumes a watch from the old cluster then gets an error,
    * instead of silently missing changes.
    */
   readonly markCompacted: boolean;
-  /** Whether to accept a file without its SHA-256 digest, or with a wrong one. A copy of etcd's database has no digest. */
+  /** Whether to accept a snapshot file with a missing or wrong SHA-256 digest. A database file copied directly from etcd has no digest. */
   readonly skipHashCheck?: boolean;
 }
 
@@ -39,7 +39,7 @@ export interface Restored {
 }
 
 const STORE_FILE = 'data.mdb';
-/** Applied log index that a restored store starts with. Must not be 0, because 0 marks an empty store. */
+/** Initial applied index of a restored store. It is nonzero because 0 marks an empty store. */
 const RESTORED_THROUGH = 1;
 
 /**
@@ -119,8 +119,8 @@ async function load(
 }
 
 /**
- * Raises the restored revision by `bumpRevision`. If `markCompacted` is set, marks all earlier revisions as compacted. Removes all alarms,
- * because they belong to members of the old cluster.
+ * Adjusts the restored metadata: adds `bumpRevision` to the revision and clears the old cluster's alarms. With `markCompacted`, also marks
+ * all earlier revisions as compacted.
  * @returns the new revision
  */
 function adaptMeta(store: Store, bumpRevision: bigint, markCompacted: boolean): bigint {

@@ -4,7 +4,7 @@ import { EtcdError } from '../state/errors';
 import type { KeySpace } from '../state/key-space';
 import { StateSnapshot } from './state-snapshot';
 
-/** Largest number of snapshots that are open at the same time. While a snapshot is open, the store cannot reuse old pages and its file grows. */
+/** Maximum number of open snapshots. An open snapshot prevents page reuse, so the store file grows. */
 const VIEWS_MAX = 4;
 
 /** Opens snapshots of this member's state. A snapshot stays consistent even if reading it takes many event-loop turns. */

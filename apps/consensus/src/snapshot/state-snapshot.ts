@@ -2,7 +2,7 @@ import type { Entry, StoreSnapshot } from '@synod/runtime';
 import type { AuthSpace } from '../state/auth/auth-space';
 import type { KeySpace, Lease, Meta, Version } from '../state/key-space';
 
-/** Largest number of entries in a page. A page is read in one turn of the event loop, so it must take only a few milliseconds. */
+/** Maximum number of entries in a page. The limit is low, because reading a page blocks the event loop. */
 const PAGE_ENTRIES = 500;
 const PAGE_BYTES = 256 * 1024;
 

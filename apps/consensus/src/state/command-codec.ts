@@ -25,7 +25,7 @@ import type {
   TxnRequest,
 } from './requests';
 
-/** Byte that identifies each kind of command in the log. Never change or reuse a byte, because old logs must stay readable. */
+/** Type byte of each command kind in the log. Never change or reuse a value, because old logs must stay readable. */
 const KIND = {
   put: 1,
   'delete-range': 2,
@@ -43,9 +43,9 @@ const KIND = {
   ...AUTH_KIND,
 } as const satisfies Record<Command['kind'] | OperationRequest['kind'], number>;
 
-/** Type byte of a `lease-grant` command whose lease is for Synod's internal keys. */
+/** Type byte of the command that grants a lease for Synod's internal keys. */
 const CLUSTER_LEASE_GRANT = 44;
-/** Marker byte at the start of a log entry, which indicates that the entry includes the caller's identity. */
+/** Prefix byte that marks a log entry as carrying the caller's identity. */
 const AUTHORIZED = 64;
 
 // Values of the following fields. The position in each list is the number in the log.

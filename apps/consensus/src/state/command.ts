@@ -25,8 +25,8 @@ export type Command =
   /** Saves the remaining time of leases. After an election, the new leader counts down from these values. */
   | { readonly kind: 'lease-checkpoint'; readonly leases: readonly LeaseRemaining[] }
   /**
-   * Hashes up to `entries` records of the state, beginning at the key `start`. All members do this at the same log position, so their
-   * hashes must be equal.
+   * Command that hashes part of the state: up to `entries` records from key `start`. All members apply it at the same log position, so
+   * their hashes must match.
    */
   | { readonly kind: 'check-state'; readonly start: Buffer; readonly entries: number }
   /** Moves Synod's internal keys to a separate key space. The leader may propose this command only when all members support it. */

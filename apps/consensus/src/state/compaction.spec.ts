@@ -66,7 +66,7 @@ describe('a compaction', () => {
   });
 });
 
-/** Simple model of the store for comparison. It keeps a copy of every state. */
+/** Reference model of the store. Keeps a full copy of the state at every revision. */
 class Model {
   readonly states: ReadonlyMap<string, string>[] = [new Map(), new Map()];
   compacted = -1n;

@@ -18,9 +18,9 @@ export function compact(keySpace: KeySpace, transaction: StoreTransaction, revis
 }
 
 /**
- * Continues a compaction: removes versions of keys that clients can no longer read. Deletions at the compacted revision stay, because a
- * watch can still start there.
- * @param limit largest number of changes to check
+ * Runs one compaction step, which removes obsolete key versions. Keeps tombstones at the compaction revision, because a watch can still
+ * start there.
+ * @param limit maximum number of versions to examine
  */
 export function compactStep(keySpace: KeySpace, transaction: StoreTransaction, limit: number): ApplyResult {
   const meta = keySpace.meta(transaction);

@@ -22,7 +22,7 @@ export interface Latest {
   readonly lease: LeaseId;
 }
 
-/** Record of one change of a key. For a deletion, `version` is 0. */
+/** One version of a key. A tombstone has `version` 0. */
 export interface Version {
   readonly place: VersionPlace;
   readonly key: Buffer;
@@ -46,9 +46,9 @@ export interface Meta {
   readonly revision: Revision;
   /** Lowest revision that clients can read; −1 before the first compaction. */
   readonly compacted: Revision;
-  /** Position of the current compaction in the history. Older changes are already processed. */
+  /** Compaction cursor. The history before this position has been processed. */
   readonly removedBefore: VersionPlace;
-  /** Raised alarms, oldest first. For each member, the list contains each alarm type at most once. */
+  /** Active alarms, oldest first. There is at most one per member and alarm type. */
   readonly alarms: readonly Alarm[];
   /** Whether Synod's internal keys are stored separately from client keys; see `KeySpaces`. */
   readonly separated: boolean;
@@ -63,9 +63,8 @@ const NEW_STORE: Meta = {
 };
 const NO_ALARMS: readonly Alarm[] = [];
 /**
- * Sentinel in the `Meta` record, which marks that Synod's internal keys have their own key space. It is written where older releases expect
- * the alarm count, followed by `SEPARATED_ALARM`. An older release therefore sees an unknown alarm type, stops, and tells the operator to
- * run the newer release.
+ * Sentinel alarm count in the `Meta` record. It indicates that Synod's internal keys have their own key space. The sentinel is followed by
+ * `SEPARATED_ALARM`, a deliberately invalid alarm. That alarm makes older releases stop and ask for an upgrade.
  */
 const SEPARATED = 1_000;
 const SEPARATED_ALARM = Buffer.alloc(9, 0xff);
@@ -99,8 +98,8 @@ export class KeySpace {
   /** Cached `Meta` record. Valid only for the store reader that loaded it. */
   private known: { readonly reader: StoreReader; readonly meta: Meta } | undefined;
   /**
-   * Whether counters such as the revision are newer in memory than in the store. Invariant `counters-are-written`: a transaction stores its
-   * counters before it ends.
+   * Whether the cached counters, such as the revision, have unsaved changes. Invariant `counters-are-written`: every transaction saves them
+   * before it ends.
    */
   private unwritten = false;
 
@@ -108,7 +107,7 @@ export class KeySpace {
     this.moveTo(prefix);
   }
 
-  /** Returns a copy of this key space that keeps the current key prefix. */
+  /** Returns a copy of this key space that is unaffected by later changes to the original's key prefix. */
   copy(): KeySpace {
     return new KeySpace(this.prefix);
   }
@@ -232,7 +231,7 @@ export class KeySpace {
     transaction.remove(this.at(ATTACHED, int64(id), key));
   }
 
-  /** Yields the stored records from the key `start` on. Their keys are returned without `prefix`. */
+  /** Yields the stored records starting at key `start`, with `prefix` stripped from their keys. */
   *records(reader: Pick<StoreReader, 'range'>, start: Buffer): Generator<Entry> {
     const end = prefixEnd(this.prefix) ?? ALL_KEYS_END;
     for (const { key, value } of reader.range({ start: this.at(start), end })) {
@@ -258,7 +257,7 @@ export function moveLease(from: KeySpace, to: KeySpace, transaction: StoreTransa
   if (from.attachedKeys(transaction, id).length === 0) from.removeLease(transaction, id);
 }
 
-/** Extracts the client's key from a raw record. Returns undefined if the record does not contain a client's key. */
+/** Returns the client key in a raw record, or undefined if the record has none. */
 export function keyOfRecord({ key, value }: Entry): Buffer | undefined {
   switch (key[0]) {
     case LATEST[0]:
@@ -281,9 +280,9 @@ export interface RecordCounts {
 }
 
 /**
- * Counts the keys, versions and leases in a page of raw records.
- * @param before total numbers for all earlier pages
- * @returns total numbers, including this page
+ * Adds the keys, versions and leases in one page of raw records to the running totals.
+ * @param before totals so far
+ * @returns updated totals
  */
 export function countRecords(records: readonly Entry[], before: RecordCounts): RecordCounts {
   let { keys, versions, leases } = before;

@@ -81,7 +81,7 @@ describe('the key space of clients', () => {
 });
 
 describe('the separation of the key spaces', () => {
-  /** Returns the state of a cluster of an older release: a service and a client share one key space. */
+  /** Builds a state in the layout of an older release. In that layout, Synod's internal keys and the clients' keys share one key space. */
   function shared(): StateBench {
     const bench = new StateBench();
     grant(bench, 7n);

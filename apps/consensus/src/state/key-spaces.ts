@@ -37,12 +37,12 @@ export class KeySpaces {
     return usesReservedOnly(request) && this.areSeparate(reader) ? this.cluster : this.clients;
   }
 
-  /** Returns the key space that contains the keys of a range. */
+  /** Returns the key space (client or internal) to which a range belongs. */
   covering(reader: StoreReader, span: Span): KeySpace {
     return isReserved(span) && this.areSeparate(reader) ? this.cluster : this.clients;
   }
 
-  /** Returns the key spaces (client, internal, or both) that contain the given lease. A lease is in both if it has attached keys in both. */
+  /** Returns the key spaces that contain a lease: client, internal, or both. One lease can have keys attached in both spaces. */
   withLease(reader: StoreReader, id: LeaseId): KeySpace[] {
     return [this.clients, this.cluster].filter((each) => each.lease(reader, id) !== undefined);
   }

@@ -25,10 +25,7 @@ export function grantLease(
   return { kind: 'lease-granted', revision, id, ttlSeconds: granted };
 }
 
-/**
- * Applies the command `lease-revoke`. This command ends a lease, and deletes all keys that are attached to the lease. All these deletions
- * have the same revision. The leader proposes the command when a lease expires.
- */
+/** Revokes a lease and deletes its attached keys in a single revision. Lease expiry uses the same command. */
 export function revokeLease(writer: RevisionWriter, id: LeaseId): ApplyResult {
   const { keySpace, transaction } = writer;
   if (keySpace.lease(transaction, id) === undefined) {

@@ -4,14 +4,14 @@ import type { PutResult } from './results';
 import type { RevisionWriter } from './revision-writer';
 
 /**
- * Returns `lease-not-found` if the request contains a lease that does not exist. Returns `key-not-found` if `ignoreValue` or `ignoreLease`
- * is true, but the key does not exist. Otherwise returns undefined.
+ * Validates a put and returns the error, if any: `lease-not-found` for an unknown lease, or `key-not-found` for `ignoreValue` or
+ * `ignoreLease` on a missing key.
  */
 export function refusePut(writer: RevisionWriter, request: PutRequest): EtcdErrorName | undefined {
   return refuseLease(writer, request) ?? refuseIgnore(writer, request);
 }
 
-/** Checks a put in a transaction. As in etcd, the key is checked before the lease. */
+/** Validates a put inside a transaction. As in etcd, a missing key is reported before a missing lease. */
 export function refusePutInTxn(writer: RevisionWriter, request: PutRequest): EtcdErrorName | undefined {
   return refuseIgnore(writer, request) ?? refuseLease(writer, request);
 }

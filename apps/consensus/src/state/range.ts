@@ -62,7 +62,7 @@ function candidates(keySpace: KeySpace, reader: StoreReader, span: Span): Iterab
   return latest === undefined ? [] : [{ key: span.start, latest }];
 }
 
-/** Returns the version that a key had at `revision`. Starts at the newest version and goes back through the earlier ones. */
+/** Returns a key's version as of `revision`, by walking back from the newest version. */
 function latestAt(keySpace: KeySpace, reader: StoreReader, newest: Latest, revision: Revision): Latest | undefined {
   let candidate: Latest = newest;
   while (candidate.place.revision > revision) {

@@ -1,6 +1,6 @@
 /**
- * Number that grows by one with each request that changes the store. All changes of one request have the same revision. An empty store has
- * revision 1, so the first change has revision 2.
+ * Store-wide counter, incremented once per request that changes the store. An empty store is at revision 1, so the first change gets
+ * revision 2.
  */
 export type Revision = bigint;
 
@@ -55,10 +55,7 @@ export interface DeleteRangeRequest {
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
   readonly previous: boolean;
-  /**
-   * Whether the deletion skips Synod's internal keys. Set only on commands in the log. Relevant only while internal keys and client keys
-   * share a key space.
-   */
+  /** Whether the deletion skips Synod's internal keys. Set only in log entries, and irrelevant once internal keys have their own key space. */
   readonly spareReserved?: boolean;
 }
 

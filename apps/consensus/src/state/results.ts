@@ -29,10 +29,7 @@ export interface TxnResult {
   readonly kind: 'txn';
   readonly revision: Revision;
   readonly succeeded: boolean;
-  /**
-   * Results of the operations that ran, in order. If `succeeded` is true, the operations in `success` ran. Otherwise the operations in
-   * `failure` ran.
-   */
+  /** Results of the executed branch (`success` or `failure`), one per operation, in order. */
   readonly responses: readonly OperationResult[];
 }
 
@@ -53,18 +50,18 @@ export type ApplyResult =
     }
   | { readonly kind: 'lease-revoked'; readonly revision: Revision }
   | { readonly kind: 'lease-checkpointed'; readonly revision: Revision }
-  /** Alarms that were raised or cleared. The list is empty if an alarm could not be cleared. */
+  /** Result of an alarm command: the alarms raised or cleared. Empty if clearing failed. */
   | { readonly kind: 'alarms'; readonly revision: Revision; readonly alarms: readonly Alarm[] }
-  /** The command `check-state` has hashed a part of the state. `next` is the first key after this part. */
+  /** Result of the `check-state` command, which hashes one key range of the state. `next` is the first key after this range. */
   | { readonly kind: 'state-checked'; readonly revision: Revision; readonly next: Buffer | undefined }
-  /** Result of the `separate` command: Synod's internal keys now have their own key space. */
+  /** Result of moving Synod's internal keys into their own key space. */
   | { readonly kind: 'separated'; readonly revision: Revision }
   /** The command has changed users or roles. */
   | { readonly kind: 'auth-changed'; readonly revision: Revision }
   /** The command was rejected. It changed nothing. */
   | { readonly kind: 'refused'; readonly revision: Revision; readonly error: EtcdErrorName };
 
-/** One change of a key, as a watch reports it. */
+/** Watch event for a put or delete of one key. */
 export interface ChangeEvent {
   readonly type: 'put' | 'delete';
   readonly entry: KeyValue;
@@ -78,7 +75,7 @@ export interface Change {
   readonly events: readonly ChangeEvent[];
 }
 
-/** Location of a stored version: its revision, and its position among the changes with this revision. */
+/** Position of a key version in the history: a revision and an index within that revision. */
 export interface VersionPlace {
   readonly revision: Revision;
   readonly sub: number;

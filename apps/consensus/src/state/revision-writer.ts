@@ -20,8 +20,8 @@ export class RevisionWriter {
     readonly keySpace: KeySpace,
     readonly transaction: StoreTransaction,
     /**
-     * Key space that this writer does not write keys to; see `KeySpaces`. A lease stored there moves to the writer's key space when a
-     * request attaches a key to it.
+     * Counterpart of this writer's key space (client or internal); see `KeySpaces`. Attaching a key to one of its leases moves that lease
+     * into the writer's space.
      */
     private readonly other: KeySpace,
   ) {
@@ -38,7 +38,7 @@ export class RevisionWriter {
     return this.events.length > 0 ? this.next : this.before.revision;
   }
 
-  /** Reports whether a key can be attached to a lease. */
+  /** Reports whether a lease exists in either key space. */
   hasLease(id: LeaseId): boolean {
     const { keySpace, other, transaction } = this;
     return (keySpace.lease(transaction, id) ?? other.lease(transaction, id)) !== undefined;
@@ -82,8 +82,8 @@ export class RevisionWriter {
   }
 
   /**
-   * Completes the command.
-   * @returns the changes of keys, or undefined if there are none
+   * Finalizes the command's revision.
+   * @returns the key changes, or undefined if nothing changed
    */
   finish(): Change | undefined {
     if (this.events.length === 0) return undefined;

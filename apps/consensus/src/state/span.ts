@@ -1,6 +1,6 @@
 import { prefixEnd, successor } from '@synod/runtime';
 
-/** Range of keys from `start` up to, but not including, `end`. If `end` is undefined, the range includes all keys from `start` on. */
+/** Key range `[start, end)`. An undefined `end` means no upper bound. */
 export interface Span {
   readonly start: Buffer;
   readonly end: Buffer | undefined;
@@ -21,7 +21,7 @@ export function spanOf(key: Buffer, rangeEnd: Buffer): Span {
   return { start: key, end: rangeEnd };
 }
 
-/** Returns the `range_end` of a request for all keys with a prefix. The `key` of this request is the prefix itself. */
+/** Returns the `range_end` for a prefix query. The query must use the prefix itself as its `key`. */
 export function prefixRangeEnd(prefix: Buffer): Buffer {
   return prefixEnd(prefix) ?? FROM_KEY;
 }
@@ -30,7 +30,7 @@ export function spanIncludes(span: Span, key: Buffer): boolean {
   return compare(key, span.start) >= 0 && (span.end === undefined || compare(key, span.end) < 0);
 }
 
-/** Compares two keys by their bytes. Calls the slower native function `Buffer.compare` only if the first bytes are equal. */
+/** Compares two keys bytewise. A fast path on the first byte often avoids the native `Buffer.compare` call. */
 function compare(a: Buffer, b: Buffer): number {
   return (a[0] ?? -1) - (b[0] ?? -1) || Buffer.compare(a, b);
 }

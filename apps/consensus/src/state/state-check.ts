@@ -2,7 +2,7 @@ import type { StoreTransaction } from '@synod/runtime';
 import type { KeySpace } from './key-space';
 import { hashRecord, SetHash } from './state-hash';
 
-/** Number of bytes after which one call of `checkState` stops. */
+/** Byte budget for one `checkState` call. */
 const STEP_BYTES_MAX = 128 * 1024;
 
 export interface CheckedStretch {

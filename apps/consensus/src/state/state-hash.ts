@@ -2,7 +2,7 @@ import { crc32 } from '@synod/runtime';
 
 const GOLDEN = 0x9e3779b9;
 
-/** 64-bit hash of a set of records. The order of the records does not matter, and records can be removed from the hash. */
+/** Order-independent 64-bit hash of a set of records. Supports adding and removing records incrementally. */
 export class SetHash {
   private high = 0;
   private low = 0;

@@ -23,9 +23,9 @@ import { choosePath, refusePath, runPath } from './txn';
 export interface Applied {
   /** Changes of clients' keys, grouped by revision. The revisions are consecutive. */
   readonly changes: readonly Change[];
-  /** Changes to Synod's internal keys, if those keys are stored in a separate key space. */
+  /** Changes to Synod's internal key space. Empty while internal keys still share the client key space. */
   readonly clusterChanges: readonly Change[];
-  /** Whether the `separate` command has moved Synod's internal keys out of the client key space. */
+  /** Whether Synod's internal keys have their own key space. The `separate` command migrates them out of the client key space. */
   readonly separated: boolean;
   /** Leases that were granted or revoked, in log order. */
   readonly leases: readonly LeaseChange[];
@@ -36,7 +36,7 @@ export interface Applied {
   readonly authChanged: boolean;
 }
 
-/** Hash of a part of this member's state, and the log position at which it was computed. */
+/** Partial hash of this member's state at a given log position. */
 export interface StateCheck {
   readonly position: Position;
   readonly hash: bigint;
@@ -64,9 +64,9 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
 
   /**
    * Creates the state machine of one group.
-   * @param prefix prefix of all keys that the group has in the node's store
-   * @param applied function that is called after each store transaction, before clients receive the results
-   * @param loaded function that is called when the replica starts, and again after a snapshot has replaced the state
+   * @param prefix the group's key prefix in the node's store
+   * @param applied callback run after each store transaction, before clients receive the results
+   * @param loaded callback run at startup and after each snapshot install
    */
   constructor(
     prefix: Buffer,
@@ -88,7 +88,7 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
     return this.refuse(transaction, authority, command) ?? this.run(transaction, command, position);
   }
 
-  /** Saves the store's counters at the end of each store transaction, not after each command. */
+  /** Saves the store's counters. Runs once per store transaction instead of once per command. */
   finish(transaction: StoreTransaction): void {
     this.keySpaces.writeMeta(transaction);
   }

@@ -17,7 +17,7 @@ import type { OperationResult, TxnResult } from './results';
 import type { RevisionWriter } from './revision-writer';
 import { spanOf } from './span';
 
-/** Operations that a transaction will run. Its conditions have already been checked. */
+/** Branch of a transaction that its conditions selected, with the operations to run. */
 export interface TxnPath {
   readonly kind: 'path';
   readonly succeeded: boolean;
@@ -46,7 +46,7 @@ export function refusePath(writer: RevisionWriter, path: TxnPath): EtcdErrorName
   );
 }
 
-/** Runs the chosen operations of a transaction in order. Each operation sees the effects of the earlier ones. */
+/** Runs the operations in the selected branch of a transaction, in order. Each operation sees the effects of the earlier ones. */
 export function runPath(writer: RevisionWriter, path: TxnPath): TxnResult {
   const responses = path.steps.map((step): OperationResult => {
     switch (step.kind) {
@@ -112,8 +112,8 @@ function entryHolds(compare: CompareRequest, entry: KeyValue): boolean {
 }
 
 /**
- * Compares a field of the entry with the operand.
- * @returns a negative number if the field is lower, zero if both are equal, a positive number if the field is higher
+ * Compares one field of a key-value pair with a condition's operand.
+ * @returns negative, zero or positive if the field is less, equal or greater
  */
 function orderOf({ target, operand }: CompareRequest, entry: KeyValue): number {
   if (typeof operand !== 'bigint') return target === 'value' ? Buffer.compare(entry.value, operand) : 0;

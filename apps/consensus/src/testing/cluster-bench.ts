@@ -118,10 +118,10 @@ export interface TestMember {
 export class ClusterBench {
   readonly time = new ManualTime();
   readonly members = new Map<NodeId, TestMember>();
-  /** Whether to drop the answer to the next request that a member forwards to the leader. The leader still executes the request. */
+  /** Whether to drop the leader's reply to the next forwarded request. The leader still executes the request. */
   loseNextForwardedAnswer = false;
   readonly leaderships: string[] = [];
-  /** Whether to simulate a member on an older release, which does not support the `separate` command. */
+  /** Whether to simulate a member whose release predates the separate key space for internal keys. */
   hasOlderMember = false;
   private readonly log = new SharedLog();
   private seed = 0;
@@ -146,10 +146,7 @@ export class ClusterBench {
     return this.member('n1').host;
   }
 
-  /**
-   * Changes the leader of the cluster.
-   * @param name name of the new leader. If `name` is undefined, the cluster has no leader after this call
-   */
+  /** Makes the named member the leader. Pass undefined to leave the cluster without a leader. */
   async lead(name: NodeId | undefined): Promise<void> {
     const before = this.log.leader;
     this.log.leader = name;

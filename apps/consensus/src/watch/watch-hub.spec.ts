@@ -10,10 +10,7 @@ function lineOf(revision: bigint, events: readonly Pick<WatchedEvent, 'type' | '
   return `${revision}: ${events.map(({ type, entry }) => `${type} ${entry.key.toString()}`).join(', ')}`;
 }
 
-/**
- * Simulated client that records all events of a watch. The parameter `room` is the number of deliveries that the client receives before it
- * pauses. The pause ends when the test calls `resume`.
- */
+/** Fake watch client that records every event. It pauses after a set number of deliveries until the test calls `resume`. */
 class Client {
   readonly lines: string[] = [];
   readonly events: WatchedEvent[] = [];

@@ -27,14 +27,13 @@ export interface WatchedEvent {
 /** Receiver of a watch's events. Its methods are called only after `WatchHub.watch` has returned. */
 export interface WatchSink {
   /**
-   * Receives the next events, up to and including those of `revision`. Receives one revision at a time, or several if the watch is behind.
-   * The events of one revision always arrive together.
-   * @returns false if the receiver has no room for more events; the hub then waits for a call of `resume`
+   * Receives the next events, up to and including `revision`. A call covers one whole revision, or several if the watch is behind.
+   * @returns false if the receiver is full; delivery then pauses until `resume` is called
    */
   deliver(events: readonly WatchedEvent[], revision: Revision): boolean;
   /** Cancels the watch, because the events it needs next have been compacted. */
   compacted(revision: Revision): void;
-  /** Called when a watch that was behind has received all missed events. */
+  /** Called when a lagging watch has caught up. */
   caughtUp?(): void;
 }
 
@@ -50,9 +49,9 @@ export interface Watch {
   cancel(): void;
 }
 
-/** Number of past events that a lagging watch reads in one step. etcd uses the same number as its limit of revisions per response. */
+/** Batch size for a watch that is catching up, in events. The number matches etcd's limit on revisions per response. */
 const CATCH_UP_EVENTS = 1_000;
-/** Limit on the key and value bytes in one catch-up batch for a lagging watch. The client must hold a whole batch in memory. */
+/** Size limit for a lagging watch's catch-up batch, in bytes of keys and values. The client must hold a whole batch in memory. */
 const CATCH_UP_BYTES = 256 * 1024;
 
 interface Watcher {
@@ -63,7 +62,7 @@ interface Watcher {
    * Invariant `watch-loses-nothing`: the watch receives every event that matches its request.
    */
   next: Revision;
-  /** Whether the watch receives events as soon as they are applied. If false, the watch is behind and reads the history in the store. */
+  /** Whether the watch is up to date and receives events live. If false, it is catching up from the stored history. */
   live: boolean;
   /** Whether the receiver has room for more events. */
   ready: boolean;
@@ -97,7 +96,7 @@ export class WatchHub implements BackgroundTask {
     return this.watchers.size;
   }
 
-  /** Number of watches that have not received all events yet. */
+  /** Number of watches that are still catching up. */
   get behindCount(): number {
     return [...this.watchers].filter(({ live }) => !live).length;
   }
@@ -126,7 +125,7 @@ export class WatchHub implements BackgroundTask {
     };
   }
 
-  /** Delivers the changes of a store transaction to all watches that are not behind. */
+  /** Delivers a store transaction's changes to all up-to-date watches. */
   applied({ changes }: Pick<Applied, 'changes'>): void {
     for (const { revision, events } of changes) {
       invariant(revision === this.now + 1n, 'watch-loses-nothing', () => `${revision} after ${this.now}`);
@@ -142,7 +141,7 @@ export class WatchHub implements BackgroundTask {
     }
   }
 
-  /** Ends watches as if the history before `revision` were compacted. */
+  /** Cancels the matching watches with a compaction error at `revision`. */
   endAsCompacted(ends: (request: WatchRequest) => boolean, revision: Revision): void {
     for (const watcher of [...this.watchers].filter(({ request }) => ends(request))) {
       this.end(watcher);
@@ -150,7 +149,7 @@ export class WatchHub implements BackgroundTask {
     }
   }
 
-  /** Continues after a snapshot has replaced the state. Each watch reads its missed events from the new state. */
+  /** Resumes the watches after a snapshot is installed. Each watch reads its missed events from the new state. */
   reloaded(): void {
     this.now = this.keySpace.meta(this.store).revision;
     for (const watcher of this.watchers) if (watcher.next <= this.now) watcher.live = false;
@@ -192,7 +191,7 @@ export class WatchHub implements BackgroundTask {
     });
   }
 
-  /** Reads a part of the history, and delivers it to the watches that are behind. */
+  /** Replays the next batch of past events to lagging watches. */
   private catchUp(): void {
     const { compacted } = this.keySpace.meta(this.store);
     for (const watcher of this.behind()) {
@@ -214,7 +213,10 @@ export class WatchHub implements BackgroundTask {
     if (this.behind().length > 0) this.catchUpLater();
   }
 
-  /** Reads a part of the history and delivers it to several watches. @returns the last revision that was read */
+  /**
+   * Replays one batch of past events to the given watches.
+   * @returns the last revision read
+   */
   private walk(watchers: readonly Watcher[], start: Revision): Revision {
     const { events, reached } = this.historyFrom(start);
     for (const watcher of watchers) {
@@ -226,7 +228,7 @@ export class WatchHub implements BackgroundTask {
     return reached;
   }
 
-  /** Reads the events of the next revisions. Reads each revision completely. */
+  /** Reads one batch of past events, beginning at revision `start`. A batch never splits a revision. */
   private historyFrom(start: Revision): { readonly events: readonly ChangeEvent[]; readonly reached: Revision } {
     const events: ChangeEvent[] = [];
     let revision = start;

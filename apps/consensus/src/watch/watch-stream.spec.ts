@@ -55,7 +55,7 @@ class Bench extends StateBench {
     await this.time.settle();
   }
 
-  /** Returns the responses that were sent since the last call, each as a short text. */
+  /** Returns a one-line summary of each response sent since the last call. */
   lines(): string[] {
     return this.sent.splice(0).map(({ watchId, revision, events, ...rest }) => {
       const flags = Object.entries(rest).map(([name, value]) => (value === true ? name : `${name}=${String(value)}`));

@@ -46,7 +46,7 @@ export interface WatchStreamWriter {
 
 /** Value of `watchId` in a response that does not belong to a particular watch. */
 const NO_WATCH = -1n;
-/** Number of bytes by which a part of a long response may exceed the maximum request size, as in etcd. */
+/** Number of bytes by which a watch response fragment may exceed the maximum request size, as in etcd. */
 const FRAGMENT_ROOM_BYTES = 512 * 1024;
 const PROGRESS_US = 600_000_000;
 const PROGRESS_JITTER_US = 60_000_000;
@@ -182,8 +182,8 @@ export class WatchStream {
   }
 
   /**
-   * Sends a progress notification for some watches of the stream. Invariant `progress-after-events`: these watches have received their events
-   * up to the revision in the notification.
+   * Sends a progress notification for some watches of the stream. Invariant `progress-after-events`: a notification follows all events up
+   * to its revision.
    */
   private sendProgress(watchId: bigint, informed: readonly Open[]): void {
     // The watches may observe different key spaces. Then only the lower revision holds for all of them.
@@ -249,7 +249,7 @@ function watchedSpan(key: Buffer, rangeEnd: Buffer): Span | undefined {
   return span.end !== undefined && Buffer.compare(span.start, span.end) >= 0 ? undefined : span;
 }
 
-/** Splits events into parts. Each part stays within the size limit, unless it consists of a single larger event. */
+/** Splits events into fragments within the size limit. An oversized event gets its own fragment. */
 function fragments(events: readonly WatchedEvent[], bytesMax: number): WatchedEvent[][] {
   const parts: WatchedEvent[][] = [[]];
   let size = 0;

@@ -32,7 +32,7 @@ export class Watches implements BackgroundTask {
     return this.clients.size + this.cluster.size;
   }
 
-  /** Number of watches that have not received all events yet. */
+  /** Number of watches that are still catching up. */
   get behindCount(): number {
     return this.clients.behindCount + this.cluster.behindCount;
   }
@@ -63,8 +63,8 @@ export class Watches implements BackgroundTask {
   }
 
   /**
-   * Cancels the watches on Synod's internal keys after these keys have moved out of the client key space. The watchers see a compaction
-   * error, so they read the keys again and start new watches.
+   * Cancels the watches on Synod's internal keys after their migration to a separate key space. Watchers receive a compaction error, so
+   * they reread the keys and watch again.
    */
   private moveWatches(): void {
     const { revision } = this.keySpaces.cluster.meta(this.store);

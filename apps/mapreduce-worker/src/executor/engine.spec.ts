@@ -209,7 +209,7 @@ describe('fetching', () => {
   const documents = { a: Array.from({ length: 500 }, (_, at) => `word${at}`).join(' ') };
   const job = { program: wordcount, documents, splitBytes: 700, partitions: 1 };
 
-  /** Wraps a shuffle client so that `spoil` can corrupt each fetched piece of data. `n` numbers the pieces from 1. */
+  /** Returns a shuffle client wrapper that corrupts fetched chunks with `spoil`. `n` is the 1-based chunk number. */
   function spoiling(spoil: (piece: FetchedPiece, n: number) => FetchedPiece): (real: ShuffleClient) => ShuffleClient {
     let n = 0;
     return (real) => ({

@@ -12,10 +12,10 @@ export interface FetchedPiece {
   readonly missing: boolean;
 }
 
-/** Interface to the workers from which a reducer fetches map outputs. */
+/** Client that a reducer uses to fetch map outputs from workers. */
 export interface ShuffleClient {
   /**
-   * Yields one partition of each map output. Starts at byte `offset` of the partition.
+   * Streams one partition from each requested map output, resuming at the given byte offsets.
    * @throws {SynodError} if the connection breaks or stalls, or if `signal` aborts
    */
   fetch(
@@ -39,9 +39,9 @@ export class FetchFailedError extends Error {
   }
 }
 
-/** Number of consecutive failures at one worker after which the reduce attempt fails. */
+/** Limit on consecutive failed fetches from one worker. At the limit, the reduce attempt fails. */
 const FAILURES_MAX = 3;
-/** Time to wait before the next try, long enough for a short network fault to end. */
+/** Retry delay, long enough to outlast a brief network fault. */
 const RETRY_MS = 150;
 /** Maximum number of workers from which a reducer fetches at the same time. */
 const WORKERS_AT_ONCE = 5;
@@ -56,9 +56,9 @@ export interface FetchOptions {
 }
 
 /**
- * Fetches one partition of every map output into `runs`. If a connection breaks, connects again and fetches only the missing data.
- * @returns the number of fetched bytes
- * @throws {FetchFailedError} with the outputs that could not be fetched
+ * Downloads one partition of every map output. After a broken connection, the download resumes where it stopped.
+ * @returns the number of bytes fetched
+ * @throws {FetchFailedError} lists the outputs that could not be fetched
  */
 export async function fetchOutputs(
   partition: number,
@@ -87,7 +87,7 @@ export async function fetchOutputs(
 /** Fetches all required map outputs from one worker. */
 class WorkerFetch {
   private readonly wanted: AttemptId[];
-  /** Received data of each map output that is still incomplete. The key is the map attempt. */
+  /** Partly fetched map outputs, by map attempt. */
   private readonly partial = new Map<AttemptId, { pieces: Uint8Array[]; bytes: number }>();
   private failures = 0;
   private damaged: AttemptId | undefined;
@@ -117,8 +117,8 @@ class WorkerFetch {
   }
 
   /**
-   * Returns the map outputs that the reducer could not fetch. If `error` means that one output is damaged, returns only this output.
-   * Otherwise, returns all outputs that are still missing.
+   * Returns the map outputs to report as lost after a fetch error. Corruption affects only the damaged output. Any other error affects all
+   * unfetched outputs.
    */
   private lost(error: SynodError): AttemptId[] {
     return error.kind === 'corrupt' && this.damaged !== undefined ? [this.damaged] : [...this.wanted];

@@ -3,7 +3,7 @@ import { MergedPairs } from './merge';
 import type { PairCursor } from './pairs';
 import { checkRun, fileRun, memoryRun, RunWriter } from './run-file';
 
-/** Maximum size of the fetched data in memory. If the data becomes larger, the reducer writes the data to disk. */
+/** Memory limit for fetched map outputs. Above the limit, the reducer spills them to disk. */
 const MEMORY_BYTES = 64 * 1024 * 1024;
 /** Maximum number of files to merge in one pass. */
 const FAN_IN = 64;
@@ -13,7 +13,7 @@ interface DiskRun {
   readonly bytes: number;
 }
 
-/** Sorted runs that a reducer has fetched from workers. Keeps a limited amount in memory and the rest on disk. */
+/** Sorted runs of map output fetched by a reducer. They spill to disk when the memory limit is reached. */
 export class FetchedRuns {
   private inMemory: Buffer[] = [];
   private memoryBytes = 0;
@@ -39,9 +39,8 @@ export class FetchedRuns {
   }
 
   /**
-   * Returns a cursor that moves through all fetched key-value pairs in sorted order. The caller must call `release` after the last use of
-   * the cursor.
-   * @param visited function that is called whenever the cursor moves to a pair
+   * Returns a sorted cursor over all fetched key-value pairs. Call `release` when done with it.
+   * @param visited callback invoked for each pair
    */
   merged(visited: () => void): PairCursor {
     while (this.onDisk.length > FAN_IN) this.mergeOldest();

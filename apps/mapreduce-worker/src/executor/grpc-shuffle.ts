@@ -3,7 +3,7 @@ import type { GrpcChannels } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { FetchedPiece, ShuffleClient } from './fetch-outputs';
 
-/** Time without data after which the reducer closes a connection, because the worker may be paused or unreachable. */
+/** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;
 
 /** Returns the interface for fetching map outputs from other workers over gRPC. */

@@ -37,7 +37,7 @@ export type Order =
       readonly program: ProgramOrder;
       readonly partitions: number;
       readonly split: SplitOrder;
-      /** Path of the file for the map output. The names of temporary files begin with this path. */
+      /** Path of the map output file. Also used as the prefix for temporary files. */
       readonly runFile: string;
     }
   | {
@@ -51,7 +51,7 @@ export type Order =
       readonly outputFile: string;
     };
 
-/** Report of an executor to its worker. Reports contain no input or output data, because the executor reads and writes files itself. */
+/** Message from an executor to its worker. It carries no task data, because the executor reads and writes the files itself. */
 export type ExecutorReport =
   | { readonly kind: 'ready' }
   /** Progress of the attempt. `records` counts bytes while a reducer fetches map outputs, and key-value pairs at all other times. */

@@ -2,10 +2,7 @@ import { hashKey, partitionOf } from '@synod/mapreduce';
 import type { PairCursor } from './pairs';
 import { compareSlices, sameBytes } from './slices';
 
-/**
- * Rule for pairs with equal keys. `count` adds up their values, which are 8-byte counts. `distinct` removes duplicate pairs. `all` keeps
- * every pair.
- */
+/** Merge rule for pairs with the same key: `count` sums their 8-byte counters, `distinct` drops duplicate pairs, and `all` keeps every pair. */
 export type Folding = 'count' | 'distinct' | 'all';
 
 const COUNT_BYTES = 8;
@@ -55,7 +52,7 @@ export class PairBuffer {
   }
 
   /**
-   * Adds `count` to the number that is stored for a key. Only for buffers that add up numbers.
+   * Adds `count` to a key's running total. The buffer must be in summing mode.
    * @returns false if the buffer is full
    */
   addCount(keyBytes: Uint8Array, keyStart: number, keyEnd: number, count: number): boolean {
@@ -138,8 +135,8 @@ export class PairBuffer {
   }
 
   /**
-   * Searches the hash table for a pair with the given key. If `folding` is `distinct`, the pair must also have the given value.
-   * @returns the position of the pair, or the free position where a new pair belongs
+   * Looks up a key in the hash table. In `distinct` mode, the value must match too.
+   * @returns the matching slot, or the empty slot for an insertion
    */
   private find(hash: number, keyBytes: Uint8Array, keyStart: number, keyEnd: number, value: Uint8Array): number {
     const mask = this.table.length - 1;
@@ -205,7 +202,7 @@ export class PairBuffer {
     return order;
   }
 
-  /** Returns the first four bytes of each key as a number. Most keys can be compared by these numbers alone, which is fast. */
+  /** Returns each key's first four bytes as an integer. These prefixes decide most comparisons cheaply. */
   private prefixes(): Uint32Array {
     const prefixes = new Uint32Array(this.count);
     for (let index = 0; index < this.count; index++) {

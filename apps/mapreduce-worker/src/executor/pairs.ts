@@ -11,7 +11,7 @@ export interface PairCursor {
   advance(): boolean;
 }
 
-/** Compares two pairs by the bytes of their keys. If the keys are equal, compares the values, so that the order of the output is always the same. */
+/** Compares two pairs bytewise, by key and then by value. The tie-break makes the output order deterministic. */
 export function comparePairs(a: PairCursor, b: PairCursor): number {
   const keys = compareSlices(a.bytes, a.keyStart, a.keyEnd, b.bytes, b.keyStart, b.keyEnd);
   if (keys !== 0) return keys;

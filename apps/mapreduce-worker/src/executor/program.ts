@@ -5,7 +5,7 @@ import type { EmitPair, GroupFunction } from './pairs';
 /** Receives the pairs that a map function emits. Copies their bytes immediately. */
 export interface PairSink {
   add(keyBytes: Uint8Array, keyStart: number, keyEnd: number, value: Uint8Array): void;
-  /** Increases the value of a key by the given number. The program must have `folding: 'count'`. */
+  /** Adds `count` to a key's running total. Requires a program with `folding: 'count'`. */
   addCount(keyBytes: Uint8Array, keyStart: number, keyEnd: number, count: number): void;
 }
 
@@ -21,6 +21,6 @@ export interface Program {
   map(document: Buffer, chunk: RecordChunk, sink: PairSink): number;
   readonly combine: GroupFunction | undefined;
   readonly reduce: (key: Buffer, values: Parameters<GroupFunction>[1], emit: EmitPair) => void;
-  /** Whether `reduce` never changes the key. If so, the output is already sorted. */
+  /** Whether `reduce` emits only its input key. If so, the output is already sorted. */
   readonly keepsKeys: boolean;
 }

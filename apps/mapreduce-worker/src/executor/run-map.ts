@@ -4,7 +4,7 @@ import type { SnapshotReader } from './snapshot-reader';
 import { Sorter } from './sorter';
 import { readSplit } from './split-input';
 
-/** Memory for the pairs that a map task emits. When the memory is full, the pairs are written to disk. */
+/** Size of a map task's sort buffer, in bytes. A full buffer spills to disk. */
 const SORT_BUFFER_BYTES = 32 * 1024 * 1024;
 
 /** Program, store access and settings of a map attempt. */

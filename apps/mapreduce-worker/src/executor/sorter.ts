@@ -10,9 +10,9 @@ const FAN_IN = 64;
 export interface SorterOptions {
   readonly partitions: number;
   readonly folding: Folding;
-  /** Function that combines pairs with equal keys. It may run any number of times for the same key. */
+  /** Combiner for pairs with equal keys. It may run any number of times for the same key. */
   readonly combine: GroupFunction | undefined;
-  /** Memory for pairs. When the memory is full, the pairs are sorted and written to disk. */
+  /** Size of the sort buffer, in bytes. When it fills up, its key-value pairs are sorted and spilled to disk. */
   readonly bufferBytes: number;
   /** Path prefix of all temporary files. */
   readonly spillPrefix: string;

@@ -4,7 +4,7 @@ import type { SnapshotReader } from './snapshot-reader';
 /** Time limit for one read from the store. Long enough for the election of a new leader. */
 const READ_TIMEOUT_US = 20_000_000;
 
-/** Reads from the store of the cluster. Connects to the cluster at the first read. */
+/** Reader of the cluster's store. Connects on the first read. */
 export class StoreSnapshot implements SnapshotReader {
   private client: Promise<SynodClient> | undefined;
 

@@ -6,7 +6,7 @@ import type { Program } from './program';
 export class UserProgramError extends Error {
   constructor(
     message: string,
-    /** Whether the error would occur in every attempt, so that a retry is useless. */
+    /** Whether the error is permanent, so retrying the task cannot help. */
     readonly fatal: boolean,
     options?: ErrorOptions,
   ) {
@@ -79,7 +79,7 @@ function userCombine(job: MapReduceJob): GroupFunction {
   };
 }
 
-/** Calls a function of the user program. Ignores calls of `emit` after the function has returned. */
+/** Calls a user function with an `emit` callback that works only until the function returns. */
 function guarded(take: (key: Buffer, value: Buffer) => void, failure: string, call: (emit: Emit) => unknown): void {
   let open = true;
   try {

@@ -1,9 +1,12 @@
 import { Worker } from 'node:worker_threads';
 
-/** Interval at which an executor checks that its worker still runs. */
+/** Interval between an executor's liveness checks of its parent worker. */
 const POLL_MS = 250;
 
-/** Source code of a thread that checks the worker. A separate thread is necessary, because user code may block the main thread for ever. */
+/**
+ * Source code of a watchdog thread, which kills this executor if its worker dies. The main thread cannot do this, because user code may
+ * block it forever.
+ */
 const WATCH = `
 const { workerData } = require('node:worker_threads');
 setInterval(() => {
@@ -13,8 +16,8 @@ setInterval(() => {
 `;
 
 /**
- * Starts a thread that kills this process and its child processes when the worker has died.
- * @param daemon process id of the worker
+ * Starts a watchdog thread that kills this executor and its children when the parent worker dies.
+ * @param daemon the worker's process id
  */
 export function startWatchdog(daemon: number): void {
   const thread = new Worker(WATCH, { eval: true, workerData: { daemon, pollMs: POLL_MS }, env: {}, execArgv: [] });

@@ -3,10 +3,10 @@ import { SynodError } from '@synod/runtime';
 import { encodeCommand, type ShardCommand } from '../state/commands';
 import type { ShardResult } from '../state/shard-state-machine';
 
-/** Number that increases whenever this replica gains or loses the leadership. */
+/** Counter that increases whenever this replica gains or loses leadership. */
 export type Term = number;
 
-/** Leadership of this replica in its Paxos group. Converts failed reads and proposals into errors for clients. */
+/** Tracks whether this replica leads its Paxos group. Translates failed reads and proposals into client errors. */
 export class Leadership {
   private group: Group<ShardResult> | undefined;
   private term: Term = 0;
@@ -57,8 +57,8 @@ export class Leadership {
   }
 
   /**
-   * Waits until this replica has confirmed that it leads, and has applied all commands chosen before this call. The caller must read the
-   * store immediately, without another `await`.
+   * Waits for a read barrier: confirms leadership and applies all previously chosen commands. The caller must then read the store without
+   * another `await`.
    * @throws {SynodError} `not-leader`, `overloaded`
    */
   async barrier(): Promise<void> {

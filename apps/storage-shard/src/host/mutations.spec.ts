@@ -25,12 +25,12 @@ const getOf = (...keys: string[]) => ({ kind: 'get', shard: 0, keys: keys.map(ke
 let bench: ShardBench;
 beforeEach(() => (bench = new ShardBench(2, { sessionRetentionMs: 1_000 })));
 
-/** Returns the first batch of a new session at shard 0. */
+/** Builds a mutation batch for shard 0, using a fresh session. */
 function batchOf(...mutations: Mutation[]) {
   return { kind: 'mutate', shard: 0, session: bench.now(), sequence: 1, mutations, wait: false } as const;
 }
 
-/** Shortens a response to one value or outcome for each operation. */
+/** Summarizes a response as one value or outcome per operation. */
 function brief(response: StorageResponse | undefined): unknown[] {
   if (response?.kind === 'mutated')
     return response.results.map(({ outcome, number }) => (number === 0 ? outcome : number));

@@ -15,7 +15,7 @@ type Mutate = StorageRequest & { kind: 'mutate' };
 
 /** Handles batches of mutations on the shard's leader. The state machine decides every outcome. */
 export class ShardMutations {
-  /** Lifetime of an idle session, as a difference of timestamps. */
+  /** Lifetime of an idle session, in timestamp units. */
   private readonly retention: Timestamp;
   /** Batches in progress, by session. */
   private readonly running = new Map<Timestamp, { request: Mutate; response: Promise<StorageResponse> }>();

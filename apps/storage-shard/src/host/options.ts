@@ -2,17 +2,17 @@
 export interface ShardHostOptions {
   /** Maximum time for which a write waits for locked keys. After this time, a transaction fails with a conflict. */
   readonly lockWaitUs: number;
-  /** Maximum time for which a read waits for unfinished writes. Must be shorter than a client's timeout for one node. */
+  /** Timeout for a read blocked by pending writes. Must be shorter than the client's per-node timeout. */
   readonly readWaitUs: number;
   /** Maximum time for which the outcome of a transaction waits to share a log entry with another command. */
   readonly resolveDelayUs: number;
-  /** Age that a lock must have before a blocked request asks for the transaction's outcome. */
+  /** Age at which a lock is suspected to be abandoned. A request blocked by such a lock looks up the outcome of the owning transaction. */
   readonly askAfterUs: number;
-  /** Age of a lock after which the periodic sweep asks for the outcome of the lock's transaction, even if no request is blocked. */
+  /** Age threshold for the periodic lock sweep. The sweep looks up the transaction outcome for each older lock. */
   readonly sweepAfterUs: number;
-  /** Age of a lock after which the coordinator is presumed dead. Must be longer than a normal commit takes. */
+  /** Lock age at which the transaction's coordinator is presumed dead. Must exceed the duration of a normal commit. */
   readonly expireAfterUs: number;
-  /** Time after which the shard may forget an idle session. Must be much longer than a client keeps repeating a request. */
+  /** Retention period for idle sessions. Must be much longer than a client's total retry time. */
   readonly sessionRetentionMs: number;
   /** Maximum number of writes in progress. Further writes fail with `overloaded`. */
   readonly writesInflightMax: number;

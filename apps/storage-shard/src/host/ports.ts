@@ -1,7 +1,7 @@
 import type { StorageRequest, StorageResponse } from '@synod/messages';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 
-/** The leader of a shard uses this interface to get timestamps from the timestamp oracle. */
+/** Interface from a shard's leader to the timestamp oracle. */
 export interface TimestampSource {
   /**
    * Reserves `count` consecutive timestamps and returns the first. They are higher than all timestamps issued before this call.
@@ -10,7 +10,7 @@ export interface TimestampSource {
   next(count: number): Promise<Timestamp>;
 }
 
-/** The leader of a shard uses this interface to send a request to the leader of any shard. The receiver may be on this node or on another node. */
+/** Interface for requests from one shard leader to another. The receiver may be on the same node. */
 export interface ShardRouter {
   /**
    * Sends a request to the leader of a shard.

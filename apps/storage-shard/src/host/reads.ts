@@ -13,8 +13,8 @@ import type { Sequencer } from './sequencer';
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 
 /**
- * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: a read waits for every write that requested its timestamp before
- * the read arrived. A read never waits for later writes, so writers cannot starve it.
+ * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: an arriving read waits for every write that has already
+ * requested a timestamp. It never waits for later writes, so writers cannot starve it.
  */
 export class ShardReads {
   constructor(
@@ -61,8 +61,8 @@ export class ShardReads {
   }
 
   /**
-   * Returns up to `limit` existing keys from the beginning of a range, with their values. If the response has `more: true`, the caller
-   * continues with a scan that starts after the last returned key. An empty `end` means no upper limit.
+   * Returns the first `limit` key-value pairs of a range, or fewer. If the response sets `more`, resume the scan after the last returned
+   * key. An empty `end` means no upper bound.
    */
   async scan({ start, end, limit, readTs }: Request<'scan'>): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
@@ -88,8 +88,8 @@ export class ShardReads {
   }
 
   /**
-   * Waits until this replica has applied all earlier writes to the keys of a read, including the writes of other leaders.
-   * @param overlaps reports whether the read needs one of the latched keys
+   * Waits until this replica has applied every write that a read must see, even writes by other leaders.
+   * @param overlaps reports whether the read touches any key in the in-flight write batch
    */
   private async catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean): Promise<void> {
     const { latch } = this.sequencer;
@@ -100,7 +100,7 @@ export class ShardReads {
     await this.leadership.barrier();
   }
 
-  /** Waits for the transactions that write one of these keys and may commit at or below `readTs`. */
+  /** Waits until these keys have no pending writes that could commit at or below `readTs`. */
   private async waitForIntents(keys: readonly Key[], readTs: Timestamp): Promise<void> {
     const { clock, probes } = this.ports;
     const giveUpUs = clock.monotonicUs() + this.options.readWaitUs;
@@ -129,7 +129,7 @@ export class ShardReads {
   }
 }
 
-/** Reports whether the lock's transaction may commit at or below `readTs`. */
+/** Reports whether the lock holder could commit with a timestamp at or below `readTs`. */
 function mayCommitBelow(lock: Lock, readTs: Timestamp): boolean {
   return lock.prepTs <= readTs;
 }

@@ -14,10 +14,7 @@ import type { Leadership } from './leadership';
 import type { ShardHostOptions } from './options';
 import type { ShardRouter } from './ports';
 
-/**
- * Finishes transactions whose coordinator has failed. Asks the anchor shard of the transaction, where the decision is stored, and applies
- * the decision to this shard.
- */
+/** Finishes transactions whose coordinator has failed. Gets the decision from the transaction's anchor shard, and applies it to this shard. */
 export class Recovery {
   /** Recoveries in progress, by transaction attempt. Several requests that wait for the same attempt share one recovery. */
   private readonly running = new Map<string, Promise<boolean>>();
@@ -31,9 +28,8 @@ export class Recovery {
   ) {}
 
   /**
-   * Tries to finish the transaction that holds this lock. Does nothing while the lock is young, because the coordinator will probably
-   * finish the transaction soon.
-   * @returns whether the transaction is finished at this shard
+   * Tries to resolve the transaction that holds `lock`. Skips recent locks, because their coordinators are probably still running.
+   * @returns whether the transaction is resolved on this shard
    */
   settle(lock: Lock): Promise<boolean> {
     const ageUs = this.inDoubt.ageUs(lock);
@@ -42,9 +38,8 @@ export class Recovery {
   }
 
   /**
-   * Aborts an earlier attempt of a transaction, because its client has started a later attempt. An attempt that has already committed stays
-   * committed.
-   * @returns whether the earlier attempt is finished at this shard
+   * Aborts a transaction attempt that a client retry has superseded. A committed attempt stays committed.
+   * @returns whether the old attempt is resolved on this shard
    */
   supersede(lock: Lock): Promise<boolean> {
     this.ports.probes.sometimes('earlier-attempt-superseded');
@@ -77,9 +72,8 @@ export class Recovery {
   }
 
   /**
-   * Finds the outcome of the transaction that holds this lock. If there is no decision yet and `expired` is true, tries to abort the
-   * transaction.
-   * @returns undefined if there is still no decision
+   * Returns the outcome of the transaction that holds a lock, or undefined if it is undecided.
+   * @param expired whether to try to abort an undecided transaction
    */
   private async outcomeOf(lock: Lock, expired: boolean): Promise<Decision | undefined> {
     const step = recover(lock, await this.status(lock.txn), expired);

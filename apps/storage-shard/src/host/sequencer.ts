@@ -6,21 +6,24 @@ import type { Leadership, Term } from './leadership';
 import type { TimestampSource } from './ports';
 import type { WriteFlow } from './write-flow';
 
-/** Write that needs timestamps before it can enter the log. */
+/** Pending write. The sequencer assigns its timestamps before proposing it to the log. */
 export interface UnstampedWrite {
   /** Keys that the write may change. */
   readonly keys: readonly Key[];
   readonly timestampCount: number;
   /** Total size of the keys and values. */
   readonly bytes: number;
-  /** Builds the command for the log, given the first of its timestamps. */
+  /**
+   * Builds the command for the log.
+   * @param firstTs first of the timestamps reserved for the command
+   */
   stamp(firstTs: Timestamp): ShardCommand;
 }
 
-/** Marker on the keys of a batch in flight. Reads of these keys wait for the batch. */
+/** In-memory lock that blocks reads of a batch's keys until the batch finishes. */
 export interface Latch {
   readonly keys: ReadonlySet<Key>;
-  /** Resolves when the batch is applied, has failed, or has lost its leader (invariant `latch-until-applied`). */
+  /** Promise that resolves when the batch is applied or fails, or when this replica stops leading (invariant `latch-until-applied`). */
   readonly released: Promise<void>;
 }
 
@@ -30,15 +33,15 @@ interface Queued {
   readonly reject: (error: unknown) => void;
 }
 
-/** A batch takes no further writes once it has reached one of these limits. */
+/** Size limits of a batch. A batch is full when it reaches either limit. */
 const BATCH_BYTES_MAX = 1 << 20;
 const BATCH_TIMESTAMPS_MAX = 4_096;
-/** Number of times that a write is stamped before the leader blames the oracle for timestamps that are too low. */
+/** Maximum number of timestamp requests per write. The write fails if the oracle keeps returning timestamps that are too low. */
 const STAMPS_MAX = 3;
 
 /**
- * Gives the writes of a shard their timestamps and proposes them, one batch at a time. A batch shares one request to the oracle and one log
- * entry. Writes that arrive meanwhile form the next batch, so log order equals timestamp order.
+ * Assigns timestamps to a shard's writes and proposes them, one batch at a time. Each batch needs one oracle request and one log entry. New
+ * writes wait for the next batch, so log order equals timestamp order.
  */
 export class Sequencer {
   private readonly queue: Queued[] = [];
@@ -52,14 +55,17 @@ export class Sequencer {
     private readonly ports: { readonly timers: Timers; readonly probes: Probes },
   ) {}
 
-  /** Latch of the batch in flight, if any. Queued writes need no latch, because they have not requested their timestamps yet. */
+  /**
+   * Latch held by the in-flight write batch, if any. It blocks reads of the batch's keys. Queued writes need no latch, because they have
+   * not requested timestamps yet.
+   */
   get latch(): Latch | undefined {
     return this.held;
   }
 
   /**
-   * Stamps and proposes a write, and returns the result of applying it.
-   * @throws {SynodError} `outcome-unknown` if the write may take effect; with any other kind it had no effect
+   * Assigns timestamps to a write and proposes it. Returns the result once the write is applied.
+   * @throws {SynodError} `outcome-unknown` if the write may take effect. Any other kind means that the write had no effect.
    */
   async submit(write: UnstampedWrite): Promise<ShardResult> {
     for (let stamps = 1; ; stamps++) {
@@ -73,7 +79,7 @@ export class Sequencer {
     }
   }
 
-  /** Wakes the reads that wait for the batch in flight. */
+  /** Wakes the reads blocked by the in-flight batch. */
   releaseLatch(): void {
     this.held?.release();
     this.held = undefined;

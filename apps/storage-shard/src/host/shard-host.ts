@@ -82,7 +82,7 @@ export class ShardHost {
     return this.leadership.leads;
   }
 
-  /** Number of transactions at this shard that are prepared but have no known outcome. 0 if this replica does not lead. */
+  /** Number of in-doubt transactions on this shard: prepared, but with no known outcome. Always 0 on a follower. */
   get inDoubtCount(): number {
     return this.inDoubt.size;
   }
@@ -153,8 +153,8 @@ export class ShardHost {
   }
 
   /**
-   * Asks for the outcome of transactions that have been in doubt for a long time. Without this sweep, the locks of a dead coordinator would
-   * remain until another request needs the same keys.
+   * Starts recovery for transactions that have been in doubt too long. Otherwise, a dead coordinator's locks would remain until they block
+   * another request.
    */
   sweep(): void {
     if (!this.leads || this.inDoubt.size === 0) return;
@@ -165,7 +165,7 @@ export class ShardHost {
     }
   }
 
-  /** Runs a write if this replica leads and has room for it. */
+  /** Runs a write. Fails if this replica is not the leader or has too many writes in progress. */
   private async admit(bytes: number, write: () => Promise<StorageResponse>): Promise<StorageResponse> {
     this.leadership.current();
     if (this.writesInflight >= this.options.writesInflightMax) {
@@ -213,7 +213,7 @@ export class ShardHost {
     return { kind: 'resolved' };
   }
 
-  /** Reports whether the transaction has already ended at this shard with this outcome. If so, the decision needs no new log entry. */
+  /** Reports whether this shard has already recorded the given transaction outcome. If so, no new log entry is needed. */
   private alreadyEnded(txn: TxnHandle, outcome: Decision): boolean {
     const state = this.stateMachine.rows.participation(txn);
     if (state.phase === 'prepared') return false;

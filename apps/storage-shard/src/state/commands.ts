@@ -41,7 +41,7 @@ export type ShardCommand =
     }
   | { readonly kind: 'resolve'; readonly txn: TxnHandle; readonly outcome: Decision };
 
-/** First byte of each encoded command. A number must never get a new meaning. */
+/** Tag byte that starts each kind of encoded command. Never reuse a tag. */
 const KIND = {
   'stamped-prepare': 5,
   'commit-one-phase': 6,
@@ -50,13 +50,16 @@ const KIND = {
   mutate: 9,
   prepare: 10,
 } as const satisfies Record<ShardCommand['kind'], number>;
-/** First bytes that release 0.1 used for the same commands. */
+/** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
 /** Offset of the mutations in an encoded `mutate` command. They follow the kind, three timestamps and the sequence number. */
 const MUTATIONS_OFFSET = 1 + 3 * 8 + 4;
 
-/** Reports whether release 0.1 wrote this command. That release did not log commands in timestamp order, so replay must not demand it. */
+/**
+ * Reports whether release 0.1 wrote this command. That release could log commands out of timestamp order, so replay must accept them in any
+ * order.
+ */
 export function isUnordered(command: Uint8Array): boolean {
   return (command[0] ?? 0) <= UNORDERED_KIND.resolve;
 }

@@ -1,6 +1,6 @@
 import type { Key } from '@synod/two-phase-commit';
 
-/** Converts a key into a string with one character for each byte. The strings have the same order as the keys. */
+/** Encodes a key as a Latin-1 string, which preserves sort order. */
 export function keyText(key: Buffer): Key {
   return key.toString('latin1');
 }

@@ -50,7 +50,7 @@ export class LockTable {
     return locks;
   }
 
-  /** Returns a lock that forbids writing the key, if there is one. */
+  /** Returns a lock that blocks writes to the key, if any. */
   blocksWrite(key: Key): Lock | undefined {
     return this.intents.get(key) ?? this.sharedLocks(key)[0];
   }

@@ -5,7 +5,10 @@ import type { LockTable } from './lock-table';
 import type { Value } from './row-codec';
 import type { ShardRowsWriter } from './shard-rows';
 
-/** Number of bytes that a batch may read before it stops. Without a limit, many small appends to a large value would write gigabytes. */
+/**
+ * Maximum number of bytes that a mutation batch may read. This also bounds its writes, because each append reads and rewrites a whole
+ * value.
+ */
 const READ_BYTES_MAX = 4 << 20;
 const INTEGER = /^(0|-?[1-9]\d*)$/;
 const WRITTEN: MutationResult = { outcome: 'written', number: 0 };
@@ -17,8 +20,8 @@ interface Evaluated {
 }
 
 /**
- * Runs mutations in order, each at its own timestamp. A mutation sees the writes before it. A put reads nothing from the store.
- * @returns one result for each mutation that ran, at least one
+ * Applies mutations in order, each at its own timestamp. Later mutations see earlier writes. Puts are blind writes.
+ * @returns one result per executed mutation; never empty
  */
 export function mutate(
   rows: ShardRowsWriter,

@@ -15,10 +15,10 @@ import type { Session } from './sessions';
 
 /** Size of a transaction id: 128 bits. */
 const TXN_ID_BYTES = 16;
-/** Flag in a stored mutation result. If set, a number follows. */
+/** Flag bit indicating that an encoded mutation result includes a numeric value. */
 const HAS_NUMBER = 0x80;
 
-/** Timestamps of a shard that only ever rise. */
+/** Watermark timestamps of a shard. They never decrease. */
 export interface Watermarks {
   readonly highestTs: Timestamp;
   readonly sessionFloor: Timestamp;
@@ -27,7 +27,7 @@ export interface Watermarks {
 /** Value that a transaction writes; undefined deletes the key. */
 export type Value = Buffer | undefined;
 
-/** Decision about a transaction, in the form in which the anchor shard stores it. */
+/** Transaction decision record, as stored by the anchor shard. */
 export interface StoredDecision {
   readonly record: Decision;
   /** Unused and incomplete list, which is part of the disk format. */

@@ -6,14 +6,14 @@ import type { Timestamp } from '@synod/two-phase-commit';
 export interface Session extends BatchResult {
   readonly id: Timestamp;
   readonly sequence: number;
-  /** Checksum of the batch's mutations. Reveals a client that uses one sequence number for two different batches. */
+  /** Checksum of the batch's mutations. Detects reuse of a sequence number for a different batch. */
   readonly checksum: number;
 }
 
-/** Reason why a shard neither runs a batch nor returns stored results for it. */
+/** Reason why a shard's session check rejects a batch. */
 export type SessionRefusal = 'expired' | 'superseded' | 'other-content' | 'table-full';
 
-/** Estimated memory for a session, and for each of its results. Changing these numbers changes the results of applying a log. */
+/** Estimated memory per session and per stored result. These values affect the replicated state, so they must be the same on all replicas. */
 const SESSION_BYTES = 256;
 const RESULT_BYTES = 48;
 const TABLE_BYTES_MAX = 32 << 20;
@@ -43,9 +43,9 @@ export class Sessions {
   }
 
   /**
-   * Decides how to handle a batch.
+   * Checks a batch against the session table to detect retries.
    * @param count number of mutations in the batch
-   * @returns `new` if the batch must run; the stored session if the batch is a repeat; otherwise a refusal
+   * @returns `new` if the batch must run; the stored session for a retry; otherwise the reason for rejection
    */
   admit(id: Timestamp, sequence: number, checksum: number, count: number): 'new' | Session | SessionRefusal {
     const known = this.sessions.get(id);
@@ -57,7 +57,7 @@ export class Sessions {
     return this.bytes - freed + bytesOf(count) > TABLE_BYTES_MAX ? 'table-full' : 'new';
   }
 
-  /** Remembers the results of a batch in place of the session's previous results. */
+  /** Stores the results of a session's latest batch, replacing the previous results. */
   record(session: Session): void {
     const previous = this.sessions.get(session.id);
     invariant(previous === undefined || previous.sequence < session.sequence, 'one-effect-per-sequence');
@@ -67,7 +67,7 @@ export class Sessions {
   }
 
   /**
-   * Raises the expiry threshold, and removes a few expired sessions.
+   * Marks sessions older than `floor` as expired, and removes a limited number of them.
    * @returns the ids of the removed sessions
    */
   collect(floor: Timestamp): Timestamp[] {

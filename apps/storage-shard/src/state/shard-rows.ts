@@ -205,7 +205,7 @@ export class ShardRowsReader extends ShardRows {
   }
 }
 
-/** Rows of a shard, with methods that change them within one store transaction. */
+/** Writable view of a shard's rows within one store transaction. */
 export class ShardRowsWriter extends ShardRows {
   constructor(
     private readonly transaction: PointTransaction,

@@ -58,11 +58,11 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
 
   constructor(
     private readonly shard: ShardId,
-    /** Called for each change of locks, in log order, after the change is in the store. */
+    /** Called after each lock change is written to the store. The calls follow log order. */
     private readonly locksChanged: (event: LockEvent) => void,
   ) {}
 
-  /** Read access to the applied state. Available after `load`. */
+  /** Read-only view of the applied state. Available after `load`. */
   get rows(): ShardRowsReader {
     return this.rows_;
   }
@@ -135,8 +135,9 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   /**
-   * Raises the highest applied timestamp for a command.
-   * @returns false if the command's timestamp is too low. This is no assertion, which would stop every replica at every restart.
+   * Advances the highest applied timestamp to the command's timestamp. A stale command must not throw, because that would crash every
+   * replica on each log replay.
+   * @returns false if the command's timestamp is too low
    */
   private advanceTo(command: ShardCommand): boolean {
     switch (command.kind) {

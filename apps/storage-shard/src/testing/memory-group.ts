@@ -51,8 +51,8 @@ export class MemoryGroup<R> {
   }
 
   /**
-   * Ends the current leadership. All pending proposals return `unknown`.
-   * @param inFlight `chosen` to apply the pending commands anyway, `lost` to drop them
+   * Deposes the leader. All pending proposals end with the outcome `unknown`.
+   * @param inFlight fate of the pending commands: `chosen` applies them, `lost` drops them
    */
   depose(inFlight: 'chosen' | 'lost' = 'lost'): void {
     const pending = this.pending;

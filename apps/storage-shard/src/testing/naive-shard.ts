@@ -8,7 +8,7 @@ interface Attempt {
 
 /** Slow and simple model of a shard, for comparison with the real state machine. */
 export class NaiveShard {
-  /** Attempts that have voted yes at this shard and have not ended here. */
+  /** Attempts that this shard has prepared, but not yet committed or aborted. */
   private prepared: Attempt[] = [];
   private readonly told: { txn: string; outcome: Decision }[] = [];
   private readonly records = new Map<string, Decision>();
@@ -73,7 +73,7 @@ export class NaiveShard {
     return { value: newest?.value, version: newest?.ts ?? 0n };
   }
 
-  /** Returns the lowest timestamp of an uncommitted write to the key; undefined if there is none. */
+  /** Returns the prepare timestamp of the write intent on a key, or undefined if there is none. */
   intentOn(key: string): Timestamp | undefined {
     return this.prepared.find(({ work }) => work.writes.some((write) => write.key === key))?.prepTs;
   }
@@ -100,7 +100,7 @@ export class NaiveShard {
     for (const { key, value } of writes) this.written.push({ key, ts, value });
   }
 
-  /** Formats the state of the model for the message of a failed test. */
+  /** Formats the model's state for a test failure message. */
   toString(): string {
     return `shard ${this.self}: ${this.prepared.length} in doubt, ${this.written.length} versions`;
   }

@@ -10,9 +10,8 @@ export function handleOf(name: string, anchor: ShardId): TxnHandle {
 }
 
 /**
- * Short description of a transaction for tests, such as `{ txn: 't', reads: { '0/a': 5n }, writes: { '0/b': 'x', '0/c': undefined } }`.
- * `reads` maps each key to the timestamp of the version that the transaction has read. `writes` maps each key to the new value. If the new
- * value is undefined, the transaction deletes the key.
+ * Test shorthand for a transaction, such as `{ txn: 't', reads: { '0/a': 5n }, writes: { '0/b': 'x', '0/c': undefined } }`. `reads` gives
+ * the version timestamp of each key read. `writes` gives the new values; undefined deletes the key.
  */
 export interface TxnSketch {
   readonly txn: string;
@@ -46,7 +45,7 @@ export function prepareOf(shard: ShardId, sketch: TxnSketch): StorageRequest & {
   return { kind: 'prepare', shard, ...work(sketch) };
 }
 
-/** Returns a request to commit a transaction in one phase. The shard is also the transaction's anchor shard. */
+/** Returns a one-phase commit request for `shard`. By default, `shard` is also the transaction's anchor. */
 export function onePhaseOf(shard: ShardId, sketch: TxnSketch): StorageRequest & { kind: 'commit-one-phase' } {
   return { kind: 'commit-one-phase', shard, afterTs: 0n, ...work({ anchor: shard, ...sketch }) };
 }

@@ -33,7 +33,7 @@ export class ShardBench {
   private heldOracle: (() => void)[] = [];
   /** Requests that shards have sent to other shards, in order. */
   readonly routed: StorageRequest[] = [];
-  /** Ids of the shards that do not receive requests from other shards. Such a request fails with `unavailable`. */
+  /** Ids of shards that are unreachable from other shards. Such requests fail with `unavailable`. */
   readonly unreachable = new Set<ShardId>();
 
   constructor(shardCount: number, options: Partial<ShardHostOptions> = {}) {
@@ -53,7 +53,7 @@ export class ShardBench {
     return (this.shards[shard] as BenchShard).hosts[0];
   }
 
-  /** Returns the replica of the shard on node `s2`, the next leader if `s1` fails. */
+  /** Returns the shard's replica on node `s2`. This replica becomes the leader if `s1` fails. */
   successor(shard: ShardId): ShardHost {
     return (this.shards[shard] as BenchShard).hosts[1];
   }
@@ -73,7 +73,7 @@ export class ShardBench {
     return (hosts.find((host) => host.leads) ?? hosts[0]).handle(request);
   }
 
-  /** Makes `s2` the leader of a shard, after `s2` has rebuilt its memory from its store as it would after a restart. */
+  /** Fails a shard over to node `s2`. That node first reloads its state from disk, as after a restart. */
   async failOver(shard: ShardId): Promise<void> {
     const { group, hosts, stores } = this.shards[shard] as BenchShard;
     group.depose();

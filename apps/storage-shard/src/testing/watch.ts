@@ -1,4 +1,4 @@
-/** Returns an object that shows whether a promise has settled, and with which result. */
+/** Tracks a promise, so that a test can inspect its state and result synchronously. */
 export function watch<T>(promise: Promise<T>): { done: boolean; value: T | undefined; error: unknown } {
   const seen: { done: boolean; value: T | undefined; error: unknown } = {
     done: false,

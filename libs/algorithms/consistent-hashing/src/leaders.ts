@@ -2,10 +2,10 @@
 type LeaderMove = { readonly shard: number; readonly to: string };
 
 /**
- * Chooses the leader of each shard from the nodes that hold the shard. Distributes the leaders as evenly as possible (invariant
- * `leaders-are-spread`). A shard keeps its current leader unless a change improves the balance.
- * @param replicas for each shard, the nodes that hold it; at least one
- * @param present current leader of each shard, if there is one
+ * Chooses each shard's leader from its replicas, spreading the leaders evenly across nodes (invariant `leaders-are-spread`). A leader
+ * changes only if that improves the balance.
+ * @param replicas replica nodes of each shard; never empty
+ * @param present current leader of each shard, if any
  * @returns the new leader of each shard
  */
 export function spreadLeaders(
@@ -23,8 +23,8 @@ export function spreadLeaders(
 }
 
 /**
- * Finds a chain of leadership transfers that improves the balance, such as `a` → `b` → `c`. The first node must lead at least two more
- * shards than the last. Returns `undefined` if there is no such chain.
+ * Finds a chain of leadership transfers (`a` → `b` → `c`) that spreads shard leaders more evenly. The first node must lead at least two
+ * more shards than the last node. Returns `undefined` if there is no such chain.
  */
 function findChain(replicas: readonly (readonly string[])[], leaders: readonly string[]): LeaderMove[] | undefined {
   const led = new Map<string, number>();
@@ -39,8 +39,8 @@ function findChain(replicas: readonly (readonly string[])[], leaders: readonly s
 }
 
 /**
- * Finds possible changes of leadership between nodes. In the returned map, `get(a).get(b)` is a shard that node `a` leads and node `b`
- * could lead instead.
+ * Finds the possible leadership transfers between nodes. In the result, `get(a).get(b)` is a shard whose leadership can move from node `a`
+ * to node `b`.
  */
 function movesByLeader(
   replicas: readonly (readonly string[])[],

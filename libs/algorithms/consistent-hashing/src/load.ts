@@ -1,6 +1,6 @@
 import { weightOf, type RingNode } from './ring';
 
-/** Minimum, maximum and ideal number of replicas for one node. */
+/** Minimum, maximum and ideal replica count per node. */
 export interface LoadBounds {
   /** Ideal number of replicas for the node, in proportion to its weight. Not rounded. */
   readonly share: number;
@@ -9,7 +9,7 @@ export interface LoadBounds {
    * with Bounded Loads", SODA 2018.
    */
   readonly cap: number;
-  /** Minimum number of replicas on the node. A node with fewer replicas receives some from other nodes. */
+  /** Minimum number of replicas that the node should host. Below this number, rebalancing moves replicas to the node. */
   readonly floor: number;
 }
 

@@ -8,13 +8,13 @@ export interface PlanRequest {
   /** Number of replicas of each shard. Each replica is on a different node. */
   readonly replicas: number;
   readonly nodes: readonly RingNode[];
-  /** For each shard, the nodes that hold it now, the leader first. Some nodes may have left the cluster. */
+  /** Current replica nodes of each shard, leader first. Some of these nodes may have left the cluster. */
   readonly present?: readonly (readonly string[])[];
   /** Allowed relative deviation from a node's fair share of replicas. Default: 0.05. */
   readonly slack?: number;
 }
 
-/** Move of one replica to another node. Without `from`, the shard gets an additional replica. */
+/** Planned replica move between nodes. If `from` is undefined, the move adds a replica. */
 export interface Move {
   readonly shard: number;
   readonly from: string | undefined;
@@ -58,7 +58,7 @@ export function planPlacement(request: PlanRequest): PlacementPlan {
   };
 }
 
-/** Placement that the planner changes step by step. */
+/** Working copy of the shard placement. The planner changes it step by step. */
 class Draft {
   private readonly nodes: ReadonlyMap<string, RingNode>;
   private readonly bounds: ReadonlyMap<string, LoadBounds>;
@@ -85,8 +85,8 @@ class Draft {
   }
 
   /**
-   * Keeps the existing replicas of a shard, except those on nodes that have left the cluster. If there are enough zones, keeps only one
-   * replica in each zone.
+   * Keeps a shard's existing replicas, except those on nodes that have left the cluster. Keeps at most one replica per zone if there are
+   * enough zones.
    */
   keep(shard: number, present: readonly string[]): void {
     for (const node of present) {
@@ -96,8 +96,8 @@ class Draft {
   }
 
   /**
-   * Adds the missing replicas of a shard. Chooses the first node in ring order that is below its maximum load. If all nodes are full,
-   * chooses the node with the lowest relative load.
+   * Adds the missing replicas of a shard. Each goes to the first node in ring order that has room. If all nodes are full, the replica goes
+   * to the node with the lowest relative load.
    */
   fill(shard: number): void {
     while (this.held(shard).length < this.replicas) {
@@ -138,7 +138,7 @@ class Draft {
     return this.loadOf(from) > this.boundsOf(from).cap || this.loadOf(to) < this.boundsOf(to).floor;
   }
 
-  /** Reports whether a move improves the balance: the sum of load² / fair share over all nodes must decrease. */
+  /** Reports whether moving a replica improves the balance. The move must lower the sum of `load² / fairShare` over all nodes. */
   private evensOut(from: string, to: string): boolean {
     const relief = (2 * this.loadOf(from) - 1) / this.boundsOf(from).share;
     const burden = (2 * this.loadOf(to) + 1) / this.boundsOf(to).share;
@@ -214,7 +214,7 @@ function leaderFirst(holders: readonly string[], leader: string | undefined): st
   return [...holders.filter((node) => node === leader), ...holders.filter((node) => node !== leader)];
 }
 
-/** Returns the replica moves of a shard: one for each node that is in `after` but not in `before`. */
+/** Returns a shard's replica moves, one for each newly assigned node. */
 function movesOf(shard: number, before: readonly string[], after: readonly string[]): Move[] {
   const gone = before.filter((node) => !after.includes(node));
   const come = after.filter((node) => !before.includes(node));

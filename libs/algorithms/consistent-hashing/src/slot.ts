@@ -6,7 +6,7 @@ export const SLOT_COUNT = 16_384;
 
 const SLOT_SEED = 0;
 
-/** Name of the method that maps keys to slots. All nodes and clients of a cluster must use the same method. */
+/** Identifier of the key-to-slot hash scheme. It must match on all nodes and clients of a cluster. */
 export const SLOT_HASH = 'murmur3-x86-32/seed=0/tag={}/slots=16384';
 
 const OPEN_BRACE = 0x7b;
@@ -23,8 +23,8 @@ export function slotOf(key: Uint8Array): number {
 }
 
 /**
- * Returns the part of a key that determines its slot: the text between the first `{` and the next `}`. Returns the whole key if this text
- * is missing or empty, as in Redis Cluster. Keys with the same tag share a slot, so a transaction on them needs only one shard.
+ * Returns a key's hash tag, which determines its slot. As in Redis Cluster, the tag is the text between the first `{` and the next `}`. If
+ * the tag is missing or empty, the whole key is used. Keys with the same tag always share a shard.
  */
 export function hashTag(key: Uint8Array): Uint8Array {
   const open = key.indexOf(OPEN_BRACE);
@@ -41,7 +41,7 @@ export function shardOf(key: Uint8Array, shardCount: number): number {
   return shardOfSlot(slotOf(key), shardCount);
 }
 
-/** Returns the shard that owns a slot. Each shard owns a range of consecutive slots, and all ranges have the same size. */
+/** Returns the shard that owns a hash slot. Shards own contiguous slot ranges of equal size. */
 export function shardOfSlot(slot: number, shardCount: number): number {
   invariant(isShardCount(shardCount), 'shard-count-is-a-power-of-two', () => String(shardCount));
   return slot >> Math.log2(SLOT_COUNT / shardCount);

@@ -19,7 +19,7 @@ export function invariant(holds: boolean, name: string, detail: () => string = (
   if (!holds) throw new InvariantViolation(name, detail());
 }
 
-/** Marks the end of a `switch` over a union type. The code does not compile if the `switch` omits a case. */
+/** Asserts that a `switch` over a union is exhaustive. A missing case causes a compile error. */
 export function unreachable(value: never): never {
   throw new InvariantViolation('closed-union', JSON.stringify(value));
 }

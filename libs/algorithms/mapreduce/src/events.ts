@@ -1,14 +1,11 @@
 import type { AttemptId, WorkerId } from './ids';
 import type { AttemptResult } from './task-table';
 
-/**
- * Event that the master reports to the scheduler of a job. An event may arrive late or twice, or come from a worker that the scheduler
- * already considers lost.
- */
+/** Event from the master to a job's scheduler. Events may be late or duplicated, or come from a worker already considered lost. */
 export type SchedulerEvent =
-  /** A worker has free slots for tasks. The first such event adds the worker to the job. */
+  /** Offer of free task slots from a worker. A worker joins the job with its first offer. */
   | { readonly kind: 'offer'; readonly worker: WorkerId; readonly slots: number }
-  /** The session of a worker has ended. The outputs on this worker are unreachable, and its id is never used again. */
+  /** A worker's session has ended. Its map outputs are now unreachable, and its id is never reused. */
   | { readonly kind: 'worker-lost'; readonly worker: WorkerId }
   /** An attempt has succeeded, and its output is durable. The output of a map is on the worker; the output of a reduce is in the staging folder. */
   | {
@@ -33,7 +30,7 @@ export type SchedulerEvent =
       readonly sources: readonly AttemptId[];
       readonly reason: string;
     }
-  /** The master has carried out the instruction `commit-output`. All output files of the job now have their final names. */
+  /** The `commit-output` step has finished: all of the job's output files have their final names. */
   | { readonly kind: 'output-committed' }
   | { readonly kind: 'output-failed'; readonly reason: string }
   | { readonly kind: 'cancel'; readonly reason: string };
@@ -66,10 +63,7 @@ export type SchedulerEffect =
   | { readonly kind: 'stop'; readonly worker: WorkerId; readonly attempt: AttemptId }
   /** Deletes the output of an attempt that finished too late to be used. */
   | { readonly kind: 'discard'; readonly worker: WorkerId; readonly attempt: AttemptId }
-  /**
-   * Gives the output files of all reduce tasks their final names. Either all files become visible or none. `parts` lists one attempt for
-   * each partition, in order.
-   */
+  /** Publishes the output files of all reduce tasks atomically. `parts` lists one attempt for each partition, in order. */
   | { readonly kind: 'commit-output'; readonly parts: readonly AttemptId[] }
   /** The job has ended. Workers may delete all files of the job. */
   | { readonly kind: 'finished'; readonly outcome: JobOutcome };

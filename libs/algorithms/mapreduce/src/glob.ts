@@ -1,16 +1,13 @@
 /** Part of a glob pattern between two slashes. */
 export type GlobSegment =
-  /** Segment `**`, which matches any number of nested folders. With `hidden`, it also matches folders whose names start with a dot. */
+  /** Glob segment `**`, which matches any number of nested folders. Folders with a leading dot match only if `hidden` is true. */
   | { readonly kind: 'any-depth'; readonly hidden: boolean }
   /** Glob segment that matches one file or folder name. */
   | { readonly kind: 'name'; readonly matches: (name: string) => boolean };
 
 /** Parsed glob pattern, such as `logs/*.txt`. */
 export interface Glob {
-  /**
-   * Folder in which the search for files starts. The names of documents are relative to this folder. The path of the folder ends with `/`.
-   * An empty path means the current folder.
-   */
+  /** Root folder of the file search. Document names are relative to it. The path ends with `/`, or is empty for the current folder. */
   readonly prefix: string;
   /** Patterns after brace expansion: `a{b,c}` becomes `ab` and `ac`. A file must match one of them. */
   readonly alternatives: readonly (readonly GlobSegment[])[];

@@ -1,10 +1,7 @@
 /** Id of a job. No two jobs ever have the same id. It contains only `a-z`, `0-9` and `-`, so that it can be part of a file name. */
 export type JobId = string;
 
-/**
- * Id of one session between a worker process and the master. A worker that reconnects gets a new id, and counts as a new worker without
- * tasks or outputs.
- */
+/** Id of a worker's session with the master. After reconnecting, a worker gets a new id and counts as a new worker with no tasks or outputs. */
 export type WorkerId = string;
 
 export type TaskKind = 'map' | 'reduce';

@@ -13,12 +13,12 @@ export interface MapRecord {
   readonly bytes: Uint8Array;
 }
 
-/** Function that outputs a key and a value. Numbers are written in decimal. `emit` has no effect after `map`, `combine` or `reduce` has returned. */
+/** Callback that emits a key-value pair. Numbers become decimal strings. Calls are ignored once `map`, `combine` or `reduce` has returned. */
 export type Emit = (key: string | number, value: string | number) => void;
 
 /**
- * MapReduce job of a user: the default export of the user's TypeScript file. All functions are synchronous. Their output must depend only
- * on their arguments, because a function may run again after a failure.
+ * User-defined MapReduce job, supplied as the default export of a TypeScript file. Its functions must be synchronous and deterministic,
+ * because tasks may rerun after a failure.
  */
 export interface MapReduceJob {
   /** Processes one line of the input. */
@@ -28,6 +28,6 @@ export interface MapReduceJob {
    * call. Each emitted pair becomes an output line `key<TAB>value`.
    */
   reduce(key: string, values: Iterable<string>, emit: Emit): void;
-  /** Combines some values of a key before they are sent to `reduce`. Can be called any number of times for a key. Must emit only this key. */
+  /** Pre-aggregates a subset of a key's values before `reduce`. It may run any number of times per key, and must not emit other keys. */
   combine?(key: string, values: Iterable<string>, emit: Emit): void;
 }

@@ -44,7 +44,7 @@ describe('ids and file names', () => {
 });
 
 describe('parseGlob', () => {
-  /** Reports whether a glob pattern matches a path. The path is relative to the pattern's prefix. */
+  /** Reports whether a glob matches `path`. The path is relative to the glob's fixed leading folders. */
   function matches(pattern: string, path: string): boolean {
     const follow = (segments: readonly GlobSegment[], names: readonly string[]): boolean => {
       const [segment, ...rest] = segments;

@@ -3,7 +3,7 @@ import { firstSeparator, lastSeparator, type Separators } from './separators';
 /** Document whose bytes can be read at any offset. */
 export interface ByteSource {
   /**
-   * Reads bytes from the document into the buffer `into`. The first byte comes from position `offset` of the document.
+   * Reads from the document at `offset` into a buffer.
    * @returns the number of bytes read; 0 only at the end of the document
    */
   read(offset: number, into: Uint8Array): number;
@@ -39,8 +39,8 @@ export class RecordTooLongError extends Error {
 }
 
 /**
- * Reads all records that begin in a range, and yields them in chunks of complete records. A record that began before the range is skipped.
- * The last record is read completely, even if it ends after the range.
+ * Yields the records that start within a byte range, in chunks of whole records. Skips a partial first record, and reads past the range to
+ * finish the last one.
  */
 export function* recordChunks(
   source: ByteSource,
@@ -87,7 +87,7 @@ export function* recordChunks(
   }
 }
 
-/** Extra bytes in the read buffer, for the end of the last record. */
+/** Extra bytes to read past the end of a range, because its last record may cross the boundary. */
 const READ_PAST_BYTES = 4096;
 
 function grown(buffer: Uint8Array, offset: number, limits: RecordLimits): Uint8Array<ArrayBuffer> {

@@ -4,7 +4,7 @@ import type { AttemptResult } from './task-table';
 
 const RESULT: AttemptResult = { counters: { records: 10 }, outputBytes: [5, 0] };
 
-/** Creates a scheduler for a job with two map tasks and two reduce tasks. The returned functions send events to it. */
+/** Creates a scheduler for a job with two map and two reduce tasks. Returns helpers that send events to the scheduler. */
 function job(options: { splits?: number; attemptsMax?: number; outputsLostMax?: number } = {}) {
   const scheduler = new JobScheduler({
     job: 'j',

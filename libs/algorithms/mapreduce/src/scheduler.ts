@@ -10,9 +10,9 @@ export interface SchedulerOptions {
   readonly splits: number;
   /** Number of reduce tasks. Each partition of the keys has one reduce task. */
   readonly partitions: number;
-  /** Number of failed attempts at one task after which the whole job fails. Attempts on a lost worker do not count. */
+  /** Limit on failed attempts for one task. The whole job fails when a task reaches this limit. Attempts on a lost worker do not count. */
   readonly attemptsMax: number;
-  /** Number of times that a map task's output may be lost. Further losses can fail the job. */
+  /** Maximum number of times that a map task's output may be lost. Beyond that, a failed fetch fails the job. */
   readonly outputsLostMax: number;
   /** Reports whether a worker is near the data of a split. The scheduler prefers such a worker, but never waits for one (Dean & Ghemawat, §3.4). */
   readonly isLocal?: (split: number, worker: WorkerId) => boolean;
@@ -73,7 +73,7 @@ export class JobScheduler {
     return this.running && this.reduces.completedCount < this.reduces.size;
   }
 
-  /** Adds up the counters of all tasks. For each task, only the counters of the last successful attempt are included (Dean & Ghemawat, §4.9). */
+  /** Sums the counters of all tasks. Only each task's last successful attempt counts (Dean & Ghemawat, §4.9). */
   counters(): Counters {
     const sum: Record<string, number> = {};
     for (const task of [...this.maps.all(), ...this.reduces.all()]) addCounters(sum, task.counters);
@@ -139,8 +139,8 @@ export class JobScheduler {
   }
 
   /**
-   * Repeats the work of a lost worker (Dean & Ghemawat, §3.3): its running tasks, and its completed map tasks if their output is still
-   * needed. Completed reduce tasks do not run again.
+   * Reschedules the running tasks of a lost worker (Dean & Ghemawat, §3.3). Also reschedules the worker's completed map tasks if their
+   * output is still needed. Completed reduce tasks do not run again.
    */
   private loseWorker(worker: WorkerId): SchedulerEffect[] {
     if (!this.running) return [];
@@ -177,7 +177,7 @@ export class JobScheduler {
     return this.end({ kind: 'failed', reason: `${task.kind} task ${task.index} failed ${times}: ${event.reason}` });
   }
 
-  /** Repeats the map tasks whose output could not be fetched, and the reduce task that needs this output. */
+  /** Handles a reduce task's failure to fetch map outputs. Reschedules the reduce task and the affected map tasks. */
   private failFetch(event: SchedulerEvent & { kind: 'fetch-failed' }): SchedulerEffect[] {
     const table = this.runningIn(event.worker, event.attempt);
     if (table === undefined) return [];
@@ -194,10 +194,7 @@ export class JobScheduler {
     return [];
   }
 
-  /**
-   * Returns the task table (`maps` or `reduces`) that contains an attempt; undefined if the attempt is no longer running on the given
-   * worker.
-   */
+  /** Returns the map or reduce task table for an attempt, or undefined if the worker is no longer running that attempt. */
   private runningIn(worker: WorkerId, attempt: AttemptId): TaskTable | undefined {
     if (!this.running) return undefined;
     return [this.maps, this.reduces].find((table) => {

@@ -1,4 +1,4 @@
-/** Lookup table of the byte values that end a record. The entry of such a byte is 1, and all other entries are 0. */
+/** Lookup table indexed by byte value: 1 for a record separator, 0 otherwise. */
 export type Separators = Uint8Array;
 
 export function separators(...values: readonly number[]): Separators {
@@ -10,7 +10,7 @@ export function separators(...values: readonly number[]): Separators {
 /** Line separator (LF). `forEachLine` also strips a CR before the LF. */
 export const LINE_SEPARATORS = separators(0x0a);
 
-/** Separators for words: the bytes 09 to 0D and 20 (hex), which are white space in ASCII. Other white space does not separate words. */
+/** Word separators: ASCII whitespace only (0x09 to 0x0D, and 0x20). */
 export const WORD_SEPARATORS = separators(0x09, 0x0a, 0x0b, 0x0c, 0x0d, 0x20);
 
 /** Returns the position of the first separator in the range `[from, to)`, or -1 if there is none. */
@@ -37,10 +37,7 @@ export function forEachWord(bytes: Uint8Array, visit: (start: number, end: numbe
   }
 }
 
-/**
- * Calls `visit` with the start and end of each line, without LF or CRLF. The end is exclusive. Text after the last LF is also a line,
- * unless it is empty.
- */
+/** Calls `visit` with the `[start, end)` offsets of each line, excluding LF or CRLF. An unterminated last line is included. */
 export function forEachLine(bytes: Uint8Array, visit: (start: number, end: number) => void): void {
   let start = 0;
   while (start < bytes.length) {

@@ -40,7 +40,7 @@ export interface Task {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Maximum number of tasks to examine when looking for one whose input is local to a worker. */
+/** Maximum number of tasks to examine in the search for a data-local task. */
 const LOCALITY_WINDOW = 64;
 
 /** Table of all map tasks or all reduce tasks of a job. Only this class changes the state of a task. */

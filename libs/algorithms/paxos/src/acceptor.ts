@@ -43,7 +43,7 @@ export class Acceptor {
     return this.promised_;
   }
 
-  /** Total size in bytes of the values that this acceptor has voted for and still holds in memory. */
+  /** Total size of this acceptor's in-memory vote values, in bytes. */
   get voteBytes(): number {
     return this.voteBytes_;
   }
@@ -78,8 +78,8 @@ export class Acceptor {
   }
 
   /**
-   * Votes for a value. Once the vote is on disk, an `accepted` message goes to the leader and to this replica itself. Before that, the
-   * leader must not count the vote, and this replica must not deliver the value.
+   * Votes for a value. Once the vote is durable, the acceptor sends `accepted` to the leader and to its own replica. Until then, the vote
+   * must not be counted, and this replica must not deliver the value.
    */
   vote(to: ReplicaId, ballot: Ballot, instance: Instance, value: Value, chosenThrough: Instance): void {
     this.record({ kind: 'voted', instance, ballot, value });
@@ -114,7 +114,7 @@ export class Acceptor {
     return compareBallots(this.promised_, NO_BALLOT) > 0 ? [{ kind: 'promised', ballot: this.promised_ }] : [];
   }
 
-  /** Returns copies of all votes after the instance `above`. The host appends these copies to the log before it truncates the log. */
+  /** Copies the votes for instances greater than `above`. The host re-appends them so that they survive log truncation. */
   votesAbove(above: Instance): CopiedVote[] {
     const kept: CopiedVote[] = [];
     for (let instance = above + 1; instance <= this.votedThrough; instance++) {

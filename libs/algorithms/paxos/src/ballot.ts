@@ -11,7 +11,7 @@ export interface Ballot {
   readonly replica: ReplicaId;
 }
 
-/** Ballot that is lower than every real ballot. It means that no ballot exists yet. */
+/** Sentinel for "no ballot yet", lower than every real ballot. */
 export const NO_BALLOT: Ballot = { round: 0, replica: 0 };
 
 /**

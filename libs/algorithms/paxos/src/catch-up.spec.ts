@@ -10,7 +10,7 @@ describe('catch-up', () => {
     catchUp = new CatchUp({ current: new Members(2, [1, 2, 3]) }, { retransmitTicks: 2 }, outbox);
   });
 
-  /** Returns the recipient and the first instance of the next catch-up request. Returns `undefined` if no request is sent. */
+  /** Triggers a catch-up request. Returns its recipient and first requested instance, or `undefined` if nothing was sent. */
   function asks(knownThrough: number): [number, number] | undefined {
     catchUp.request(knownThrough);
     const [envelope] = outbox.take().sendNow;

@@ -28,7 +28,7 @@ export class CatchUp {
     private readonly outbox: Outbox,
   ) {}
 
-  /** Records that the peer `holder` has delivered every instance up to `through`. */
+  /** Records that a peer has all chosen values up to `through`, so that they can be fetched from it. */
   noteChosen(through: Instance, holder: ReplicaId): void {
     if (through <= this.highestChosen) return;
     this.highestChosen = through;
@@ -51,14 +51,14 @@ export class CatchUp {
     this.outbox.sendNow(peer, { kind: 'catch-up', firstInstance: knownThrough + 1 });
   }
 
-  /** Handles a page of chosen values from a peer. If the page contains nothing new, the next request is sent only after a timeout. */
+  /** Handles a catch-up page from a peer. A page with no new values delays the next request until a timeout. */
   replied(from: ReplicaId, progress: boolean, theirs: Instance, knownThrough: Instance): void {
     if (!progress) return;
     this.pending = undefined;
     this.holder = theirs > knownThrough ? from : this.membership.current.nextOther(from);
   }
 
-  /** Counts a tick of the clock. If the peer does not answer in time, the next request goes to another peer. */
+  /** Advances the pending request's timeout by one tick. Switches to another peer when it expires. */
   tick(): void {
     if (this.pending === undefined || ++this.pending.ticks < this.limits.retransmitTicks) return;
     this.holder = this.membership.current.nextOther(this.pending.peer);

@@ -3,10 +3,7 @@ import { NO_OP } from './value';
 
 const initial = initialConfiguration([1, 2, 3].map((replicaId) => ({ replicaId })));
 
-/**
- * Returns a configuration that follows the configuration `before`. `text` contains the ids of all members, for example `1,2,4?`. A `?`
- * marks a learner.
- */
+/** Builds the next configuration from a list of member ids, such as `1,2,4?`. A `?` marks a learner. */
 function after(text: string, before: Configuration = initial): Configuration {
   const members = text.split(',').map((word) => ({ replicaId: parseInt(word), learner: word.endsWith('?') }));
   const highestId = Math.max(before.highestId, ...members.map(({ replicaId }) => replicaId));

@@ -8,7 +8,7 @@ export interface ConfiguredMember {
   readonly learner: boolean;
 }
 
-/** Members of a group. A configuration applies from one instance of the log until the next configuration change. */
+/** Group membership. Each configuration governs the log instances up to the next configuration change. */
 export interface Configuration<M extends ConfiguredMember = ConfiguredMember> {
   /** Number of configuration changes since the initial configuration. */
   readonly version: number;
@@ -20,7 +20,7 @@ export interface Configuration<M extends ConfiguredMember = ConfiguredMember> {
   readonly highestId: ReplicaId;
 }
 
-/** First bytes of a command that is a configuration change. Commands of clients never start with byte 0. */
+/** Prefix that marks a command as a configuration change. Client commands never start with a zero byte. */
 const TAG = Uint8Array.of(0x00, 0x63, 0x66, 0x67);
 
 /** Returns the initial configuration of a group. All its members are voters. */
@@ -55,9 +55,8 @@ export function changeIn<M extends ConfiguredMember = ConfiguredMember>(value: V
 }
 
 /**
- * Reports whether the configuration `next` may directly follow `current`. Their voters may differ by at most one member, so that every
- * quorum of one configuration shares a member with every quorum of the other (invariant `one-voter-at-a-time`). Decision 0010 has the
- * proof.
+ * Reports whether the configuration `next` may directly follow `current`. Their voters may differ by at most one member, so that old and
+ * new quorums always overlap (invariant `one-voter-at-a-time`). Decision 0010 has the proof.
  */
 export function mayFollow(next: Configuration, current: Configuration): boolean {
   const before = new Map(current.members.map((member) => [member.replicaId, member]));

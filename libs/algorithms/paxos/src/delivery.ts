@@ -7,8 +7,8 @@ import type { ChosenEntry } from './messages';
 const NO_COMMANDS: readonly never[] = Object.freeze([]);
 
 /**
- * Prepares a chosen log entry for delivery. Drops its commands if they come from a deposed leader, that is, if the entry's fencing ballot
- * is below `term` (invariant `deposed-values-change-nothing`).
+ * Prepares a chosen log entry for delivery. An entry with a fencing ballot below `term` comes from a deposed leader, so its commands are
+ * dropped (invariant `deposed-values-change-nothing`).
  * @param term highest fencing ballot of all earlier entries
  */
 export function deliveryOf({ instance, value }: ChosenEntry, term: Ballot): Delivery {

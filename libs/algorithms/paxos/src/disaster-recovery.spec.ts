@@ -15,7 +15,7 @@ const voted = (instance: Instance, by: string, what: Value): ReplicaRecord => ({
 });
 const learned = (instance: Instance, what: Value): ReplicaRecord => ({ kind: 'learned', instance, value: what });
 
-/** Returns the entries that disaster recovery finds on one disk, as text. `!` marks an entry that is certainly chosen. */
+/** Formats the log entries that disaster recovery salvages from one disk. `!` marks an entry known to be chosen. */
 function left(records: readonly ReplicaRecord[], store = { appliedThrough: 0, term: NO_BALLOT }): string[] {
   return survivingEntries(records, store).map(
     ({ instance, commands, learned: known }) => `${instance}: ${formatValue(commands)}${known ? '!' : ''}`,

@@ -4,21 +4,19 @@ import type { Delivery } from './effects';
 import type { Value, Vote } from './messages';
 import type { ReplicaRecord } from './records';
 
-/** Log entry that disaster recovery has found on the only surviving disk of a group. */
+/** Log entry read from a group's last surviving disk during disaster recovery. */
 export interface SurvivingEntry extends Delivery {
   /** Whether the entry is certainly chosen. Otherwise it is only the latest vote of this replica, and the group may have chosen another value. */
   readonly learned: boolean;
 }
 
 /**
- * Recovers log entries from the only surviving disk of a group. Returns all entries that the store has not applied yet, up to the first gap
- * in the log.
- * Source: Lamport, "Paxos Made Simple", §2.2 and §3.
- * Differs from the paper: the values come from the votes of one replica, not of a majority.
+ * Recovers log entries from a group's last surviving disk. Returns the unapplied entries, up to the first gap.
+ * Source: Lamport, "Paxos Made Simple", §2.2 and §3. Differs from the paper: uses the votes of one replica, not of a majority.
  *
- * Use this function only if a majority of the replicas can never return. The group may have chosen other values than the recovered ones.
- * @param records records of the log, in their original order
- * @param store last instance that the store has applied, and the highest ballot of the applied entries
+ * Use only if a majority of the replicas is permanently lost: the recovered values may differ from the chosen ones.
+ * @param records log records in their original order
+ * @param store the store's last applied instance and highest applied ballot
  */
 export function survivingEntries(
   records: Iterable<ReplicaRecord>,

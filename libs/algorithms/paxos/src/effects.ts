@@ -12,7 +12,10 @@ export type Input =
       readonly kind: 'propose';
       readonly token: number;
       readonly value: Value;
-      /** If present, the proposal is rejected unless the replica still leads with this ballot (invariant `proposed-in-its-term`). */
+      /**
+       * Expected ballot of the leader; optional. The replica accepts the proposal only while it leads with this ballot (invariant
+       * `proposed-in-its-term`).
+       */
       readonly ballot?: Ballot | undefined;
     }
   /** Asks the replica to propose a new configuration. Exactly one `settled` effect with the same `token` reports the result. */
@@ -26,29 +29,17 @@ export type Input =
    * effect with the same `token` reports the result.
    */
   | { readonly kind: 'transfer'; readonly token: number; readonly to: ReplicaId }
-  /**
-   * Current time of the host's monotonic clock. While `Replica.needsTime` is true, the host must send this input before the other inputs of
-   * each event-loop turn.
-   */
+  /** Monotonic clock reading. While `Replica.needsTime` is true, it must be the first input in each event-loop turn. */
   | { readonly kind: 'time'; readonly nowUs: number }
-  /**
-   * Reports that the host's monotonic clock may have stopped for a while, for example because the machine was suspended. A leader then
-   * gives up its lease.
-   */
+  /** Notice that the monotonic clock may have paused, for example while the machine was suspended. A leader responds by giving up its lease. */
   | { readonly kind: 'clock-unreliable' }
   /** One tick of the host's clock. The host sends ticks only while `Replica.needsTicks` is true, so that idle groups cost nothing. */
   | { readonly kind: 'tick' }
-  /**
-   * Reports that the group may have lost its leader. Either the failure detector no longer reaches the leader's node, or that node no
-   * longer claims to lead this group.
-   */
+  /** Hint that the group may have lost its leader. The leader's node is unreachable, or no longer claims leadership. */
   | { readonly kind: 'leader-lost' }
   /** Reports that a peer claims to be the leader of this group. This claim may be out of date. */
   | { readonly kind: 'leader-reported'; readonly ballot: Ballot; readonly chosenThrough: Instance }
-  /**
-   * Reports that the store has applied all entries up to the instance `flushedThrough`, and that the results are durable. The replica can
-   * now remove old instances from memory.
-   */
+  /** Notice that the store has applied and flushed all entries up to `flushedThrough`. The replica may now drop old instances from memory. */
   | { readonly kind: 'truncate'; readonly flushedThrough: Instance }
   /**
    * Reports that the store has installed a snapshot of all instances up to `through`. The host must install the snapshot and send this
@@ -65,19 +56,22 @@ export type Input =
 export interface Delivery extends ChosenEntry {
   /** Commands for the state machine. The list can be empty, for example for a configuration change. */
   readonly commands: readonly Uint8Array[];
-  /** Highest fencing ballot (see `fencingBallotOf`) in the log up to this entry. The host saves this ballot in the store. */
+  /**
+   * Highest fencing ballot in the log up to this entry. A value's fencing ballot is the ballot that first proposed it. The host saves this
+   * field in the store.
+   */
   readonly term: Ballot;
 }
 
 /** Result of a client's request: a proposal, a read or a leadership transfer. */
 export type Settled =
-  /** The proposal was chosen at `instance`. The host receives the value together with this result, or earlier. */
+  /** The proposal was chosen at `instance`. This result never reaches the host before the chosen value does. */
   | { readonly token: number; readonly outcome: 'chosen'; readonly instance: Instance }
   /**
    * The host may answer the read once it has applied every entry up to `instance`.
    *
-   * If `leasedUntilUs` is present, the read is safe only until that time on the host's monotonic clock. The host must check the clock just
-   * before it answers. If the time has passed, the host requests the read again (invariant `lease-checked-at-the-answer`).
+   * A lease-based read expires at `leasedUntilUs`. The host must check its monotonic clock just before answering, and resubmit an expired
+   * read (invariant `lease-checked-at-the-answer`).
    */
   | {
       readonly token: number;
@@ -85,19 +79,16 @@ export type Settled =
       readonly instance: Instance;
       readonly leasedUntilUs?: number;
     }
-  /** The request was rejected. It has no effect, now or later. */
+  /** The request was rejected and will never take effect. */
   | { readonly token: number; readonly outcome: 'not-leader' | 'overloaded' }
-  /**
-   * The configuration change was rejected and has no effect. It was not a valid next configuration, or it would have blocked other
-   * proposals for too long.
-   */
+  /** The configuration change was rejected without effect. It was invalid, or would have blocked other proposals for too long. */
   | { readonly token: number; readonly outcome: 'conflict' }
   /**
-   * The target of the leadership transfer has started an election, and this replica has stepped down. If the target is this replica itself,
-   * the transfer succeeds as a no-op.
+   * The leadership transfer succeeded: the target has started an election, and this replica has stepped down. A transfer to this replica
+   * itself succeeds as a no-op.
    */
   | { readonly token: number; readonly outcome: 'transferred' }
-  /** The leadership transfer failed. Either this replica still leads after the deadline, or a member other than the requested one took over. */
+  /** The leadership transfer timed out or elected the wrong member. */
   | { readonly token: number; readonly outcome: 'not-transferred' }
   /**
    * The result of the proposal is unknown. This replica lost leadership after it had sent the proposal to acceptors, so the value may still
@@ -114,10 +105,10 @@ export type Settled =
  * The host must never drop a message that the replica sends to itself.
  */
 export interface Effects {
-  /** Messages that the host can send before the records in `persist` are durable. */
+  /** Messages that the host may send immediately, without waiting for a disk sync. */
   readonly sendNow: readonly Envelope[];
   readonly persist: readonly ReplicaRecord[];
-  /** Messages that must wait until `persist` is durable: promises, votes, and the prepare message of a new ballot. */
+  /** Messages to send only after this step's log records are durable: promises, votes, and the prepare message of a new ballot. */
   readonly send: readonly Envelope[];
   /**
    * Chosen values that the host must apply now, in log order and without gaps. Their records are already on this replica's disk, so the
@@ -126,8 +117,8 @@ export interface Effects {
   readonly chosen: readonly Delivery[];
   readonly settled: readonly Settled[];
   /**
-   * Peers that can provide a snapshot. The host must install a snapshot from one of these peers, and then send the input
-   * `snapshot-installed`. Until then, the replica repeats this effect.
+   * Peers from which the host must fetch a snapshot; any one will do. The replica repeats this effect until the host reports
+   * `snapshot-installed`.
    */
   readonly needsSnapshot: readonly ReplicaId[];
   /** Rare states that the replica reached in this step. The simulation counts them to measure its coverage. */

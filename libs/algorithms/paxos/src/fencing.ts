@@ -1,13 +1,13 @@
 import { compareBallots, type Ballot } from './ballot';
 import type { Value } from './messages';
 
-/** First bytes of a command that contains a fencing ballot. The next eight bytes are the ballot. Commands of clients never start with byte 0. */
+/** Tag that precedes an 8-byte fencing ballot. It starts with a zero byte, which distinguishes it from client commands. */
 const TAG = [0x00, 0x66, 0x6e, 0x63];
 const BALLOT_BYTES = TAG.length + 8;
 
 /**
- * Adds a fencing ballot to the commands of clients. The fencing ballot is the ballot in which the commands are first proposed. It stays the
- * same if a later leader proposes the value again.
+ * Prefixes client commands with their fencing ballot: the ballot of their first proposal. A later leader keeps this prefix when it proposes
+ * the value again.
  */
 export function withFencingBallot(commands: readonly Uint8Array[], { round, replica }: Ballot): Value {
   const prefix = new Uint8Array(BALLOT_BYTES);
@@ -27,8 +27,7 @@ export function fencingBallotOf([prefix]: Value): Ballot | undefined {
 }
 
 /**
- * Reports whether the commands of a value must be ignored. This is the case if an earlier entry has a higher fencing ballot (decision
- * 0014).
+ * Reports whether a log value is fenced off: its fencing ballot is below `term`, so its commands must be ignored (decision 0014).
  * @param term highest fencing ballot of all earlier entries
  */
 export function isFenced(value: Value, term: Ballot): boolean {

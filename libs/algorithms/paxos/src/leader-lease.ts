@@ -17,13 +17,12 @@ interface LeaseRequest {
 }
 
 /**
- * Computes how long a leader may use a lease (`termUs`). The lease must end before the acceptors accept other candidates again, even if
- * clocks drift (invariant `lease-within-the-hold`).
+ * Computes the leader's usable lease duration, `termUs`. After granting a lease, an acceptor rejects other candidates for a hold period.
+ * The lease must end within that period despite clock drift (invariant `lease-within-the-hold`).
  *
- * Let ε be the largest clock drift. The leader uses the lease for at most `termUs` / (1 − ε). An acceptor rejects other candidates for at
- * least `holdUs` / (1 + ε).
- * @param holdUs time for which acceptors reject other candidates, in microseconds
- * @param maxClockDriftPpm largest drift of any clock in the group, in parts per million
+ * With maximum drift ε, the lease lasts at most `termUs` / (1 − ε), and the hold period at least `holdUs` / (1 + ε).
+ * @param holdUs hold period, in microseconds
+ * @param maxClockDriftPpm maximum drift of any clock in the group, in parts per million
  */
 export function leaseTerms(holdUs: number, maxClockDriftPpm: number): LeaseTerms {
   invariant(maxClockDriftPpm >= 0 && maxClockDriftPpm < PPM, 'lease-within-the-hold', () => `${maxClockDriftPpm} ppm`);
@@ -54,7 +53,7 @@ export class LeaderLease {
     private readonly membership: Pick<Membership, 'current' | 'version'>,
   ) {}
 
-  /** Time for which acceptors must reject other candidates after they grant this lease, in microseconds. */
+  /** Duration of the lease at an acceptor, in microseconds. The acceptor rejects other candidates for this long after a grant. */
   get holdUs(): number {
     return this.terms.holdUs;
   }
@@ -66,7 +65,7 @@ export class LeaderLease {
     return nowUs < held.untilUs ? held.untilUs : undefined;
   }
 
-  /** Reports whether the leader should renew its lease, because less than half of the lease's duration is left. */
+  /** Reports whether the lease is due for renewal: less than half of its duration remains. */
   isAging(nowUs: number): boolean {
     const endUs = this.endUs(nowUs);
     return endUs !== undefined && endUs - nowUs < this.terms.termUs / 2;

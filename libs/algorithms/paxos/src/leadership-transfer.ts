@@ -24,9 +24,9 @@ export class LeadershipTransfer {
   ) {}
 
   /**
-   * Asks the member to take over. Does nothing if the last request was sent less than `retransmitTicks` ticks ago. Call this method only
-   * when the member has the whole log and no proposal is open. The leader must give up its leases before this call.
-   * @param round number of the leader's latest read-index round; `undefined` if leases are disabled
+   * Asks the target member to take over as leader, at most once per retransmission interval. The target must have the whole log, and the
+   * leader must have no pending proposals and no leases.
+   * @param round the leader's latest read-index round; `undefined` if leases are disabled
    */
   requestTakeOver(round: number | undefined): void {
     invariant(this.ticks < this.limits.electionTicks, 'transfer-is-bounded', () => `to ${this.to}, tick ${this.ticks}`);
@@ -36,8 +36,8 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Counts a tick of the clock.
-   * @returns true if the transfer has timed out and this replica remains the leader
+   * Advances the leadership transfer's timeout by one tick.
+   * @returns true if the transfer has timed out, in which case this replica remains the leader
    */
   tick(): boolean {
     if (++this.ticks < this.limits.electionTicks) return false;
@@ -47,8 +47,8 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Answers the client that requested the transfer. Called when this replica is no longer the leader.
-   * @param by the higher ballot that ended the leadership, if there was one
+   * Reports the transfer's outcome after this replica steps down.
+   * @param by higher ballot that deposed this replica, if any
    */
   leadershipEnded(by: Ballot | undefined): void {
     if (by?.replica === this.to) this.outbox.settle({ token: this.token, outcome: 'transferred' });

@@ -30,12 +30,12 @@ export interface LeaderParts {
   readonly messaging: Messaging;
 }
 
-/** Value that this leader has proposed but not yet delivered. */
+/** Pending proposal of this leader, kept until its value is delivered. */
 interface Proposal {
   readonly value: Value;
-  /** Token of the client's request. `undefined` for values that phase 1 found, and for no-ops of the leader. */
+  /** Token that identifies the client's request. Undefined for the leader's no-ops and for values recovered in phase 1. */
   readonly token: number | undefined;
-  /** Members whose votes decide whether the value of this proposal is chosen. */
+  /** Members whose votes count towards this proposal's quorum. */
   readonly members: Members;
   votes: Answers;
   ticks: number;
@@ -68,7 +68,7 @@ export class Leadership {
    * `one-value-per-ballot`).
    */
   private next: Instance;
-  /** Instance up to which this leader knows that all values are chosen. */
+  /** Commit index: this leader knows that all instances up to this one are chosen. */
   private quorumThrough: Instance;
   private settledThrough: Instance;
   /** Last chosen instance that this leader has announced to all members. -1 before the first announcement. */
@@ -78,16 +78,16 @@ export class Leadership {
   private readonly progress = new Map<ReplicaId, Instance>();
   private readonly reads: ReadIndex;
   private readonly retryTimer: RetryTimer;
-  /** Leadership transfer in progress. Until the transfer ends, new proposals of clients wait. */
+  /** Leadership transfer in progress. New client proposals wait until the transfer ends. */
   private pendingTransfer: LeadershipTransfer | undefined;
   /** Instance of the configuration change that is proposed but not yet delivered. */
   private changeAt: Instance | undefined;
-  /** Version of the newest configuration that this leader proposed itself, or knew at its election. */
+  /** Configuration version known at this leader's election. It advances only when this leader itself proposes a change. */
   private preparedVersion: number;
   private readonly floor: Instance;
-  /** Number of ticks for which the request to remove a voter has been pending. */
+  /** Age of the pending request to remove a voter, in ticks. */
   private removalTicks = 0;
-  /** Instance of the first new value that this leader proposes. */
+  /** First log instance available for this leader's own proposals. */
   private readonly firstOwnInstance: Instance;
 
   constructor(
@@ -111,21 +111,21 @@ export class Leadership {
   }
 
   /**
-   * Whether this leader may serve clients. It must first deliver all values that phase 1 found, and then a no-op of its own (invariant
-   * `serves-after-recovery`).
+   * Whether this leader has finished recovery and may serve clients. Recovery delivers all values found in phase 1, followed by a no-op
+   * (invariant `serves-after-recovery`).
    */
   get recovered(): boolean {
     return this.parts.learner.chosenThrough >= this.firstOwnInstance;
   }
 
-  /** Last instance whose value this leader may learn from a peer. Values of later instances may come from a newer leader. */
+  /** Upper bound for this leader's catch-up from peers. Instances above it may hold values from a newer leader. */
   get catchUpThrough(): Instance {
     return this.found.floor;
   }
 
   /**
-   * Whether this leader may propose values. If the leader finds a member change by an earlier leader, it must first repeat phase 1
-   * (decision 0010).
+   * Whether this leader may propose values. A leader must repeat phase 1 if it discovers an earlier leader's membership change (decision
+   * 0010).
    */
   get isPrepared(): boolean {
     return this.parts.membership.version <= this.preparedVersion;
@@ -216,7 +216,7 @@ export class Leadership {
     this.announcedThrough = learner.chosenThrough;
   }
 
-  /** Announces this leader's ballot and last delivered instance to some members. */
+  /** Sends this leader's ballot and last delivered instance to the given replicas. */
   announce(whom: readonly ReplicaId[]): void {
     const { learner, outbox } = this.parts;
     for (const to of whom) {
@@ -348,17 +348,14 @@ export class Leadership {
     if (this.changeAt !== undefined && requests.hasProposals) this.parts.outbox.reached('paxos.change-waited');
   }
 
-  /** Reports whether a value is a configuration change that must wait until all open proposals are delivered. */
+  /** Reports whether a value must wait before it is proposed. A configuration change waits until all in-flight proposals are delivered. */
   private changeMustWait(value: Value): boolean {
     const waits = this.proposals.size > 0 && changeIn(value) !== undefined;
     if (waits) this.parts.outbox.reached('paxos.change-waited');
     return waits;
   }
 
-  /**
-   * Reports whether the removal of a voter must wait. A quorum of the remaining voters must first have the whole log (invariant
-   * `removed-is-not-needed`).
-   */
+  /** Reports whether a voter's removal must wait for a quorum of the remaining voters to catch up (invariant `removed-is-not-needed`). */
   private removalMustWait(value: Value): boolean {
     const { membership, learner, outbox } = this.parts;
     const change = changeIn(value);
@@ -372,7 +369,7 @@ export class Leadership {
     return waits;
   }
 
-  /** Rejects a requested removal of a voter if the removal has blocked other proposals for too long. */
+  /** Rejects a voter removal that has blocked other proposals for too long. */
   private rejectStalledRemoval(): void {
     const { requests, limits, outbox } = this.parts;
     const first = this.recovered && this.proposals.size === 0 ? requests.firstProposal : undefined;

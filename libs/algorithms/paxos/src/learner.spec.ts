@@ -56,7 +56,7 @@ describe('a learner', () => {
 
   // Invariant `deposed-values-change-nothing`.
   describe('after a value with a higher fencing ballot', () => {
-    /** Announces that every instance up to `through` is chosen. Returns the commands of each instance that is delivered as a result. */
+    /** Announces that all instances up to `through` are chosen. Returns the newly delivered commands, by instance. */
     function effects(through: number): string[] {
       learner.watermarkAnnounced(ballot('3.3'), through);
       learner.advance();

@@ -26,24 +26,24 @@ type TailLimits = Pick<ReplicaLimits, 'pageBytes' | 'tailInstances' | 'tailBytes
  * - `truncatedThrough`: last instance whose value was removed from memory. The store holds its effects durably.
  */
 export class Learner {
-  /** Chosen values of the instances after `truncatedThrough`. Each instance has only one chosen value (invariant `one-command-per-instance`). */
+  /** Chosen values in the untruncated log, by instance. Only one value is ever chosen per instance (invariant `one-command-per-instance`). */
   private readonly values = new Map<Instance, Value>();
   private announced: { readonly ballot: Ballot; readonly through: Instance } = { ballot: NO_BALLOT, through: 0 };
   private knownThrough_: Instance = 0;
-  /** Last delivered instance. Between two restarts, every instance is delivered once and in order (invariant `chosen-once-in-order`). */
+  /**
+   * Last delivered instance. Within one process lifetime, instances are delivered exactly once and in order (invariant
+   * `chosen-once-in-order`).
+   */
   private chosenThrough_: Instance = 0;
   /** Highest fencing ballot delivered so far. Commands with a lower fencing ballot are ignored (invariant `deposed-values-change-nothing`). */
   private term: Ballot = NO_BALLOT;
-  /**
-   * Truncation index: values and votes up to this instance are no longer in memory (invariants `truncated-is-applied`,
-   * `truncated-is-never-empty`).
-   */
+  /** Last instance truncated from the in-memory log (invariants `truncated-is-applied`, `truncated-is-never-empty`). */
   private truncatedThrough_: Instance = 0;
   /** Total size in bytes of the delivered values that are still in memory. */
   private tailBytes = 0;
-  /** Instance up to which this replica's disk certainly holds all chosen values. */
+  /** Last instance of the chosen log prefix known to be durable on this replica. */
   private loggedThrough: Instance = 0;
-  /** Instances whose value was already marked as chosen in the log at the last restart. */
+  /** Instances that were recovered from the log as already chosen. */
   private readonly replayed = new Set<Instance>();
 
   constructor(
@@ -63,7 +63,7 @@ export class Learner {
     return this.truncatedThrough_;
   }
 
-  /** Last instance up to which this replica knows all chosen values. The last delivered instance (`chosenThrough`) can be lower. */
+  /** Highest instance up to which this replica knows every chosen value. Some of these values may not be delivered yet. */
   get knownThrough(): Instance {
     return this.knownThrough_;
   }
@@ -96,7 +96,7 @@ export class Learner {
     return true;
   }
 
-  /** Marks all values up to an instance as durable. Called when this replica receives its own `chosen-reply` message. */
+  /** Marks values up to instance `through` as durable. The replica triggers this after a disk sync, by sending itself a `chosen-reply`. */
   synced(through: Instance): void {
     this.loggedThrough = Math.max(this.loggedThrough, through);
   }
@@ -125,8 +125,8 @@ export class Learner {
   }
 
   /**
-   * Removes old values from memory. Keeps a limited number of them for peers that are behind.
-   * @param flushedThrough last instance whose effects the store holds durably
+   * Removes old chosen values from memory, but keeps the most recent ones for lagging peers.
+   * @param flushedThrough last instance whose effects are durable in the store
    */
   truncate(flushedThrough: Instance): void {
     const { chosenThrough, limits } = this;
@@ -144,10 +144,10 @@ export class Learner {
   }
 
   /**
-   * Continues delivery after the last instance of an installed snapshot.
+   * Advances the learner past an installed snapshot.
    * @param through last instance in the snapshot
    * @param term highest fencing ballot in the snapshot
-   * @returns false if this replica has already delivered `through`
+   * @returns false if the learner has already delivered `through`
    */
   installed(through: Instance, term: Ballot): boolean {
     if (through <= this.chosenThrough_) return false;
@@ -162,9 +162,8 @@ export class Learner {
   }
 
   /**
-   * Returns log records for the chosen values that this replica learned without voting for them. The host appends these records again
-   * before it truncates the log.
-   * @param above only instances above this one are included
+   * Returns log records for the chosen values that this replica did not vote for. The host re-appends them before it truncates the log.
+   * @param above exclusive lower bound on the instance
    */
   learnedAbove(above: Instance): Learned[] {
     const learned: Learned[] = [];
@@ -205,11 +204,11 @@ export class Learner {
   }
 
   /**
-   * Completes the restart after the replay of the log. Restores the applied values that the log still contains.
+   * Finishes recovery after log replay by reloading the values that are applied but not yet truncated.
    *
-   * Each of these values is in a `learned` record or in this replica's latest vote for the instance (invariant `applied-is-logged`). Once a
-   * value is chosen, all votes with higher ballots are for the same value (P2c in Lamport, "Paxos Made Simple").
-   * @param term fencing ballot that the store saved with `appliedThrough`
+   * Each value comes from a `learned` record or from this replica's latest vote (invariant `applied-is-logged`). The latest vote is safe to
+   * use, because higher ballots always carry the chosen value (P2c in Lamport, "Paxos Made Simple").
+   * @param term fencing ballot saved in the store with `appliedThrough`
    */
   restored(appliedThrough: Instance, snapshotThrough: Instance, term: Ballot): void {
     this.term = term;
@@ -236,8 +235,8 @@ export class Learner {
   /**
    * Returns the chosen value of an instance, or `undefined` if this replica does not know the value.
    *
-   * A leader announces that an instance is chosen, but does not repeat the value. A replica knows the value if it has voted for it with
-   * this leader's ballot. A vote with another ballot may be for a different value.
+   * A leader announces chosen instances without their values. The replica therefore takes the value from its own vote in that leader's
+   * ballot. A vote in another ballot may hold a different value.
    */
   private announcedValue(instance: Instance): Value | undefined {
     if (instance > this.announced.through) return undefined;

@@ -3,7 +3,7 @@ import type { ReleasedLeases } from './messages';
 import type { LeaseTerms } from './options';
 import type { Outbox } from './outbox';
 
-/** Leader to which this acceptor has granted a lease, and the latest round in which the leader requested it. */
+/** Leader to which this acceptor has granted a lease. `round` is the read-index round of the latest grant. */
 interface LeaseHolder {
   readonly ballot: Ballot;
   readonly round: number;
@@ -25,7 +25,7 @@ interface Grant {
  */
 export class LeaseGrants {
   private hold: Grant | undefined;
-  /** Longest lease duration in the log, in microseconds. */
+  /** Longest lease duration that this acceptor has recorded in its log, in microseconds. */
   private loggedUs = 0;
   private restarted = false;
 
@@ -35,7 +35,7 @@ export class LeaseGrants {
     private readonly outbox: Outbox,
   ) {}
 
-  /** Whether this acceptor needs to know the time, because it grants leases or may have granted some before a restart. */
+  /** Whether this acceptor needs a clock. True if leases are enabled, or if a lease may have survived a restart. */
   get needsTime(): boolean {
     return this.terms !== undefined || this.loggedUs > 0;
   }
@@ -46,15 +46,12 @@ export class LeaseGrants {
     this.restarted = holdUs > 0;
   }
 
-  /**
-   * Log record that holds the longest lease duration granted. The host appends it again before truncating the log, so that it survives the
-   * truncation.
-   */
+  /** Log record of the longest lease duration granted by this acceptor. The host must rewrite it before truncating the log. */
   get hardState(): { readonly kind: 'lease-granted'; readonly holdUs: number }[] {
     return this.loggedUs > 0 ? [{ kind: 'lease-granted', holdUs: this.loggedUs }] : [];
   }
 
-  /** Informs the acceptor of the current time. After a restart, the first call starts the period in which the acceptor makes no promises. */
+  /** Updates the acceptor's clock. After a restart, the first call blocks new promises until any pre-restart lease has expired. */
   advanceClock(nowUs: number): void {
     if (this.restarted) {
       this.hold = { granted: undefined, untilUs: nowUs + this.loggedUs };
@@ -66,8 +63,8 @@ export class LeaseGrants {
   }
 
   /**
-   * Grants a lease to the leader with `ballot`, if possible.
-   * @returns true if the lease is granted; the reply to the leader must then wait until all earlier records are on disk
+   * Tries to grant a lease to the leader of `ballot`. The caller must sync the log before acknowledging a grant.
+   * @returns whether the lease was granted
    */
   grant(ballot: Ballot, round: number, holdUs: number, nowUs: number): boolean {
     if (this.terms === undefined || holdUs > this.terms.holdUs || this.holderIsUnknown(nowUs)) return false;
@@ -81,7 +78,7 @@ export class LeaseGrants {
   }
 
   /**
-   * Reports whether another leader may still hold a lease that prevents this acceptor from promising `ballot`.
+   * Reports whether another leader may still hold a lease. If so, this acceptor must not promise `ballot`.
    * @param released leases to ignore, because their holder has given them up
    */
   forbids(ballot: Ballot, released: ReleasedLeases | undefined, nowUs: number): boolean {
@@ -93,12 +90,12 @@ export class LeaseGrants {
     return !isReleased(granted, released);
   }
 
-  /** Cancels this replica's lease grant if the leader has released that lease. */
+  /** Cancels the lease that this replica granted, if the leader has released it. */
   release(released: ReleasedLeases | undefined): void {
     if (this.hold?.granted !== undefined && isReleased(this.hold.granted, released)) this.hold = undefined;
   }
 
-  /** Reports whether a lease that this acceptor granted before its restart may still be valid. The holder of such a lease is unknown. */
+  /** Reports whether a lease granted before the last restart may still be valid. The acceptor no longer knows who holds it. */
   private holderIsUnknown(nowUs: number): boolean {
     return this.hold !== undefined && this.hold.granted === undefined && nowUs < this.hold.untilUs;
   }

@@ -1,12 +1,12 @@
 import { invariant } from '@synod/invariant';
 import type { ReplicaId } from './ballot';
 
-/** Set of voters that have answered. Each voter has one bit, in the order of `Members.voterIds`, so that repeated answers count once. */
+/** Bit mask of the voters that have answered, in the order of `Members.voterIds`. */
 export type Answers = number;
 
 export const NO_ANSWERS: Answers = 0;
 
-/** Maximum number of voters in a group. Each voter has one bit in an integer. */
+/** Maximum number of voters in a group. Sets of voters are stored as integer bit masks. */
 const MEMBERS_MAX = 31;
 
 /**
@@ -45,7 +45,7 @@ export class Members {
     return this.bits.has(id);
   }
 
-  /** Adds a voter to a set of answers. Returns the same set if `id` is not a voter. */
+  /** Returns the set `answers` with voter `id` added. Non-voters are ignored. */
   with(answers: Answers, id: ReplicaId): Answers {
     return answers | (this.bits.get(id) ?? NO_ANSWERS);
   }
@@ -60,7 +60,7 @@ export class Members {
     return count >= this.majority;
   }
 
-  /** Returns the member that follows `id`, skipping this replica. Use it to ask another member if `id` does not answer. */
+  /** Returns the next peer after `id` in round-robin order, for retrying an unanswered request. */
   nextOther(id: ReplicaId): ReplicaId | undefined {
     return this.others[(this.others.indexOf(id) + 1) % this.others.length];
   }

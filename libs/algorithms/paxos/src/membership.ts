@@ -6,16 +6,19 @@ import type { Value } from './messages';
 import type { ReplicaOptions } from './options';
 
 /**
- * Configuration for the next instance that this replica will deliver.
+ * Tracks the current configuration, which governs the next instance to be delivered.
  * Source: Lamport, "Paxos Made Simple", §3: commands in the log change the configuration.
  *
- * A configuration change waits until all earlier instances are delivered, and later instances wait for the change (α = 1 in the paper). So
- * the log before an instance determines the configuration of that instance (invariant `configuration-follows-the-log`).
+ * A configuration change is a barrier: it waits until all earlier instances are delivered, and it blocks later ones (α = 1 in the paper).
+ * Each instance's configuration therefore follows from the preceding log (invariant `configuration-follows-the-log`).
  */
 export class Membership {
   private members: Members;
   private configuration_: Configuration;
-  /** Whether this replica is new and has not yet applied the log up to its first configuration. Such a replica must not campaign. */
+  /**
+   * Whether this replica is still joining the group, and so must not campaign. Joining ends when its applied log reaches the configuration
+   * that it started with.
+   */
   private joining: boolean;
 
   constructor(
@@ -41,14 +44,14 @@ export class Membership {
     return this.configuration_.version;
   }
 
-  /** Whether this replica may campaign and lead, because it is a voter according to its own log. */
+  /** Whether this replica is eligible for leadership. Its own log must list it as a voter. */
   get mayLead(): boolean {
     return !this.joining && this.members.isVoter(this.self);
   }
 
   /**
-   * Reports whether to accept messages from a replica. Rejects removed replicas. Accepts ids that are still unknown, because they may
-   * belong to new members.
+   * Reports whether to accept messages from a replica. Only removed replicas are rejected, because an unknown id may belong to a new
+   * member.
    */
   acceptsFrom(id: ReplicaId): boolean {
     return this.members.has(id) || id > this.configuration_.highestId;

@@ -16,7 +16,7 @@ export interface ChosenEntry {
   readonly value: Value;
 }
 
-/** Leases that a leader gave up for a leadership transfer. `ballot` is the leader's ballot. `round` is the leader's latest read-index round. */
+/** Leases released for a leadership transfer, identified by the old leader's ballot and its latest read-index round. */
 export interface ReleasedLeases {
   readonly ballot: Ballot;
   readonly round: number;
@@ -29,7 +29,7 @@ export type Message =
    * replica cannot disturb the group.
    */
   | { readonly kind: 'pre-vote'; readonly ballot: Ballot }
-  /** Answer to the candidate of a pre-vote. `chosenThrough` is the last instance that the answering replica has delivered. */
+  /** Reply to a pre-vote request. `chosenThrough` is the responder's last delivered instance. */
   | {
       readonly kind: 'pre-vote-reply';
       readonly ballot: Ballot;
@@ -42,7 +42,7 @@ export type Message =
       readonly kind: 'prepare';
       readonly ballot: Ballot;
       readonly firstInstance: Instance;
-      /** Leases that the previous leader gave up. The receiver need not wait until they expire. */
+      /** Leader leases released by the previous leader. The receiver can treat them as expired. */
       readonly released?: ReleasedLeases;
     }
   /**
@@ -78,11 +78,14 @@ export type Message =
     }
   /** Announces that the sender is the leader, and that every instance up to `chosenThrough` is chosen. */
   | { readonly kind: 'chosen'; readonly ballot: Ballot; readonly chosenThrough: Instance }
-  /** Answers the message `chosen`. The follower has delivered every instance up to `chosenThrough`, so the leader need not send `chosen` again. */
+  /**
+   * Acknowledgement of a `chosen` message; it stops the leader's retransmissions. The follower has delivered all instances up to
+   * `chosenThrough`.
+   */
   | { readonly kind: 'chosen-reply'; readonly ballot: Ballot; readonly chosenThrough: Instance }
   /**
-   * Read-index round: asks whether the receiver still follows the leader with `ballot`. With `holdUs`, the message also requests a lease of
-   * that duration.
+   * Leadership check for a read-index round: asks whether the receiver still follows `ballot`. If `holdUs` is set, the message also
+   * requests a lease of that duration.
    */
   | { readonly kind: 'confirm'; readonly ballot: Ballot; readonly round: number; readonly holdUs?: number }
   /**
@@ -91,15 +94,18 @@ export type Message =
    */
   | { readonly kind: 'confirmed'; readonly ballot: Ballot; readonly round: number; readonly leaseGranted?: true }
   /**
-   * Asks the receiver to take over as leader. The receiver campaigns immediately, without a pre-vote (TimeoutNow in Raft). The sender has
-   * given up all leases that it requested in read-index rounds up to `round`.
+   * Leadership transfer request (TimeoutNow in Raft). The receiver campaigns immediately, without a pre-vote. The sender gives up all
+   * leases from read-index rounds up to `round`.
    */
   | { readonly kind: 'take-over'; readonly ballot: Ballot; readonly round?: number }
   /** Requests the chosen values from `firstInstance` on. */
   | { readonly kind: 'catch-up'; readonly firstInstance: Instance }
-  /** Answers `catch-up` with consecutive chosen values. `chosenThrough` is the last instance that the sender of these values has delivered. */
+  /** Reply to `catch-up`, with consecutive chosen values. `chosenThrough` is the responder's last delivered instance. */
   | { readonly kind: 'catch-up-reply'; readonly entries: readonly ChosenEntry[]; readonly chosenThrough: Instance }
-  /** Reports that the sender has truncated the requested instances. It has no values up to `truncatedThrough`, so the receiver needs a snapshot. */
+  /**
+   * Reply that the requested instances are no longer available. The sender has truncated its log through `truncatedThrough`, so the
+   * receiver needs a snapshot.
+   */
   | { readonly kind: 'needs-snapshot'; readonly truncatedThrough: Instance };
 
 export interface Envelope {

@@ -4,7 +4,7 @@ import type { Configuration } from './configuration';
 /** Limits and timeouts of a replica. Timeouts are counted in ticks. The host chooses the length of a tick, usually tens of milliseconds. */
 export interface ReplicaLimits {
   /**
-   * Maximum number of instances that a leader has proposed and not yet delivered. A low number limits the throughput, especially on a slow
+   * Pipeline depth: maximum number of proposed but undelivered instances at a leader. A low value limits throughput, especially on a slow
    * network.
    */
   readonly windowInstances: number;
@@ -14,24 +14,24 @@ export interface ReplicaLimits {
   readonly retransmitTicks: number;
   /** Election timeout in ticks. A candidate or leader gives up if no majority answers within this time. */
   readonly electionTicks: number;
-  /** Maximum size in bytes of the values in one page of votes or chosen entries. A larger value gets a page of its own. */
+  /** Page size limit for sending votes or chosen entries, in bytes of payload. An oversized value gets its own page. */
   readonly pageBytes: number;
   /** Maximum number of old instances that a replica keeps in memory for peers that are behind. Peers that are further behind need a snapshot. */
   readonly tailInstances: number;
-  /** Maximum size in bytes of the old values that a replica keeps in memory for peers that are behind. */
+  /** Size limit for the in-memory tail of the log, in bytes. Lagging peers catch up from this tail. */
   readonly tailBytes: number;
   /**
-   * Approximate memory limit for the votes of a lagging replica, in bytes. At the limit, the replica stops voting until it has caught up.
-   * The limit should exceed the amount of data that clients write during a snapshot transfer.
+   * Approximate memory limit for a lagging replica's votes, in bytes. At the limit, the replica stops voting until it catches up. Set it
+   * above the write volume expected during a snapshot transfer.
    */
   readonly behindBytes: number;
 }
 
 /** Durations of a leader's lease. `leaseTerms` computes safe values. */
 export interface LeaseTerms {
-  /** Time for which an acceptor rejects other candidates after it grants a lease. Measured on the acceptor's clock, in microseconds. */
+  /** Duration of a lease at the acceptor, in microseconds on its own clock. The acceptor rejects other candidates during this period. */
   readonly holdUs: number;
-  /** Time for which a leader uses its lease after it sends the request. Measured on the leader's clock, in microseconds. */
+  /** Lease duration on the leader, in microseconds, counted from when it sends the lease request. */
   readonly termUs: number;
 }
 
@@ -45,9 +45,9 @@ export interface ReplicaOptions extends Partial<ReplicaLimits> {
   readonly self: ReplicaId;
   /** Initial members of the group. They are the same on every replica. */
   readonly members: readonly ReplicaId[];
-  /** Configuration after the last entry that the store has applied. It must contain this replica. Default: the initial members. */
+  /** Group configuration as of the last applied entry. It must include this replica. Defaults to the initial members. */
   readonly configuration?: Configuration | undefined;
-  /** Whether this replica is new in the group and has not yet applied the log entry that contains `configuration`. */
+  /** Whether this replica is still joining the group: it has not yet applied the log entry for `configuration`. */
   readonly joining?: boolean | undefined;
   /** Duration of leader leases. If `undefined`, leases are disabled and a majority confirms every read. */
   readonly leases?: LeaseTerms | undefined;

@@ -10,13 +10,13 @@ type PromisePage = Extract<Message, { kind: 'promise' }>;
 /** Result of phase 1: the chosen instances that the new leader must fetch, and the values that it must propose again. */
 export interface PhaseOneResult {
   /**
-   * Highest instance that a member of the quorum has delivered. All instances up to this one are chosen, so the new leader proposes nothing
-   * for them.
+   * Highest instance delivered by any member of the phase 1 quorum. The log is chosen up to here, so the new leader proposes only later
+   * instances.
    */
   readonly floor: Instance;
-  /** Member that has delivered all instances up to the instance `floor`. */
+  /** Member from which the new leader can fetch the chosen values up to `floor`. */
   readonly floorHolder: ReplicaId;
-  /** Values that the new leader must propose again. Each one comes from the vote with the highest ballot in its instance (P2c). */
+  /** Values that the new leader must re-propose: the highest-ballot vote for each instance (P2c). */
   readonly carried: ReadonlyMap<Instance, Value>;
   /** Last instance for which phase 1 found a vote or a chosen value. In later instances, the new leader can propose any value. */
   readonly lastFound: Instance;
@@ -24,23 +24,23 @@ export interface PhaseOneResult {
 
 /** Paginated Paxos promise whose pages have not all arrived yet. */
 interface PartialPromise {
-  /** Last log instance that the sender of this promise has delivered. */
+  /** Last instance delivered by the replica that sent this promise. */
   readonly chosenThrough: Instance;
   readonly pages: (readonly Vote[] | undefined)[];
   pageCount: number | undefined;
 }
 
 /**
- * Phase 1 with one ballot, for all instances from `firstInstance` on.
+ * Phase 1 of Paxos for one ballot, covering `firstInstance` and all later instances.
  * Source: Lamport, "Paxos Made Simple", §2.2 phase 1, and §3: one prepare message covers infinitely many instances.
- * Differs from the paper: a promise has several pages, and contains no votes for instances that the replica has delivered.
+ * Differs from the paper: a promise is paginated, and omits the votes for delivered instances.
  *
- * The new leader must not propose values for truncated instances (invariant `truncated-is-never-empty`):
+ * The new leader never proposes values for truncated instances (invariant `truncated-is-never-empty`):
  * - A replica truncates only instances that it has delivered.
- * - A replica's promise contains the last instance that the replica has delivered.
- * - The new leader proposes values only for instances after the highest of these.
+ * - Each promise reports its sender's last delivered instance.
+ * - The new leader proposes only above the highest reported instance.
  *
- * The prepare message is sent only once the record of its ballot is on disk (invariant `round-never-reused`).
+ * The ballot is durable before the prepare message is sent (invariant `round-never-reused`).
  */
 export class PhaseOne {
   readonly kind = 'preparing';
@@ -63,8 +63,8 @@ export class PhaseOne {
   }
 
   /**
-   * Handles one page of a member's promise.
-   * @returns the result of phase 1 once a majority has promised; `undefined` before that
+   * Handles one page of a paginated promise message.
+   * @returns the phase 1 result, or `undefined` until a majority has promised
    */
   promise(from: ReplicaId, page: PromisePage): PhaseOneResult | undefined {
     if (this.complete.has(from)) return undefined;

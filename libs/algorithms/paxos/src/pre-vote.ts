@@ -16,7 +16,7 @@ export class PreVote {
   private readonly retryTimer: RetryTimer;
 
   constructor(
-    /** Ballot for the planned campaign. It is raised if a member has already promised a higher one. */
+    /** Ballot to campaign with if the pre-vote succeeds. It increases when a member reports a higher promise. */
     private ballot: Ballot,
     private readonly members: Members,
     limits: ReplicaLimits,

@@ -32,7 +32,7 @@ export const RARE_STATES = [
   'paxos.reads-rejected',
   /** A proposal had to wait in the queue of the leader. */
   'paxos.proposal-queued',
-  /** A leader announced that an instance was chosen, but the receiving replica had voted in a different ballot for that instance. */
+  /** A leader announced an instance as chosen, but the receiving replica had voted in a different ballot. */
   'paxos.vote-not-of-announcer',
   /** A replica learned chosen values from a peer by catch-up. */
   'paxos.caught-up',
@@ -44,7 +44,7 @@ export const RARE_STATES = [
   'paxos.configuration-changed',
   /** A configuration change waited for earlier proposals, or later proposals waited for the change. */
   'paxos.change-waited',
-  /** The removal of a voter waited until the remaining voters had the whole log. */
+  /** A voter's removal was delayed until the remaining voters had caught up. */
   'paxos.removal-waited',
   /** A candidate or leader ran phase 1 again because the configuration had changed. */
   'paxos.prepared-again',

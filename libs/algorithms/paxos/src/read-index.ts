@@ -7,13 +7,13 @@ import type { Messaging, ReplicaLimits } from './options';
 import type { Outbox } from './outbox';
 import type { Requests } from './requests';
 
-/** Read-index round: the leader asks all members if it still leads. The reads in `tokens` wait for the result. */
+/** Read-index round, in which the leader asks the members to confirm its leadership. `tokens` identifies the reads waiting for it. */
 interface Round {
   readonly number: number;
   readonly tokens: readonly number[];
-  /** Last chosen instance when this round of reads began. The reads must see every instance up to this one. */
+  /** Read index: the last chosen instance at the start of this round. The round's reads must see all instances up to it. */
   readonly instance: Instance;
-  /** Group members when the read-index round began. */
+  /** Members of the group at the start of the read-index round. */
   readonly members: Members;
   confirmations: Answers;
   /** Majority to which the round was first sent; undefined if it was sent to all members. */
@@ -136,10 +136,7 @@ export class ReadIndex {
     this.send(round);
   }
 
-  /**
-   * Rejects the reads of the current round, because this replica no longer leads. A later leader may have chosen values that these reads
-   * would not see.
-   */
+  /** Rejects the reads of the current round after a loss of leadership. They could otherwise miss a newer leader's writes. */
   rejectAll(): void {
     if (this.round === undefined) return;
     for (const token of this.round.tokens) this.outbox.settle({ token, outcome: 'not-leader' });

@@ -5,10 +5,10 @@ import { formatValue } from './testing/format';
 import { Group } from './testing/group';
 
 /**
- * Simulates a group that chooses a value only after two changes of leadership:
- * 1. r1 leads and votes for its own value. No other replica receives the value.
- * 2. r2 becomes leader, and a client asks r2 for a read.
- * 3. r2 stops. r3 becomes leader, finds the vote of r1, and proposes the value of r1 again.
+ * Simulates a value that is chosen only after two leader changes:
+ * 1. Leader r1 votes for its own value, which reaches no other replica.
+ * 2. r2 becomes leader and receives a read.
+ * 3. r2 stops. r3 becomes leader, finds r1's vote, and proposes the value again.
  */
 function voteOfADeposedLeader(): { readonly read: Settled | undefined; readonly takesEffect: string } {
   const group = new Group(3).elect(1);

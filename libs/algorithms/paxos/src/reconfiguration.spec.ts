@@ -4,8 +4,8 @@ import { Group } from './testing/group';
 import { formatValue } from './testing/format';
 
 /**
- * Simulates a removed member that campaigns. r1 was removed, but r1 and r2 do not know about the removal. In the first configuration, r1
- * and r2 are a quorum.
+ * Simulates a campaign by the removed member r1. Neither r1 nor r2 knows about the removal, and together they are a quorum of the initial
+ * configuration.
  */
 function returnOfAStaleMember(): { readonly atTheLeader: Value | undefined; readonly atTheStale: Value | undefined } {
   const group = new Group(3).elect(3);
@@ -52,7 +52,7 @@ describe('a member that missed configuration changes and then campaigns', () => 
 });
 
 /**
- * Asks the leader r3 to remove the voter r2. The remaining voter r1 does not know the newest chosen value.
+ * Asks the leader r3 to remove the voter r2 while r1 still lacks the newest chosen value.
  * @returns the token of the request
  */
 function theOneWhoKnowsLeaves(group: Group): number {

@@ -8,18 +8,18 @@ import type { Value } from './messages';
  * `Replica.recordsAbove` return these copies.
  */
 export type ReplicaRecord =
-  /** Promise to reject ballots lower than `ballot`. A proposer also writes this record for each new ballot of its own. */
+  /** Log record of a promise to reject ballots below `ballot`. A proposer also writes one whenever it starts a new ballot. */
   | { readonly kind: 'promised'; readonly ballot: Ballot }
   /** Vote for a value. The vote is also a promise to reject lower ballots. */
   | { readonly kind: 'voted'; readonly instance: Instance; readonly ballot: Ballot; readonly value: Value }
-  /** Chosen value that this replica has learned from a peer, because it has no matching vote of its own. */
+  /** Chosen value fetched from a peer. Logged only if this replica has no vote for that value. */
   | { readonly kind: 'learned'; readonly instance: Instance; readonly value: Value }
   /**
-   * Duration of the longest lease that this replica may have granted, in microseconds. After a restart, the replica waits for this duration
-   * before it makes a promise.
+   * Duration of the longest lease that this replica may have granted, in microseconds. A restarted replica makes no promise until this time
+   * has passed.
    */
   | { readonly kind: 'lease-granted'; readonly holdUs: number }
   /** Truncation marker. The log may lack records up to the instance `through`, because their effects are durable in the store. */
   | { readonly kind: 'truncated'; readonly through: Instance }
-  /** Copy of an earlier vote, written before the log is truncated. Unlike the record `voted`, this copy does not raise the promised ballot. */
+  /** Vote re-appended to survive log truncation. Unlike a `voted` record, it does not raise the promised ballot. */
   | { readonly kind: 'copied-vote'; readonly instance: Instance; readonly ballot: Ballot; readonly value: Value };

@@ -82,10 +82,7 @@ class IgnoresFoundVotes extends Replica {
   }
 }
 
-/**
- * Planted bug: the replica truncates its log up to the last applied instance, even if the store has not yet written the effects of this
- * instance to disk.
- */
+/** Planted bug: the replica truncates applied log entries before the store has flushed their effects. */
 class TruncatesUnflushed extends Replica {
   override hardState(): ReplicaRecord[] {
     return super.hardState(this.chosenThrough);
@@ -99,7 +96,7 @@ class DropsVotes extends Replica {
   }
 }
 
-/** Planted bug: the replica does not report in its promise that it has truncated some instances. */
+/** Planted bug: the replica does not report log truncation in its phase 1 promise. */
 class HidesTruncation extends Replica {
   override step(input: Input): Effects {
     const effects = super.step(input);
@@ -110,7 +107,7 @@ class HidesTruncation extends Replica {
   }
 }
 
-/** Planted bug: the replica executes the commands of a deposed leader, although they must have no effect. */
+/** Planted bug: the replica executes a deposed leader's commands instead of skipping them. */
 class AppliesDeposedValues extends Replica {
   override step(input: Input): Effects {
     const effects = super.step(input);
@@ -121,14 +118,14 @@ class AppliesDeposedValues extends Replica {
   }
 }
 
-/** Planted bug: the replica forgets the highest fencing ballot in a restart. */
+/** Planted bug: the replica forgets its highest fencing ballot on restart. */
 class ForgetsFencingBallot extends Replica {
   override restored(appliedThrough: Instance, snapshotThrough: Instance): void {
     super.restored(appliedThrough, snapshotThrough);
   }
 }
 
-/** Lease duration for the simulation. It is long enough for elections to start while a lease is in force. */
+/** Leader lease settings for the simulation. The lease is deliberately long, so some elections start before it expires. */
 const LEASED = { holdUs: 40_000 };
 const LEASES_BROKEN = ['lease-outlives-no-leader', 'reads-see-what-was-acked'];
 

@@ -230,10 +230,7 @@ describe('a replica', () => {
   });
 
   describe('as a leader whose quorum has truncated missing values', () => {
-    /**
-     * Creates a group whose new leader is missing chosen values. The peer that voted for the leader has already truncated them from its
-     * log.
-     */
+    /** Creates a group whose new leader is missing chosen values. The other member of its quorum has already truncated them. */
     function behind(): Group {
       const group = new Group(3, { tailInstances: 0 }).elect(1);
       group.propose(1, 'a');

@@ -51,15 +51,15 @@ export class Replica {
   private current: Role = FOLLOWER;
   /** Ballot of the current leader, or of a candidate that may become the leader. `undefined` if none is known. */
   private leader: Ballot | undefined;
-  /** Configuration version at the last call of `configurationChanged`. */
+  /** Configuration version when `configurationChanged` was last called. */
   private roleConfigurationVersion: number;
   /** Highest ballot seen in any message. The next campaign of this replica uses a higher one. */
   private highestSeen: Ballot = NO_BALLOT;
-  /** Ballot of the leader to which this replica must still send a `chosen-reply`. */
+  /** Ballot of the leader to which this replica owes a `chosen-reply` message. */
   private watermarkReplyDue: Ballot | undefined;
   /** Current time of the host's monotonic clock. Known only while `needsTime` is true. */
   private nowUs: number | undefined;
-  /** Leases that the previous leader gave up when it asked this replica to take over. */
+  /** Leases that the previous leader released when transferring leadership to this replica. */
   private released: ReleasedLeases | undefined;
 
   constructor(options: ReplicaOptions) {
@@ -76,10 +76,7 @@ export class Replica {
     this.grants = new LeaseGrants(leases, this.outbox);
   }
 
-  /**
-   * Restores the state from one log record. After a restart, the host calls this method for all records in their original order, and then
-   * calls `restored`.
-   */
+  /** Replays one log record after a restart. The host replays all records in order, and then calls `restored`. */
   restore(record: ReplicaRecord): void {
     if (record.kind === 'learned') this.learner.restore(record);
     else if (record.kind === 'truncated') this.learner.restoreTruncated(record.through);
@@ -98,18 +95,18 @@ export class Replica {
   }
 
   /**
-   * Returns the records that the host must append again before it truncates the log: the promise, the longest lease and the new truncation
-   * index.
-   * @param through new truncation index; the effects of all instances up to this one must be durable in the store
+   * Returns the records that must survive log truncation: the promise, the longest lease duration and the truncation index. The host
+   * re-appends them before truncating.
+   * @param through new truncation index; the store must be flushed up to this instance
    */
   hardState(through: Instance): ReplicaRecord[] {
     return [...this.acceptor.hardState(), ...this.grants.hardState, { kind: 'truncated', through }];
   }
 
   /**
-   * Returns log records with the votes and learned values for all instances after `above`. Before the host truncates the log, it must
-   * append the records of `hardState`, and then these records.
-   * @param above must be at least `truncatedThrough` (invariant `copies-start-above-truncation`)
+   * Returns the votes and learned values for instances greater than `above`, as log records. Before truncating the log, the host must
+   * append `hardState` followed by these records.
+   * @param above at least `truncatedThrough` (invariant `copies-start-above-truncation`)
    */
   recordsAbove(above: Instance): ReplicaRecord[] {
     invariant(above >= this.truncatedThrough, 'copies-start-above-truncation', () => `${above}`);
@@ -192,7 +189,7 @@ export class Replica {
     return this.leader;
   }
 
-  /** Configuration of the group for the next instance that this replica will deliver. */
+  /** Group configuration in effect for the next undelivered instance. */
   get configuration(): Configuration {
     return this.membership.configuration;
   }
@@ -211,14 +208,14 @@ export class Replica {
     return this.current.kind === 'leading' ? this.current.progressOf(member) : undefined;
   }
 
-  /** Truncation index. All instances up to it are chosen, but this replica no longer has their values and votes in memory. */
+  /** Last instance truncated from the in-memory log. Only chosen instances are truncated. */
   get truncatedThrough(): Instance {
     return this.learner.truncatedThrough;
   }
 
   /**
-   * Whether this replica is a leader that serves reads and proposals. A new leader must first deliver every value that phase 1 found, and
-   * then an empty value of its own.
+   * Whether this replica is the leader and is ready for reads and proposals. A new leader is ready after delivering the values recovered in
+   * phase 1, followed by its own no-op.
    */
   get leads(): boolean {
     return this.current.kind === 'leading' && this.current.recovered;
@@ -244,8 +241,8 @@ export class Replica {
   }
 
   /**
-   * Reports whether to handle a message. Messages from removed replicas are ignored, with one exception: a leader that has removed itself
-   * may still ask a member to take over.
+   * Reports whether to accept a message from this sender. Removed replicas are ignored, except for a leadership transfer from a leader that
+   * removed itself.
    */
   private acceptsMessage(from: ReplicaId, message: Message): boolean {
     if (this.membership.acceptsFrom(from)) return true;
@@ -350,8 +347,8 @@ export class Replica {
   }
 
   /**
-   * Handles an accept message (phase 2a). If the instance was already truncated from the log, replies with the last delivered instance
-   * instead of voting.
+   * Handles an accept message (phase 2a). For an already truncated instance, the replica does not vote, and reports its last delivered
+   * instance instead.
    */
   private receiveAccept(from: ReplicaId, message: Extract<Message, { kind: 'accept' }>): void {
     if (this.voteBudgetSpent) return this.outbox.reached('paxos.vote-withheld');
@@ -364,7 +361,7 @@ export class Replica {
   }
 
   /**
-   * Whether this replica must stop voting until it has caught up, because its votes take too much memory (invariant
+   * Whether this replica's votes take too much memory. If so, the replica stops voting until it has caught up (invariant
    * `votes-above-a-gap-are-bounded`).
    */
   private get voteBudgetSpent(): boolean {
@@ -456,7 +453,7 @@ export class Replica {
     this.finishPreVote(); // A group with one voter needs no answers.
   }
 
-  /** Starts a campaign if the pre-vote has succeeded, unless this replica is still bound by a lease that it granted. */
+  /** Starts a campaign after a successful pre-vote, unless this replica is still bound by a lease that it granted. */
   private finishPreVote(): void {
     if (this.current.kind === 'pre-vote' && this.current.succeeded && !this.leaseForbids(this.nextBallot()))
       this.campaign();
@@ -499,15 +496,15 @@ export class Replica {
     this.catchUp.noteChosen(found.floor, found.floorHolder);
   }
 
-  /** Returns the current leadership if it has this ballot. Returns `undefined` for a late answer to an earlier ballot. */
+  /** Returns the leader state for `ballot`, or `undefined` unless this replica leads in that ballot. Used to discard stale replies. */
   private leadershipIn(ballot: Ballot): Leadership | undefined {
     const { current } = this;
     return current.kind === 'leading' && compareBallots(current.ballot, ballot) === 0 ? current : undefined;
   }
 
   /**
-   * Becomes a follower and rejects all waiting requests of clients.
-   * @param by the higher ballot that ended this replica's campaign or leadership, if there was one
+   * Becomes a follower and rejects all pending client requests.
+   * @param by higher ballot that preempted this replica, if any
    */
   private stepDown(by?: Ballot): void {
     if (this.current.kind === 'leading') this.current.abandon(by);
@@ -524,8 +521,8 @@ export class Replica {
   }
 
   /**
-   * Checks the current role after a configuration change. Steps down if this replica may no longer lead. Campaigns again if the new
-   * configuration needs new promises.
+   * Re-evaluates this replica's role after a configuration change. Steps down if it may no longer lead. Reruns phase 1 if its promises no
+   * longer suffice.
    */
   private configurationChanged(): void {
     const { current, membership } = this;

@@ -7,7 +7,7 @@ export interface WaitingProposal {
   readonly value: Value;
 }
 
-/** Queue of client requests that wait at the leader. No other replica has received them, so a rejected request certainly has no effect. */
+/** Leader's queue of client requests not yet sent to other replicas. A request rejected from this queue is guaranteed to have no effect. */
 export class Requests {
   private proposals: WaitingProposal[] = [];
   private reads: number[] = [];
@@ -53,7 +53,7 @@ export class Requests {
     this.proposals.shift();
   }
 
-  /** Removes all waiting reads from the queue and returns them. They share one read-index round. */
+  /** Dequeues all waiting reads, so that they can share one read-index round. */
   takeReads(): readonly number[] {
     return [...this.takeLeaseReads(), ...this.quorumReads.splice(0)];
   }

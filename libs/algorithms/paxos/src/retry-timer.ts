@@ -1,4 +1,4 @@
-/** Next action of a replica that waits for answers from others. */
+/** Next action for a replica that is waiting for replies. */
 export type RetryAction = 'wait' | 'resend' | 'timeout';
 
 /** Retransmission timer. Decides when the replica resends unanswered messages, and when it gives up. */

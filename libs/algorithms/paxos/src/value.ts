@@ -1,9 +1,9 @@
 import type { Value } from './messages';
 
-/** Value without commands. A new leader proposes it for an instance in which phase 1 found no vote, so that the log has no gap. */
+/** Value without commands. A new leader uses it to fill gaps in the log: instances for which phase 1 found no vote. */
 export const NO_OP: Value = Object.freeze([]);
 
-/** Additional size of each command in a message: its length prefix and a share of the message header. */
+/** Per-command overhead in a message, in bytes. It covers the length prefix and a share of the message header. */
 const COMMAND_OVERHEAD_BYTES = 8;
 
 /** Returns the approximate size of a value in a message, in bytes. */

@@ -1,13 +1,13 @@
 import { outcomeOf, type Decision } from './decision';
 import type { ShardId, Timestamp, TxnHandle } from './types';
 
-/** Answer of a participant to the coordinator's request `prepare` or `commit-one-phase`. */
+/** Participant's reply to a `prepare` or `commit-one-phase` request. */
 export type Vote =
   /** Yes vote. It is durable, and from now on the participant cannot abort without the coordinator's decision. */
   | { readonly kind: 'yes'; readonly prepTs: Timestamp }
   /** Vote against the commit. If `final` is true, the shard holds no locks of the attempt and will never vote yes. */
   | { readonly kind: 'no'; readonly reason: string; readonly final: boolean }
-  /** The shard already has a commit or abort decision for the transaction. Also returned after a successful `commit-one-phase`. */
+  /** The shard holds the transaction's decision, either from an earlier request or from this one-phase commit. */
   | { readonly kind: 'decided'; readonly record: Decision }
   /** The participant did not answer. It may still have prepared or even committed the transaction. */
   | { readonly kind: 'unreachable'; readonly reason: string };
@@ -22,11 +22,11 @@ export type CoordinatorInput =
   | { readonly kind: 'resolved'; readonly shard: ShardId }
   | { readonly kind: 'resolve-failed'; readonly shard: ShardId }
   /**
-   * The client's deadline has passed. If votes are missing, the coordinator proposes an abort. If only the decision is missing, the client
-   * gets the reply `unknown`.
+   * The client's deadline has passed. If votes are missing, the coordinator proposes an abort. If the coordinator is already waiting for
+   * the decision, it replies `unknown`.
    */
   | { readonly kind: 'timeout' }
-  /** Makes the coordinator repeat messages that have failed. The host chooses the interval. */
+  /** Retry timer tick: the coordinator resends its failed messages. The host chooses the interval. */
   | { readonly kind: 'tick' };
 
 export type Reply =

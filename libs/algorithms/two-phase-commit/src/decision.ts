@@ -16,11 +16,11 @@ export type Decision = Exclude<DecisionRecord, { state: 'none' }>;
 export const UNDECIDED: DecisionRecord = { state: 'none' };
 
 /**
- * Decides a transaction by a compare-and-set on its decision record. No other function decides transactions.
+ * Applies a proposed commit or abort to a transaction's decision record. All decisions go through this compare-and-set.
  *
- * The proposal wins if there is no decision yet, or if the record only holds the abort of an earlier attempt. A commit is final (Gray &
- * Lamport, "Consensus on Transaction Commit", §2).
- * @returns the new record, which equals the proposal if the proposal won
+ * The proposal wins if the record is empty or holds an earlier attempt's abort. A commit is final (Gray & Lamport, "Consensus on
+ * Transaction Commit", §2).
+ * @returns the resulting decision
  */
 export function compareAndSet(record: DecisionRecord, proposal: Decision): Decision {
   const next = winner(record, proposal);
@@ -42,7 +42,7 @@ function winner(record: DecisionRecord, proposal: Decision): Decision {
 /** Outcome of one attempt according to the decision record. */
 export type AttemptOutcome = 'undecided' | 'committed' | 'aborted';
 
-/** Returns the outcome of an attempt. If another attempt of the transaction has committed, this attempt counts as aborted. */
+/** Returns the outcome of one transaction attempt. An attempt counts as aborted if a different attempt has committed. */
 export function outcomeOf(attempt: number, record: DecisionRecord): AttemptOutcome {
   switch (record.state) {
     case 'none':

@@ -9,8 +9,8 @@ const aborted = (attempt: number): Decision => ({ state: 'aborted', attempt });
 const handle = (id: string) => ({ id, anchor: ANCHOR });
 
 /**
- * Creates the part of an attempt that one shard handles, for example `work('t', { reads: { a: 0n }, writes: { b: 'x' } })`. The default is
- * attempt 1.
+ * Builds one shard's share of a transaction attempt, for example `work('t', { reads: { a: 0n }, writes: { b: 'x' } })`. The attempt number
+ * defaults to 1.
  */
 function work(
   id: string,

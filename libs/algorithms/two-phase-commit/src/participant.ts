@@ -16,7 +16,7 @@ import {
 /** Keys that a commit attempt reads and writes on one shard. */
 export interface Work<V> {
   readonly attempt: TxnAttempt;
-  /** Keys that the transaction has read. `version` is the commit timestamp of the write that the transaction saw, or 0 if there was none. */
+  /** Read set of the transaction. Each `version` is the commit timestamp of the observed write, or 0 for a key that was never written. */
   readonly reads: readonly { readonly key: Key; readonly version: Timestamp }[];
   readonly writes: readonly { readonly key: Key; readonly value: V }[];
   /** Ranges that the transaction has scanned. `prepare` locks the ranges, and the leader validates their rows afterwards. */
@@ -30,7 +30,7 @@ export type Refusal =
   /** The transaction has read a version that this replica has not applied. */
   | { readonly kind: 'unknown-version'; readonly key: Key }
   | { readonly kind: 'locked'; readonly key: Key; readonly holder: Lock }
-  /** An earlier attempt of the same transaction is still in doubt at this shard. It might commit, so its outcome must be decided first. */
+  /** An earlier attempt of this transaction is still in doubt on this shard and must be resolved first. */
   | { readonly kind: 'earlier-attempt'; readonly earlier: Lock }
   /** A later attempt of the same transaction has already prepared at this shard. */
   | { readonly kind: 'stale-attempt'; readonly attempt: number };
@@ -45,7 +45,7 @@ export function isFinal(refusal: Refusal): boolean {
 
 export type PrepareOutcome =
   | { readonly kind: 'prepared'; readonly prepTs: Timestamp }
-  /** The transaction already has a decision record, which this answer contains. */
+  /** The transaction was already decided; `record` holds the decision. */
   | { readonly kind: 'decided'; readonly record: Decision }
   | { readonly kind: 'refused'; readonly refusal: Refusal };
 
@@ -55,15 +55,15 @@ export interface Transition<O, V> {
 }
 
 /**
- * Checks whether a shard can prepare an attempt. Takes no locks. The leader calls this function before it writes the log entry of the
- * attempt. Every replica calls the function again when it applies this entry.
- * @returns `undefined` if the shard can vote yes; otherwise the answer to the coordinator
+ * Checks whether a shard can prepare an attempt, without taking locks. Runs on the leader before the prepare is logged, and again on every
+ * replica when it is applied.
+ * @returns `undefined` if the shard can vote yes; otherwise the reply to the coordinator
  */
 export function validate<V>(view: ShardView, work: Work<V>): PrepareOutcome | undefined {
   return ownState(view, work.attempt) ?? conflict(view, work);
 }
 
-/** Checks the shard's own records of this transaction, such as earlier votes and outcomes. */
+/** Returns the answer to a prepare request if this shard's earlier votes or decisions already determine it. */
 function ownState(view: ShardView, { txn, attempt }: TxnAttempt): PrepareOutcome | undefined {
   const record = view.decision(txn);
   if (record.state !== 'none' && outcomeOf(attempt, record) !== 'undecided') return { kind: 'decided', record };
@@ -151,7 +151,7 @@ export function commitOnePhase<V>(view: ShardView, work: Work<V>, commitTs: Time
   return { outcome: { kind: 'decided', record }, changes };
 }
 
-/** Returns the keys to lock. A key that is both read and written gets only an intent, which is the stronger lock. */
+/** Returns the keys to lock. A key that is both read and written needs no shared lock, because its write intent is stronger. */
 function lockSet<V>(work: Work<V>): { exclusive: Key[]; shared: Key[] } {
   const exclusive = new Set(work.writes.map(({ key }) => key));
   const shared = new Set(work.reads.map(({ key }) => key).filter((key) => !exclusive.has(key)));
@@ -192,8 +192,8 @@ export function decide<V>(
 }
 
 /**
- * Checks before a commit that the anchor shard itself has voted yes (invariant `commit-needs-every-vote`). The anchor shard cannot check
- * the votes of other shards.
+ * Asserts that the anchor shard voted yes for the attempt being committed (invariant `commit-needs-every-vote`). The other shards' votes
+ * are not visible here.
  */
 function assertVoted(state: ParticipantState, { attempt, commitTs }: Decision & { state: 'committed' }): void {
   const voted = state.phase === 'prepared' && state.lock.attempt === attempt;
@@ -202,8 +202,8 @@ function assertVoted(state: ParticipantState, { attempt, commitTs }: Decision & 
 }
 
 /**
- * Phase 2 at one shard: commits or drops the intents of a transaction, and releases its locks. Calls can be repeated or arrive in any
- * order. The abort of an earlier attempt does not release the locks of a later one.
+ * Runs phase 2 on one shard: commits or discards a transaction's write intents, and releases its locks. Duplicate and reordered calls are
+ * safe. Aborting an old attempt never releases a newer attempt's locks.
  */
 export function resolve<V>(view: ShardView, txn: TxnHandle, outcome: Decision): readonly Change<V>[] {
   const state = view.participation(txn);
@@ -226,8 +226,8 @@ export function resolve<V>(view: ShardView, txn: TxnHandle, outcome: Decision): 
 }
 
 /**
- * Commits or drops the writes of a prepared attempt, and releases its locks. If a faulty client has caused a commit timestamp below
- * `prepTs`, the writes are dropped.
+ * Commits or discards a prepared attempt's writes, and releases its locks. Treats a commit as an abort if its timestamp precedes the
+ * prepare timestamp. Only a faulty client can cause that.
  */
 function resolvePrepared<V>(state: ParticipantState & { phase: 'prepared' }, outcome: Decision): Change<V>[] {
   const { txn, attempt, prepTs } = state.lock;

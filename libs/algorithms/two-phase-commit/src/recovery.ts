@@ -3,19 +3,19 @@ import type { TxnAttempt } from './types';
 
 /** Recovery action for a process that has encountered another transaction's write intent. */
 export type RecoveryStep =
-  /** The transaction is already decided, so recovery commits or discards the intent according to `outcome`. */
+  /** The transaction is already decided. Recovery must commit or discard its write intent, according to `outcome`. */
   | { readonly kind: 'resolve'; readonly outcome: Decision }
-  /** The coordinator may still be alive. The process waits, and then reads the decision record again. */
+  /** The coordinator may still be alive. The caller must wait, and then read the decision record again. */
   | { readonly kind: 'wait' }
   /**
-   * The coordinator seems to have failed. The caller must propose an abort to the anchor shard, then resolve the intent according to the
-   * decision that the shard returns.
+   * The coordinator is presumed dead. The caller must propose an abort to the anchor shard, and apply the returned decision to the write
+   * intent.
    */
   | { readonly kind: 'decide'; readonly proposal: Decision };
 
 /**
- * Decides what to do about another transaction's write intent: resolve it, wait, or propose an abort. An abort may be proposed only after
- * that transaction's deadline, and its coordinator can still commit first.
+ * Chooses how to handle another transaction's write intent. Resolves the intent if the transaction is decided. Otherwise waits until the
+ * transaction's deadline and then proposes an abort, which may lose to a concurrent commit.
  */
 export function recover(found: TxnAttempt, record: DecisionRecord, expired: boolean): RecoveryStep {
   if (record.state !== 'none' && outcomeOf(found.attempt, record) !== 'undecided')

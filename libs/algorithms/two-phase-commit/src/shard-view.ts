@@ -1,7 +1,7 @@
 import type { Decision, DecisionRecord } from './decision';
 import type { Key, Span, Timestamp, TxnAttempt, TxnHandle } from './types';
 
-/** Lock that a prepared attempt holds on a key. If the attempt commits, its commit timestamp is `prepTs` or later. */
+/** Lock held on a key by a prepared transaction attempt. `prepTs` is a lower bound on the commit timestamp. */
 export interface Lock extends TxnAttempt {
   readonly prepTs: Timestamp;
 }
@@ -22,7 +22,7 @@ export type ParticipantState =
   | {
       readonly phase: 'prepared';
       readonly lock: Lock;
-      /** Keys that the attempt writes. They are locked by intents. */
+      /** Write set of the transaction attempt. A write intent locks each key. */
       readonly exclusive: readonly Key[];
       /** Keys that the attempt only reads. They have shared locks. */
       readonly shared: readonly Key[];
@@ -35,7 +35,7 @@ export type ParticipantState =
 
 export const WORKING: ParticipantState = { phase: 'working' };
 
-/** Read access to the replicated state of one shard, for the rules of two-phase commit. */
+/** Read-only view of a shard's replicated state, used by the two-phase commit logic. */
 export interface ShardView {
   participation(txn: TxnHandle): ParticipantState;
   /** Returns the decision record of a transaction. Returns the state `none` if this shard is not the transaction's anchor. */

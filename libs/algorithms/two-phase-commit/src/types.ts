@@ -27,13 +27,13 @@ export function covers({ start, end }: Span, key: Key): boolean {
 export interface TxnHandle {
   readonly id: TxnId;
   /**
-   * Shard that stores the only decision record of the transaction (invariant `one-record-per-transaction`). It is the shard of the smallest
-   * key that the first commit attempt writes. Later attempts keep the same anchor.
+   * Anchor shard, which stores the transaction's only decision record (invariant `one-record-per-transaction`). The first commit attempt
+   * picks the shard of its smallest written key. Later attempts keep the same anchor.
    */
   readonly anchor: ShardId;
 }
 
-/** Reports whether two names mean the same transaction. Both the id and the anchor must be equal. */
+/** Reports whether two handles refer to the same transaction. Their ids and their anchor shards must both match. */
 export function sameTxn(a: TxnHandle, b: TxnHandle): boolean {
   return a.id === b.id && a.anchor === b.anchor;
 }

@@ -1,11 +1,10 @@
 import { sameTxn, txnName, type TxnAttempt } from './types';
 
 /**
- * Decides a lock conflict between two transactions by the rule wait-die. If the requester is older than the holder of the lock, the
- * requester waits. Otherwise, the requester aborts.
+ * Resolves a lock conflict with the wait-die rule. The requesting transaction waits if it is older than the lock holder, and aborts
+ * otherwise.
  *
- * Only older transactions wait for younger ones, so there is no deadlock. A retry keeps its priority, so every transaction becomes the
- * oldest at some time and can then commit.
+ * Only older transactions wait for younger ones, which prevents deadlock. Retries keep their original priority, which prevents starvation.
  * Source: Rosenkrantz, Stearns & Lewis, "System Level Concurrency Control for Distributed Database Systems", TODS 1978.
  */
 export function waitOrDie(requester: TxnAttempt, holder: TxnAttempt): 'wait' | 'die' {
@@ -14,7 +13,7 @@ export function waitOrDie(requester: TxnAttempt, holder: TxnAttempt): 'wait' | '
   return isOlder(requester, holder) ? 'wait' : 'die';
 }
 
-/** Reports whether `a` is older than `b`. Compares the priorities and then the names, so that exactly one of the two is older. */
+/** Reports whether transaction `a` is older than `b`. Compares priorities and breaks ties by name. */
 export function isOlder(a: TxnAttempt, b: TxnAttempt): boolean {
   if (a.priority !== b.priority) return a.priority < b.priority;
   return txnName(a.txn) < txnName(b.txn);

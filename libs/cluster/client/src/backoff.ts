@@ -1,7 +1,7 @@
 import type { Random, Timers } from '@synod/runtime';
 
 /**
- * Creates random pauses between retries. The maximum length of a pause doubles with every retry, up to `maxUs`.
+ * Randomized exponential backoff. The upper bound on the delay doubles with each retry, up to `maxUs`.
  * Source: "full jitter" in Brooker, "Exponential Backoff And Jitter", AWS 2015.
  */
 export class Backoff {

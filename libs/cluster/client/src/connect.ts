@@ -10,7 +10,7 @@ export interface ConnectOptions extends CacheOptions {
   readonly endpoints: readonly string[];
   /** User name and password. Required if the consensus service has authentication enabled. */
   readonly credentials?: EtcdCredentials | undefined;
-  /** Time limit for the first answer of a consensus member, in milliseconds. The default is 8 s, long enough for about two elections. */
+  /** Timeout for reaching a consensus member, in milliseconds. The default of 8 s allows for about two elections. */
   readonly timeoutMs?: number;
   /** Certificates for TLS connections to the consensus members. Without certificates, the connections are not encrypted. */
   readonly tls?: TlsFiles;

@@ -2,22 +2,22 @@ import { type ErrorResponse, mayResend, type RequestProtocol, RequestStream, Syn
 import { Backoff } from './backoff';
 import type { ClientPorts } from './ports';
 
-/** Destination of a request: a shard, the timestamp oracle, or the transaction coordinators. Several nodes may be able to answer. */
+/** Logical destination of a request: a shard, the timestamp oracle or the transaction coordinators. It may map to several nodes. */
 export interface Target {
   /** Name of the destination in error messages, such as `shard 17`. */
   readonly name: string;
   /** Returns the known addresses in the order in which to try them. */
   candidates(): readonly string[];
-  /** Whether only one of the nodes, the leader, can answer. If false, every node can answer. */
+  /** Whether requests must go to the leader. If false, any node can answer. */
   readonly led: boolean;
-  /** Address of the presumed leader; undefined if no leader is known. `FailoverClient` updates this field if `led` is true. */
+  /** Address of the presumed leader, if known. `FailoverClient` maintains it for services that have a leader. */
   leader: string | undefined;
 }
 
 export interface AskOptions {
   /** Time limit for the whole request, including retries. */
   readonly timeoutUs: number;
-  /** Time limit for the answer of one node. After this time, the client asks the next node. Doubles after all nodes have failed. */
+  /** Per-node timeout before the client tries the next node. It doubles once all nodes have failed. */
   readonly tryTimeoutUs: number;
   /** Whether it is safe to send the request twice. If true, the client sends the request again after a lost answer. */
   readonly idempotent: boolean;
@@ -26,24 +26,18 @@ export interface AskOptions {
 const PAUSE_MIN_US = 10_000;
 /** Maximum pause between retries. With a longer pause, clients would notice a new leader too late. */
 const PAUSE_MAX_US = 250_000;
-/**
- * Time for which the client avoids a node after losing the connection to it. Matches the 10 s that an unresponsive node remains in the
- * registry.
- */
+/** Cool-down period before the client uses a node again after a lost connection. Matches the TTL of node registrations. */
 const AVOID_US = 10_000_000;
-/**
- * Time for which the client ignores leader hints that point to a node that has just failed. The nodes that send these hints may not have
- * noticed the failure yet.
- */
+/** Cooldown after a node fails. During it, the client ignores leader hints that point to the node, because they may be stale. */
 const DOUBT_US = 2_000_000;
 
 /**
- * Client that sends a request to one node after another until a node answers. The client tries the leader first if the leader is known.
- * After all nodes have failed, the client pauses and then tries all nodes again.
+ * Client that tries one node after another until a node answers. It starts with the leader, if known. After all nodes have failed, it
+ * pauses and starts over.
  */
 export class FailoverClient<Req, Res extends { readonly kind: string }> {
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
-  /** Nodes whose connection broke, each with the time at which it broke. */
+  /** Time of the last connection failure, by node. */
   private readonly broken = new Map<string, number>();
   private closed = false;
 
@@ -109,7 +103,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     return (usable.length > 0 ? usable : candidates).find((address) => !tried.has(address));
   }
 
-  /** Returns the microseconds since the connection to a node broke, or infinity if it is not known to be broken. */
+  /** Returns the time since the connection to a node broke, in microseconds. Returns infinity if no break is known. */
   private brokenForUs(address: string): number {
     return this.ports.clock.monotonicUs() - (this.broken.get(address) ?? -Infinity);
   }

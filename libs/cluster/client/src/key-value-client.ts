@@ -12,10 +12,7 @@ import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from './timestamp-client';
 
 export interface ScanOptions extends RangeOptions {
-  /**
-   * Timestamp at which to read; by default the current one. For further pages, pass the timestamp of the first page, so that all pages show
-   * the same moment.
-   */
+  /** Read timestamp; defaults to now. For a consistent scan, reuse the first page's timestamp on all later pages. */
   readonly readTs?: Timestamp;
 }
 
@@ -76,7 +73,7 @@ export class KeyValueClient {
   }
 
   /**
-   * Writes a key only if it has the expected value. In both arguments, undefined stands for a key that does not exist.
+   * Writes a key only if its value equals `expected`. An undefined `expected` matches a missing key; an undefined `value` deletes the key.
    * @returns whether the key was written
    */
   async compareAndSet(key: Bytes, expected: Bytes | undefined, value: Bytes | undefined): Promise<boolean> {
@@ -97,7 +94,7 @@ export class KeyValueClient {
     return (await this.mutate({ kind: 'append', key: keyBytes(key), value: valueBytes(value) })).number;
   }
 
-  /** Returns one page of rows from a key range. All rows are from the same moment. */
+  /** Returns one page of rows in a key range, read from a consistent snapshot. */
   async scan(options: ScanOptions = {}): Promise<ScanPage> {
     const range = rangeOf(options);
     const limit = limitOf(options);

@@ -83,7 +83,7 @@ export interface RunOptions {
 const CALL_MS = 10_000;
 /** Time limit for one attempt to submit a job. */
 const SUBMIT_MS = 30_000;
-/** Number of tries before the client gives up on a master that does not answer. The client waits `RETRY_MS` between two tries. */
+/** Maximum number of attempts to reach the master, `RETRY_MS` apart. */
 const TRIES = 20;
 const RETRY_MS = 250;
 
@@ -122,7 +122,7 @@ export class MapReduceClient {
     const spec = jobSpec(request);
     const requestId = randomUUID();
     let refusal: SynodError | undefined;
-    /** Master that may have accepted the job. All further tries must go to this master, because another master would run the job a second time. */
+    /** Master that may already have accepted the job. Retries must go to the same master, or the job could run twice. */
     let asked: string | undefined;
     for (let tries = 0; tries < TRIES; tries++) {
       for (const master of asked === undefined ? this.masters() : [asked]) {
@@ -157,8 +157,8 @@ export class MapReduceClient {
   }
 
   /**
-   * Cancels a job.
-   * @returns the state of the job, which is not `cancelled` if the job had ended before or was about to end
+   * Cancels a job, unless it has already ended or is about to end.
+   * @returns the state of the job
    */
   async cancel(master: string, jobId: string): Promise<JobProgress> {
     const options = { deadlineMs: CALL_MS, idempotent: true };
@@ -289,9 +289,8 @@ function failureKindOf({ failureKind }: mapreduceV1.Job__Output): ErrorKind {
 }
 
 /**
- * Checks whether the client may send a request again after an error. A repeated request is safe, because a master runs each job only once.
- * @returns the error if the client may send the request again
- * @throws the error in all other cases
+ * Returns `error` if it is retryable. Retries are safe, because the master runs each job only once.
+ * @throws `error` if it is not retryable
  */
 function resendable(error: unknown): SynodError {
   if (error instanceof SynodError && mayResend(error, { idempotent: true })) return error;

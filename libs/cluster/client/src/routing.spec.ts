@@ -6,7 +6,7 @@ import { MemoryCluster, storageAddress, STORAGE_NODES } from './testing/memory-c
 const STORAGE = '/synod.storage.v1.Storage/Exchange';
 const nothing = (shard: number): StorageRequest => ({ kind: 'read', shard, keys: [], readTs: 0n });
 
-/** Returns a list that records which nodes receive storage requests, in order. */
+/** Records the destination node of each storage request. Returns the list, which grows as requests are sent. */
 function watchRequests(cluster: MemoryCluster): string[] {
   const sent: string[] = [];
   cluster.network.fate = ({ protocol, direction, server }) => {

@@ -83,7 +83,7 @@ export class Routing {
   }
 
   /**
-   * Returns the destination for requests to any node of a service.
+   * Returns a request target that covers all nodes of a service.
    * @param salt random number that selects the first node to try
    */
   service(service: Service, salt: number): Target {

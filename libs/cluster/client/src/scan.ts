@@ -15,7 +15,7 @@ const PARALLEL_MAX = 16;
 /** Progress of a scan in one shard. */
 interface Cursor {
   readonly shard: ShardId;
-  /** Last page of rows from the shard. The scan has already used the first `taken` rows. */
+  /** Page most recently fetched from the shard. `taken` is the number of rows already consumed. */
   rows: readonly Row[];
   taken: number;
   /** Key at which the next page of this shard starts; undefined after the last page. */

@@ -3,7 +3,7 @@ import { MemoryCluster } from './testing/memory-cluster';
 
 const TIMEOUT_US = 1_000_000;
 
-/** Returns a batcher for one shard whose operations are their own keys, and the batches that it has sent. */
+/** Returns a single-shard batcher and a log of the batches it sends. Operations are plain strings that double as keys. */
 async function batcherWith(send: SendBatch<string, string>) {
   const cluster = new MemoryCluster(1);
   const { time } = cluster;

@@ -25,21 +25,21 @@ interface Call<Op, Result> {
   readonly reject: (error: unknown) => void;
 }
 
-/** Name of a queue: the number of a shard, or a locked key as text. */
+/** Queue identifier: a shard number, or the locked key that the queue is waiting for. */
 type QueueName = ShardId | string;
 
 /** Size at which a batch is closed, in bytes. */
 const BATCH_BYTES = 512 << 10;
 /** Maximum memory for unanswered calls, in bytes. Further calls fail with `overloaded`. */
 const PENDING_BYTES_MAX = 256 << 20;
-/** Estimated memory for a call apart from its key and values, in bytes. */
+/** Estimated memory overhead per call in bytes, excluding its key and values. */
 const CALL_BYTES = 256;
 /** Number of unanswered calls from which the batches of all shards leave in waves. With fewer calls, no shard waits for another. */
 const BUSY_CALLS = 32;
 
 /**
- * Collects single-key operations into batches. Each shard has a queue with one batch in flight, so batches grow with the load. A key that a
- * transaction has locked gets a separate queue, so it does not delay the shard's other keys.
+ * Collects single-key operations into batches. Each shard has one queue and at most one batch in flight, so batches grow with the load. A
+ * locked key gets its own queue, so it does not delay other keys.
  */
 export class ShardBatcher<Op, Result> {
   private readonly queues = new Map<QueueName, Call<Op, Result>[]>();
@@ -56,9 +56,9 @@ export class ShardBatcher<Op, Result> {
   }
 
   /**
-   * Runs an operation as part of the next batch for its shard.
-   * @param size total size of the operation's key and values, in bytes
-   * @param timeoutUs time limit for sending the operation. Once sent, it shares the latest deadline in its batch.
+   * Queues an operation for its shard's next batch.
+   * @param size total size of the key and values, in bytes
+   * @param timeoutUs timeout while queued; once sent, all operations in a batch share the latest deadline
    */
   run(key: Buffer, operation: Op, size: number, timeoutUs: number): Promise<Result> {
     const { routing } = this;
@@ -94,8 +94,8 @@ export class ShardBatcher<Op, Result> {
   }
 
   /**
-   * Sends one batch and answers its callers.
-   * @returns the calls that the shard left for a later batch
+   * Sends one batch and settles its calls.
+   * @returns the calls that the shard did not execute; they must be sent again
    */
   private async exchange(shard: ShardId, taken: Call<Op, Result>[], wait: boolean): Promise<Call<Op, Result>[]> {
     const nowUs = this.ports.clock.monotonicUs();

@@ -9,8 +9,8 @@ const BATCH_MAX = 1 << 18;
 /** Time limit for receiving a timestamp, including retries. */
 const TIMEOUT_US = 10_000_000;
 /**
- * Timeout for the first attempt to get a timestamp from a consensus member. It is short because one transaction can hit it several times if
- * the member hangs: the client, the coordinator and the shard each request a timestamp.
+ * Initial timeout for a timestamp request. It is short because a transaction can hit the same hung consensus member three times: from the
+ * client, the coordinator and the shard.
  */
 const TRY_TIMEOUT_US = 300_000;
 
@@ -21,8 +21,8 @@ interface Waiter {
 }
 
 /**
- * Requests timestamps from the oracle. One request serves all callers that are waiting.
- * Invariant `timestamps-follow-their-request`: a call never receives a timestamp from a request that was sent before the call.
+ * Requests timestamps from the oracle, with one request for all waiting callers. Invariant `timestamps-follow-their-request`: a caller's
+ * timestamp always comes from a request sent after the call began.
  */
 export class TimestampClient {
   private readonly failover: FailoverClient<TimestampRequest, TimestampResponse>;
@@ -62,7 +62,7 @@ export class TimestampClient {
     for (const waiter of this.waiting.splice(0)) waiter.reject(new SynodError('unavailable', 'the client is closed'));
   }
 
-  /** Sends the next request at the end of this event-loop turn, so that all callers of this turn share the request. */
+  /** Defers the next request to the end of this event-loop turn, so that concurrent callers share it. */
   private flushSoon(): void {
     if (this.asking || this.cancelFlush !== undefined) return;
     this.cancelFlush = this.ports.timers.after(0, () => {

@@ -24,7 +24,7 @@ function bench() {
   serveMemoryCoordinator(cluster, 'txn-coordinator-2', T2);
   const client = cluster.client();
   const sent: Sent[] = [];
-  /** Functions that decide what happens to messages between the client and the coordinators. Tests replace these functions to lose messages. */
+  /** Fault-injection hooks for messages between the client and the coordinators. Tests override them to drop messages. */
   const road = {
     up: (_sent: Sent): 'delivered' | 'lost' | 'broken' => 'delivered',
     down: (): 'delivered' | 'lost' | 'broken' => 'delivered',

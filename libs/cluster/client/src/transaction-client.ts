@@ -18,9 +18,9 @@ import { Waves } from './waves';
 export interface TransactionOptions {
   /** Maximum number of attempts; 100 by default. */
   readonly maxAttempts?: number;
-  /** Time limit for all attempts together; 30 s by default. */
+  /** Overall timeout, including retries; 30 s by default. */
   readonly timeoutUs?: number;
-  /** Extra time to ask for the outcome if the answer to a commit is lost; 30 s by default. */
+  /** Timeout for querying a transaction's outcome after a lost commit response; 30 s by default. */
   readonly settleUs?: number;
 }
 
@@ -49,18 +49,18 @@ const BUSY_TRANSACTIONS = 16;
 /** State shared by all attempts of one transaction. */
 interface Lineage {
   readonly id: string;
-  /** Read timestamp of the first attempt; retries keep this value. After a conflict, the transaction with the lower value has priority. */
+  /** Conflict priority of the transaction; the lower value wins. It is the first attempt's read timestamp, and retries keep it. */
   priority: Timestamp | undefined;
   /**
-   * Shard that stores the decision about the transaction. The first attempt with writes chooses the shard, and all later attempts use the
-   * same one. Invariant `one-record-per-transaction`.
+   * Anchor shard, which stores the transaction's decision record. It is fixed by the first attempt that writes (invariant
+   * `one-record-per-transaction`).
    */
   anchor: number | undefined;
   /** Number of commits whose answer was lost. */
   settled: number;
 }
 
-/** Executes functions as transactions. The client repeats a function only if the previous attempt was certainly aborted. */
+/** Runs functions as transactions. Retries only if the previous attempt is known to have aborted. */
 export class TransactionClient {
   private readonly waves: Waves;
   private readonly reader: Pick<SnapshotReader, 'read' | 'scan'> = {

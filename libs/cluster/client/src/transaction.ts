@@ -24,7 +24,7 @@ export interface TransactionPage {
 export interface Transaction {
   /** Timestamp at which the transaction reads. */
   readonly readTs: Timestamp;
-  /** Returns the value of a key at `readTs`, or the value that this transaction has written. Returns undefined if the key does not exist. */
+  /** Returns the value of a key at `readTs`, or undefined if the key does not exist. The transaction sees its own writes. */
   get(key: Bytes): Promise<Buffer | undefined>;
   /** Returns the values of several keys, in the order of the keys. */
   getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]>;

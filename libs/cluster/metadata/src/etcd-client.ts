@@ -25,7 +25,7 @@ export interface EtcdPorts {
 export interface EtcdOptions {
   /** Addresses of consensus members as `host:port`, at least one. */
   readonly endpoints: readonly string[];
-  /** Whether the caller is a service or a client. Only services may write the keys with the cluster's metadata. */
+  /** Caller kind. Only services may write cluster metadata keys. */
   readonly identity: 'service' | 'client';
   /** User name and password. Required if the store has authentication enabled. */
   readonly credentials?: EtcdCredentials | undefined;
@@ -103,9 +103,9 @@ export class EtcdCoordination implements Coordination {
   }
 
   /**
-   * Calls a method that blocks until the caller is first in a queue, such as `Lock`. If the connection is lost, retries on another member,
-   * so the method must preserve the caller's queue position across retries.
-   * @param options.timeoutMs time limit; unlimited by default
+   * Calls a blocking gRPC method, such as `Lock`. The client retries on another member after a disconnect, so `method` must keep the
+   * caller's queue position across retries.
+   * @param options.timeoutMs timeout; unlimited by default
    */
   wait<Request extends MessageShape, Response extends MessageShape>(
     method: MethodDefinition<Request, Response>,
@@ -152,10 +152,7 @@ export class EtcdCoordination implements Coordination {
     });
   }
 
-  /**
-   * Sends a call to one member after another until a member answers. After a failure, tries the next member only if it is safe to repeat
-   * the call.
-   */
+  /** Tries a call on each member in turn until one answers. Fails over only if the call is safe to retry. */
   private async attempts<T>(rules: CallRules, ask: (address: string, deadlineMs: number) => Promise<T>): Promise<T> {
     const { clock, timers, random } = this.ports;
     const { endpoints } = this.options;
@@ -242,10 +239,7 @@ function revisionOf(header: etcdserverpb.ResponseHeader__Output | null): bigint 
   return BigInt(header?.revision ?? 0);
 }
 
-/**
- * Reports whether the member itself replied that the outcome of a call is unknown. A member that replies is alive, so the client does not
- * fail over.
- */
+/** Reports whether an `outcome-unknown` error is a reply from the member itself. Such a member is alive, so the client does not fail over. */
 function isAnswer(error: SynodError): boolean {
   return error.kind === 'outcome-unknown' && statusOf(error)?.details.startsWith('etcdserver: ') === true;
 }

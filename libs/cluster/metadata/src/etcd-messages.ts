@@ -52,7 +52,7 @@ export function byRevision(events: readonly mvccpb.Event__Output[]): Map<bigint,
   return groups;
 }
 
-/** Converts `rangeEnd` for an etcd request. The field must be absent for a single key. An empty field means "up to the last key". */
+/** Encodes `rangeEnd` for an etcd request. Single-key requests omit the field, because etcd would treat an empty value as unbounded. */
 export function rangeEndToWire(rangeEnd: Buffer | undefined): { readonly rangeEnd?: Buffer } {
   return rangeEnd === undefined || rangeEnd.length === 0 ? {} : { rangeEnd };
 }

@@ -10,7 +10,7 @@ export interface EtcdCredentials {
 
 const AUTH = serviceDefinition('etcdserverpb.Auth');
 const NOT_CHECKED = 'etcdserver: authentication is not enabled';
-/** Error messages of calls that need a new access token. These calls had no effect. */
+/** Error messages from etcd for a missing or stale auth token. The rejected call had no effect. */
 const NEEDS_TOKEN = [
   'etcdserver: invalid auth token',
   'etcdserver: revision of auth store is old',

@@ -38,7 +38,7 @@ export interface ClusterRecord {
   readonly hash: string;
 }
 
-/** Entry of a running node in the list of nodes. The entry expires with the node's lease. */
+/** Registration of a running node. It expires with the node's lease. */
 export interface NodeRegistration {
   readonly service: Service;
   readonly nodeId: string;
@@ -54,7 +54,7 @@ export interface NodeRegistration {
   readonly httpAddress?: string | undefined;
   /** Number of shards with a replica on this node. Only storage nodes have this field. */
   readonly heldShards?: number | undefined;
-  /** Group of nodes that may fail together, such as a rack. By default, each node is a group of its own. */
+  /** Failure domain of the node, such as a rack. By default, each node is its own domain. */
   readonly zone?: string | undefined;
 }
 
@@ -72,9 +72,9 @@ export interface ShardPlacement {
   readonly members: readonly PlacedReplica[];
 }
 
-/** Current holder of the timestamp oracle, and the upper bound of the timestamps that it may issue. */
+/** Stored record of the timestamp oracle. Names the active oracle process, and sets an upper bound for its timestamps. */
 export interface OracleRecord {
-  /** Random name that a process chooses when it takes over the oracle. */
+  /** Name of the active timestamp oracle, chosen at random on each takeover. */
   readonly holder: string;
   readonly bound: bigint;
 }
@@ -104,7 +104,7 @@ export function placementKey(shard: number): Buffer {
   return reserved(`placement/${String(shard).padStart(5, '0')}`);
 }
 
-/** Returns the range of all keys with a prefix, for the methods `range` and `watch` of `Coordination`. `rangeEnd` is excluded. */
+/** Returns the half-open key range that covers a prefix, for range reads and watches. */
 export function prefixRange(prefix: Buffer): { key: Buffer; rangeEnd: Buffer } {
   const rangeEnd = prefixEnd(prefix);
   invariant(rangeEnd !== undefined, 'metadata-prefix-has-end');
@@ -150,10 +150,7 @@ export const placementCodec: MetadataCodec<ShardPlacement> = codec(
   }),
 );
 
-/**
- * Codec for the record of the timestamp oracle. JSON stores the upper bound as a string, because a JSON number cannot represent integers
- * above 2^53 exactly.
- */
+/** Codec for the timestamp oracle's record. It encodes the timestamp bound as a string, because JSON numbers lose precision above 2^53. */
 export const oracleCodec: MetadataCodec<OracleRecord> = codec(
   z.object({
     holder: name,

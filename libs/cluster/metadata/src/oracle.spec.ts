@@ -6,10 +6,13 @@ import { oracleCodec, oracleKey } from './metadata';
 import { LOGICAL_BITS, ORACLE_DEFAULTS, TimestampOracle, TIMESTAMPS_MAX } from './oracle';
 import type { Coordination } from './port';
 
-/** Two delays of one call in microseconds: the time until the call takes effect, then the time until its answer arrives. */
+/** Request and response latencies of one call, in microseconds. */
 type Delays = readonly [number, number];
 
-/** Simulates a slow connection to `store`. The function `delays` returns the delays for one read or transaction. */
+/**
+ * Wraps `store` with simulated network latency.
+ * @param delays returns the request delay and the response delay for each call
+ */
 function slowLine(store: MemoryCoordination, time: ManualTime, delays: (call: string) => Delays): Coordination {
   const pause = (us: number): Promise<void> => new Promise((resolve) => time.after(us, resolve));
   const slowly = async <T>(name: string, work: () => Promise<T>): Promise<T> => {
@@ -175,7 +178,7 @@ describe('one oracle', () => {
 // Checks the invariants `timestamps-strictly-increase` and `below-logged-bound`.
 describe('a wall clock that jumps by an hour', () => {
   const HOUR_MS = 3_600_000;
-  /** Each test case uses three oracles, one after the other. Each oracle has its own list of wall-clock jumps in milliseconds. */
+  /** Test cases: wall-clock jumps for each of three successive oracles, in milliseconds. */
   it.each([
     [
       'ahead first',

@@ -3,7 +3,7 @@ import { type Cancel, type Clock, type Log, type Random, SynodError, type Timers
 import { oracleCodec, oracleKey, type OracleRecord } from './metadata';
 import type { Coordination, CoordinationEntry } from './port';
 
-/** Number of low bits that distinguish timestamps of the same millisecond. The layout of a timestamp is `physical_ms << 18 | logical`. */
+/** Width of a timestamp's logical counter, in bits. The layout is `physical_ms << 18 | logical`. */
 export const LOGICAL_BITS = 18n;
 
 /** Maximum number of timestamps in one request. */
@@ -17,8 +17,8 @@ export interface TimestampRange {
 
 export interface OracleOptions {
   /**
-   * Length of the timestamp range that the oracle reserves in advance, in milliseconds. After a crash, the process that takes over skips
-   * the unused part.
+   * Size of the timestamp range that the oracle reserves in advance, in milliseconds. After a crash, the next oracle skips the rest of the
+   * range.
    */
   readonly windowMs: number;
   /** Maximum number of waiting requests. Further requests fail with `overloaded`. */
@@ -27,10 +27,10 @@ export interface OracleOptions {
 
 export const ORACLE_DEFAULTS: OracleOptions = { windowMs: 3_000, waitingMax: 16_384 };
 
-/** Shortest pause before the next attempt to take over the oracle. */
+/** Minimum pause between attempts to become the active timestamp oracle. */
 const RETAKE_MIN_US = 100_000;
 const RETAKE_SPREAD_US = 200_000;
-/** Time by which the oracle's timestamps may run ahead of the wall clock before it logs a warning. */
+/** Warning threshold for clock skew. The oracle logs a warning if its timestamps are further ahead of the wall clock than this. */
 const SKEW_WARN_MS = 5_000;
 
 interface Request {
@@ -39,7 +39,7 @@ interface Request {
   readonly reject: (error: SynodError) => void;
 }
 
-/** State of the timestamp oracle for one term: the period from a takeover by this process until it stops issuing timestamps. */
+/** State of the timestamp oracle for one term. A term begins when this process takes over, and ends when it stops issuing timestamps. */
 interface OracleTerm {
   readonly holder: string;
   readonly startedUs: number;
@@ -53,11 +53,9 @@ interface OracleTerm {
 }
 
 /**
- * Issues unique, increasing timestamps. The holder of the oracle reserves a range of timestamps in the coordination store, and issues
- * timestamps from this range. The holder checks its record in the coordination store before each batch of answers, because another process
- * may have taken over the oracle.
+ * Issues unique, increasing timestamps from a range reserved in the coordination store. Only one oracle is active at a time.
  * Source: TSO in Peng and Dabek, "Large-scale Incremental Processing Using Distributed Transactions and Notifications" (OSDI 2010, §2.3).
- * The check before each batch is not in the paper.
+ * Differs from the paper: before each batch of replies, the oracle checks in the store that it is still the active one.
  */
 export class TimestampOracle {
   private term: OracleTerm | undefined;
@@ -89,7 +87,7 @@ export class TimestampOracle {
     return this.term !== undefined;
   }
 
-  /** Takes over the timestamp oracle. Tries again after a failure, until `stop` is called. */
+  /** Starts taking over as the cluster's timestamp oracle. Retries on failure until `stop` is called. */
   start(): void {
     if (this.started) return;
     this.started = true;
@@ -108,8 +106,8 @@ export class TimestampOracle {
   /**
    * Issues `count` consecutive timestamps.
    * @param count 1 to `TIMESTAMPS_MAX`
-   * @throws {SynodError} `not-leader` if another process is or may be the holder of the oracle; `unavailable` if the coordination store
-   * does not answer; `overloaded` if too many requests wait; `invalid-argument`
+   * @throws {SynodError} `not-leader` if another process may be the active oracle; `unavailable` if the coordination store does not answer;
+   * `overloaded` if the request queue is full; `invalid-argument`
    */
   timestamps(count: number): Promise<TimestampRange> {
     if (!Number.isInteger(count) || count < 1 || count > TIMESTAMPS_MAX) {
@@ -156,8 +154,8 @@ export class TimestampOracle {
   }
 
   /**
-   * Confirms with the coordination store that this process is still the active timestamp oracle.
-   * @returns the first of `count` timestamps to issue
+   * Checks in the coordination store that this process is still the active timestamp oracle.
+   * @returns the first timestamp of a batch of `count`
    */
   private async confirm(term: OracleTerm, count: number): Promise<bigint> {
     while (this.term === term) {
@@ -207,10 +205,7 @@ export class TimestampOracle {
     }
   }
 
-  /**
-   * Decodes the timestamp oracle's stored record. If the record is newer than `term` and still names this process as the holder, also
-   * updates `term`.
-   */
+  /** Decodes the timestamp oracle's stored record. Refreshes `term` if the record is newer and still belongs to this process. */
   private noteRecord(term: OracleTerm, entry: CoordinationEntry | undefined): OracleRecord {
     if (entry === undefined) return { holder: 'nobody: the record was deleted', bound: 0n };
     if (entry.modRevision === term.modRevision) return term; // The record has not changed, so skip parsing it.
@@ -222,7 +217,7 @@ export class TimestampOracle {
     return record;
   }
 
-  /** Returns the lowest timestamp that may be issued now. It is above the last issued timestamp, and not below the current time. */
+  /** Returns the next timestamp to issue: the current time or the last timestamp plus one, whichever is greater. */
   private next(term: OracleTerm): bigint {
     const elapsedMs = Math.floor((this.ports.clock.monotonicUs() - term.startedUs) / 1_000);
     // Add the elapsed time to the wall-clock time of the takeover. Later jumps of the wall clock then have no effect.
@@ -240,7 +235,7 @@ export class TimestampOracle {
     this.cancelRetake = this.ports.timers.after(delayUs, () => void this.takeOver(run));
   }
 
-  /** Tries to take over as the active timestamp oracle. All new timestamps will be above the upper bound that the previous oracle reserved. */
+  /** Tries to take over as the active timestamp oracle. New timestamps start above the previous oracle's reserved range. */
   private async takeOver(run: number): Promise<void> {
     const { coordination, clock, random, log } = this.ports;
     const key = oracleKey();

@@ -18,7 +18,7 @@ export interface FoundedCluster {
   readonly placements: readonly ShardPlacement[];
 }
 
-/** Local copy of the cluster's settings and of the initial members of all shards. The copy may be older than the data in the coordination store. */
+/** Cache of the cluster settings and the initial shard placements. It may lag behind the coordination store. */
 export class PlacementView {
   private readonly clusterMirror: RangeMirror;
   private readonly placementMirror: RangeMirror;
@@ -56,7 +56,7 @@ export class PlacementView {
     return entry === undefined ? undefined : placementCodec.decode(entry);
   }
 
-  /** Returns the settings of the cluster and the initial members of all shards; undefined until all are known. */
+  /** Returns the cluster settings and every shard's initial members, or undefined while any are missing. */
   founded(): FoundedCluster | undefined {
     const cluster = this.ready ? this.cluster : undefined;
     if (cluster === undefined) return undefined;

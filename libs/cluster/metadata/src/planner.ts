@@ -23,9 +23,9 @@ export interface PlannerOptions {
   readonly cluster: ClusterRecord;
   /** Number of storage nodes to wait for before the shards are created. */
   readonly foundingNodes: number;
-  /** Number of replicas of each shard. If fewer storage nodes than `replicas` have registered, each shard gets only one replica. */
+  /** Replication factor of each shard. Falls back to 1 if too few storage nodes have registered. */
   readonly replicas: number;
-  /** Maximum time to wait for more storage nodes after the first storage node has registered. */
+  /** Timeout for the remaining storage nodes to register, counted from the first registration. */
   readonly graceUs: number;
 }
 
@@ -89,7 +89,7 @@ export class Planner {
     this.directory.close();
   }
 
-  /** Checks whether the planner must create the shards of a new cluster. If so, tries to create them. */
+  /** Tries to create the shards if the cluster has none yet. */
   private look(): void {
     if (this.stopped || this.busy || !this.view.ready || !this.directory.ready) return;
     if (this.view.founded() !== undefined && this.current.state === 'founded') return;

@@ -10,8 +10,8 @@ export interface CoordinationEntry {
 }
 
 /**
- * Condition of a transaction. A missing key has version 0 and revision 0. If all conditions are true, the transaction executes `success`.
- * Otherwise, it executes `failure`.
+ * Condition of a transaction. The transaction runs its `success` operations if all conditions hold, and its `failure` operations otherwise.
+ * A missing key has version 0 and revision 0.
  */
 export interface Compare {
   readonly key: Buffer;
@@ -38,9 +38,9 @@ export interface CoordinationEvent {
 }
 
 export interface WatchHandler {
-  /** Receives all events of one revision. Revisions arrive in order and without gaps, beginning with `startRevision`. */
+  /** Called once per revision with all of its events, in order from `startRevision`. No events are skipped. */
   events(events: readonly CoordinationEvent[], revision: bigint): void;
-  /** Called when the store has removed events that the watch still needed. The watch has ended. Read the range again, then start a new watch. */
+  /** Called when the watch ends because its next events were compacted. To recover, read the range again and start a new watch. */
   compacted(revision: bigint): void;
 }
 

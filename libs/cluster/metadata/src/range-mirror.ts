@@ -28,7 +28,7 @@ export class RangeMirror {
     void this.load();
   }
 
-  /** Whether the local copy of the key range is loaded. Before that, the copy is empty. */
+  /** Whether the key range has been loaded. The local copy is empty until then. */
   get ready(): boolean {
     return this.loaded;
   }
@@ -51,10 +51,7 @@ export class RangeMirror {
     return () => this.listeners.delete(listener);
   }
 
-  /**
-   * Waits until `find` returns a value other than undefined, and returns this value. Calls `find` now and after every change. Rejects if
-   * `find` throws.
-   */
+  /** Waits until `find` returns a defined value, and returns it. Calls `find` immediately and after every change. Rejects if `find` throws. */
   waitFor<T>(find: () => T | undefined): Promise<T> {
     return new Promise((resolve, reject) => {
       const look = (): boolean => {

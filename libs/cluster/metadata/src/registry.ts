@@ -3,7 +3,7 @@ import { nodeCodec, nodeKey, nodesPrefix, prefixRange, type NodeRegistration, ty
 import type { Coordination, CoordinationEntry } from './port';
 import { RangeMirror } from './range-mirror';
 
-/** Time in seconds after which the registration of a silent node expires. */
+/** TTL of a node's registration, in seconds. */
 const REGISTRATION_TTL_SECONDS = 10;
 /** Interval between lease renewals: one third of the lease's time to live. */
 const KEEP_ALIVE_US = (REGISTRATION_TTL_SECONDS / 3) * 1_000_000;
@@ -20,8 +20,8 @@ interface RegistryPorts {
 }
 
 /**
- * Keeps a node registered in the coordination store until `stop` is called. If the node id is still registered with another data folder,
- * the node first waits for the end of that registration.
+ * Keeps a node registered in the coordination store until `stop` is called. If the node id is still registered with a different data
+ * folder, this node waits for that registration to end.
  */
 export class Registration {
   private current: NodeRegistration;
@@ -38,7 +38,7 @@ export class Registration {
     this.current = node;
   }
 
-  /** Whether the store contains the latest registration of this node, as far as this process knows. */
+  /** Whether this node's stored registration is believed to be up to date. */
   get registered(): boolean {
     return this.announced;
   }
@@ -101,7 +101,7 @@ export class Registration {
   }
 
   /**
-   * Writes the registration `node` to the store. Writes nothing if another data folder uses the same node id.
+   * Writes a node's registration to the store. Writes nothing if the node id is already registered with a different data folder.
    * @returns false if the caller must try again
    */
   private async announce(lease: bigint, node: NodeRegistration): Promise<boolean> {
@@ -158,7 +158,7 @@ export class NodeDirectory {
     return this.mirror.onChange(listener);
   }
 
-  /** Calls `find` with the list of running nodes, and again after each change of this list. Returns the first result that is not undefined. */
+  /** Waits until `find` returns a value. Calls it with the running nodes, first immediately and then after every change. */
   waitFor<T>(find: (nodes: NodeRegistration[]) => T | undefined, service?: Service): Promise<T> {
     return this.mirror.waitFor(() => find(this.nodes(service)));
   }

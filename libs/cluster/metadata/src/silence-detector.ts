@@ -7,14 +7,14 @@ const PAUSE_US = 750_000;
 /** Polling interval while the client waits for the response to a health check. */
 const LOOK_US = 250_000;
 /**
- * Number of times the client polls for a health-check response before it considers the member unresponsive. With a single long timeout, a
- * client that was itself suspended could time out before reading a response that has already arrived.
+ * Number of times to poll for a health-check response before giving up on the member. A single long timeout could fire falsely after a
+ * client pause, with the response still unread.
  */
 const LOOKS_MAX = 3;
 /** Timeout of a health check. Prevents an abandoned check from staying open forever. */
 const CHECK_MS = 5_000;
 
-/** Time for which the client avoids a member that has stopped responding. */
+/** Cool-down period before the client uses an unresponsive member again. */
 const AVOID_US = 10_000_000;
 
 interface Observed {
@@ -25,7 +25,7 @@ interface Observed {
 /** Detects consensus members that do not answer but keep their connections open, for example because the process is suspended. */
 export class SilenceDetector {
   private readonly members = new Map<string, Observed>();
-  /** Members that stopped responding, each mapped to the time until which the client avoids it. */
+  /** Unresponsive members to avoid, each with an expiry time. */
   private readonly avoided = new Map<string, number>();
 
   constructor(
@@ -44,7 +44,7 @@ export class SilenceDetector {
   }
 
   /**
-   * Observes a member until the returned function is called.
+   * Monitors a member's responsiveness. Returns a function that stops the monitoring.
    * @param silent called once if the member does not answer for about 1.5 s
    */
   observe(address: string, silent: () => void): Cancel {

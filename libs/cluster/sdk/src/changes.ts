@@ -3,7 +3,10 @@ import type { Coordination as Store, CoordinationEvent } from '@synod/metadata';
 import type { CoordinationChange } from './api/coordination';
 import { keyOf } from './coordination-key';
 
-/** Maximum size of the changes that wait for the caller, in bytes. Further changes stay in the cluster until the caller has caught up. */
+/**
+ * Maximum size of the buffer for unread changes, in bytes. When the buffer is full, further changes stay in the cluster until the caller
+ * catches up.
+ */
 const WAITING_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Async iterable of the changes in a key range. Watches the coordination store, and pauses the watch when the consumer falls behind. */
@@ -45,8 +48,8 @@ export class Changes implements AsyncIterable<CoordinationChange> {
   }
 
   /**
-   * Whether the caller has aborted the watch. This is a getter because TypeScript would narrow an inline check, as if the signal could not
-   * change across an `await`.
+   * Whether the caller has aborted the watch. This is a getter because TypeScript would wrongly keep an inline check narrowed across an
+   * `await`.
    */
   private get isAborted(): boolean {
     return this.signal?.aborted === true;

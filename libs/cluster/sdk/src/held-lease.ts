@@ -5,14 +5,14 @@ import { bounded } from './bounded';
 
 const TTL_MS_DEFAULT = 10_000;
 const TTL_MS_MIN = 2_000;
-/** Number of renewal attempts per lease TTL, so that a failed attempt does not lose the lease. */
+/** Number of renewal attempts per TTL. It is more than one so that the lease survives a failed renewal. */
 const RENEWALS = 3;
 
 /** Lease that this process renews until it is revoked or lost. */
 export class HeldLease implements Lease {
   private readonly lost = new AbortController();
   private timer: NodeJS.Timeout | undefined;
-  /** Time at which the cluster may end the lease, if it receives no further renewal. Measured by `performance.now`. */
+  /** Earliest time at which the lease can expire, on the `performance.now` clock. */
   private validUntilMs: number;
 
   private constructor(

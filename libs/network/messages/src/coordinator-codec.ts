@@ -18,7 +18,7 @@ import {
 
 export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, CoordinatorResponse>;
 
-/** Returns the protocol (name and codecs) for requests to a transaction coordinator. */
+/** Returns the name and codecs of the transaction coordinator's protocol. */
 export function coordinatorProtocol(): CoordinatorProtocol {
   const up = messageCodec('synod.txn.v1.ExchangeRequest');
   const down = messageCodec('synod.txn.v1.ExchangeResponse');

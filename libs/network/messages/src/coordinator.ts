@@ -4,7 +4,7 @@ import type { Footprint } from './transaction';
 
 /** Request that a client sends to a transaction coordinator. */
 export type CoordinatorRequest =
-  /** Requests a read timestamp. A transaction that reads at this timestamp sees all commits that were acknowledged before this request was sent. */
+  /** Request for a read timestamp. Reads at that timestamp see every commit acknowledged before the request was sent. */
   | { readonly kind: 'begin' }
   /** Commits one attempt of a transaction. A repeated request has the same outcome, even at another coordinator. */
   | ({ readonly kind: 'commit'; readonly attempt: TxnAttempt } & Footprint)

@@ -11,7 +11,7 @@ export interface FileDescriptor {
   readonly symbols: readonly string[];
   /** Full names of the services that the file declares. */
   readonly services: readonly string[];
-  /** File as a serialized google.protobuf.FileDescriptorProto, exactly as buf produced it. */
+  /** Serialized google.protobuf.FileDescriptorProto, exactly as the buf compiler produced it. */
   readonly bytes: Buffer;
 }
 

@@ -17,10 +17,11 @@ export interface JsonCodec {
 export class JsonError extends Error {}
 
 /**
- * Returns the codecs for the requests and the responses of a method.
+ * Returns the JSON codecs for a method's requests and responses.
  *
- * Differs from the standard mapping: fields have the names of the .proto file in responses, and requests may have unknown fields. Source:
- * github.com/golang/protobuf/jsonpb with the options of grpc-gateway 1.
+ * Differs from the standard protobuf JSON mapping: responses use the field names of the .proto file, and requests may contain unknown
+ * fields.
+ * Source: github.com/golang/protobuf/jsonpb with the options of grpc-gateway 1.
  * @param service full name, such as `etcdserverpb.KV`
  */
 export function jsonCodecs(
@@ -158,7 +159,7 @@ function isLong(value: unknown): value is { isZero(): boolean; toString(): strin
   return typeof value === 'object' && value !== null && 'isZero' in value;
 }
 
-/** Returns the name of a field in its .proto file. The schema has names in camel case. */
+/** Returns a field's original name from the .proto file, rather than its camel-case name. */
 function nameOf(field: protobuf.Field): string {
   const message = field.parent?.fullName.slice(1) ?? '';
   return fieldNames().get(`${message}/${field.id}`) ?? field.name;

@@ -25,13 +25,13 @@ export interface MutationResult {
 
 /** Results of a batch of mutations, in the order of the request. */
 export interface BatchResult {
-  /** Timestamp of the first mutation. The other mutations have the timestamps that follow. */
+  /** Timestamp of the first mutation. The following mutations get consecutive timestamps. */
   readonly firstTs: Timestamp;
   /** One result for each mutation that ran. A shard may stop early if values are large; the client then sends the rest again. */
   readonly results: readonly MutationResult[];
 }
 
-/** Mutations for one shard. The session and the sequence number let the shard recognize a repeated request. */
+/** Batch of mutations for one shard. The shard deduplicates retries by session and sequence number. */
 export interface MutationBatch {
   /** Session id: a timestamp that the client obtained from the oracle. A session has one batch in flight at a time. */
   readonly session: Timestamp;

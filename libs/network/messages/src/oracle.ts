@@ -8,7 +8,7 @@ export interface TimestampRequest {
 }
 
 /**
- * Timestamps from `first` to `first + count − 1`. No other request receives them. After this response, all new requests receive higher
+ * Timestamps from `first` to `first + count − 1`, reserved for one request. Any request that starts after this response receives higher
  * timestamps.
  */
 export type TimestampResponse =

@@ -43,7 +43,7 @@ export type StorageRequest =
   | ({ readonly kind: 'commit-one-phase'; readonly afterTs: Timestamp } & VoteRequest)
   /** Asks the anchor shard to record an abort, unless the attempt is already decided. The response contains the stored decision. */
   | { readonly kind: 'decide'; readonly shard: ShardId; readonly txn: TxnHandle; readonly proposal: Decision }
-  /** Reads the decision record of a transaction linearizably. `shard` is the shard that stores the record (the anchor). */
+  /** Performs a linearizable read of a transaction's decision record. `shard` is the anchor shard, which stores the record. */
   | { readonly kind: 'status'; readonly shard: ShardId; readonly txn: TxnHandle }
   /** Phase 2 of two-phase commit at one shard: applies or drops the writes of the transaction, and releases the locks. */
   | { readonly kind: 'resolve'; readonly shard: ShardId; readonly txn: TxnHandle; readonly outcome: Decision };
@@ -54,11 +54,11 @@ export interface Row {
   readonly version: Timestamp;
 }
 
-/** Newest value of a key with its version, or `locked` if an undecided transaction wants to write the key. */
+/** Latest value and version of a key, or `locked` if the key has an unresolved write intent. */
 export type NewestValue = { readonly value: Buffer | undefined; readonly version: Timestamp } | 'locked';
 
 export type StorageResponse =
-  /** Answer to a `get`, in the order of the keys. If the values are large, the list covers only the first keys. */
+  /** Values returned by a `get`, in request order. The list may be cut short if the values are large. */
   | { readonly kind: 'got'; readonly values: readonly NewestValue[] }
   /** Answer to a `get-recent`. The values include every write that had finished `ageUs` before the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }

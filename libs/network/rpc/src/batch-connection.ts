@@ -13,7 +13,7 @@ export interface BatchStream extends ByteSink {
   batchReceived(messages: number, bytes: number): void;
 }
 
-/** One end of a connection over a gRPC stream. All messages that are written in one event-loop turn are sent as one gRPC message. */
+/** One end of a connection over a gRPC stream. It batches each event-loop turn's writes into one gRPC message. */
 export class BatchConnection<Out, In> implements Connection<Out> {
   readonly traffic = { sentBytes: 0, receivedBytes: 0 };
   private outbox: Out[] = [];

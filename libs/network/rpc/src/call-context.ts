@@ -1,11 +1,11 @@
 import type { IncomingCall } from './incoming-call';
 
-/** Information about one call, such as the client's address, the deadline and the metadata. The handler of the call receives this object. */
+/** Per-call context passed to a handler, including the client's address, the deadline and the metadata. */
 export class CallContext {
   private readonly deadlineAtMs: number;
   private aborted_ = false;
   private reason: Error | undefined;
-  /** Source of `signal`. Created when `signal` is used for the first time, because most calls do not need it. */
+  /** Controller behind `signal`. Created on first use, because most calls need no signal. */
   private controller: AbortController | undefined;
 
   constructor(
@@ -36,7 +36,7 @@ export class CallContext {
     return this.aborted_;
   }
 
-  /** Signal that tells the handler to stop, because the client is gone, the deadline has passed, or the server shuts down. */
+  /** Abort signal for the handler. It fires on client disconnect, deadline expiry or server shutdown. */
   get signal(): AbortSignal {
     if (this.controller === undefined) {
       this.controller = new AbortController();
@@ -45,10 +45,7 @@ export class CallContext {
     return this.controller.signal;
   }
 
-  /**
-   * Time until the deadline of this call, in milliseconds. The value is Infinity if the call has no deadline. A handler can use the value
-   * as the time limit for its own calls to other services.
-   */
+  /** Milliseconds left until the call's deadline, or Infinity if it has none. Handlers can use this as the timeout for downstream calls. */
   get remainingMs(): number {
     return Math.max(0, this.deadlineAtMs - Date.now());
   }
@@ -59,8 +56,8 @@ export class CallContext {
   }
 
   /**
-   * Aborts the call. Handlers must not call this method. They can throw an error instead.
-   * @param reason error for the handler; by default, "the client is gone or its deadline has passed"
+   * Aborts the call. Not for use by handlers, which should throw instead.
+   * @param reason error passed to the handler; defaults to "the client is gone or its deadline has passed"
    */
   abort(reason?: Error): void {
     if (this.aborted_) return;

@@ -9,15 +9,15 @@ import type { RpcLimits } from './limits';
 import type { RpcObserver } from './observer';
 import { TRACE_ID_KEY, traceIdFrom, withTraceId } from './trace';
 
-/** Rules by which the server admits calls of one method. */
+/** Admission policy for calls to one gRPC method. */
 export interface CallPolicy {
   /** Full name of the method, `/package.Service/Method`. */
   readonly method: string;
-  /** Whether the method is a long-lived stream. Streams have their own limits. A stopping server ends streams instead of waiting for them. */
+  /** Whether the method is a long-lived stream. Such streams have separate limits, and shutdown ends them without waiting. */
   readonly stream: boolean;
   /**
-   * Whether the method belongs to health checks or reflection. These calls do not count towards the general limits. The server accepts them
-   * even while it stops.
+   * Whether the method is a health check or a reflection call. Such calls are exempt from the general limits, and are accepted even during
+   * shutdown.
    */
   readonly exempt: boolean;
   /** Maximum duration of a call; Infinity for methods that may wait for a long time. */
@@ -28,7 +28,7 @@ export type Outcome<T> =
   | { readonly kind: 'done'; readonly value: T; readonly trailers: FailedStatus['metadata'] }
   | { readonly kind: 'failed'; readonly status: FailedStatus };
 
-/** Way in which a handler gets the trace id of its call; see `GrpcServerOptions`. */
+/** Mechanism that passes a call's trace id to the handler; see `GrpcServerOptions`. */
 export type Tracing = 'ambient' | 'explicit';
 
 /** Maximum delay of a Node timer, about 24 days. */
@@ -38,7 +38,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 export class CallGate {
   private inflight = 0;
   private readonly streams = new Set<CallContext>();
-  /** Open streams for health checks and reflection. They are counted separately, so that they cannot use up the limit for other streams. */
+  /** Health-check and reflection streams that are currently open. They do not count towards the limit for other streams. */
   private readonly probeStreams = new Set<CallContext>();
   private stopping = false;
   private whenIdle: (() => void) | undefined;
@@ -120,10 +120,7 @@ export class CallGate {
     return exempt ? this.probeStreams : this.streams;
   }
 
-  /**
-   * Runs a unary call. The call counts towards the limit until its handler has finished, even if the client has already received a deadline
-   * error.
-   */
+  /** Runs a unary call. The call counts towards the concurrency limit until its handler finishes, even after the deadline has passed. */
   private runUnary<T>(context: CallContext, work: (context: CallContext) => Promise<T>): Promise<T> {
     this.inflight++;
     return new Promise<T>((resolve, reject) => {

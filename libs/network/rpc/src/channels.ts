@@ -31,7 +31,7 @@ import { currentTraceId, TRACE_ID_KEY } from './trace';
 /** TLS settings for a set of channels. */
 export interface ChannelTls {
   readonly material: TlsMaterial;
-  /** Reports whether calls to `path` (`/package.Service/Method`) use TLS. Without this function, all calls use TLS. */
+  /** Selects the methods that use TLS, by path (`/package.Service/Method`). By default, all methods do. */
   readonly covers?: (path: string) => boolean;
 }
 
@@ -88,8 +88,8 @@ export class GrpcChannels implements Channels {
   }
 
   /**
-   * Calls a method and yields its responses as fast as the caller reads them. If the caller stops reading early, the call is cancelled.
-   * Throws the same errors as `callUnary`.
+   * Calls a server-streaming method and yields its responses, with backpressure. Ending the iteration early cancels the call. Throws the
+   * same errors as `callUnary`.
    */
   async *callServerStream<Request, Response>(
     address: string,

@@ -3,7 +3,7 @@ import { parseAddress } from './address';
 
 /** Address of a service, with its scheme. */
 export interface Endpoint {
-  /** Scheme of the address; undefined if the text has none. In this case, the caller chooses a scheme. */
+  /** URL scheme; undefined if omitted, leaving the choice to the caller. */
   readonly scheme: 'http' | 'https' | undefined;
   /** Address in the form `host:port`. */
   readonly address: string;

@@ -42,7 +42,7 @@ export interface FailedStatus {
   readonly details: string;
   /** Additional gRPC trailers for the client. */
   readonly metadata: Readonly<Record<string, string>>;
-  /** Whether the failure is a bug of the server. The client then does not receive the error text. */
+  /** Whether the error indicates a server bug. If so, the error text is hidden from the client. */
   readonly bug: boolean;
 }
 
@@ -66,7 +66,10 @@ export interface RequestFailure {
   readonly kind: ErrorKind;
 }
 
-/** Converts an error into the failure of one request. @returns undefined if the error is a bug; the caller must end the stream and log the error */
+/**
+ * Converts an expected error into a failure response for a single request.
+ * @returns undefined for an unexpected error (a bug); the caller must then log it and end the stream
+ */
 export function failureOf(error: unknown, { idempotent }: CallKind): RequestFailure | undefined {
   if (error instanceof SynodError) {
     return { code: STATUS_OF[error.kind], details: error.message, kind: error.kind };
@@ -80,7 +83,7 @@ export function failureOf(error: unknown, { idempotent }: CallKind): RequestFail
 const NEVER_SENT = /^(No connection established|Name resolution failed|Failed to connect|The channel has been closed)/;
 
 export interface CallKind {
-  /** Whether a repeated call has the same effect as a single one. If so, the caller may safely retry after a lost answer. */
+  /** Whether the call is idempotent, and therefore safe to retry after a lost reply. */
   readonly idempotent: boolean;
 }
 

@@ -39,15 +39,16 @@ export interface GrpcServerOptions {
   readonly observer?: RpcObserver;
   readonly limits?: Partial<RpcLimits>;
   /**
-   * Way in which handlers get the trace id of a call. With `ambient` (the default), they call `currentTraceId()`; this slows down every
-   * promise in the process. With `explicit`, they read it from the call context.
+   * Source of the trace id for handlers:
+   * - `ambient` (default): `currentTraceId()`. This mode slows down every promise in the process.
+   * - `explicit`: the call context.
    */
   readonly tracing?: Tracing;
   /** Answers HTTP requests that are not gRPC calls, on the same ports. If this function is missing, the server rejects such requests. */
   readonly pages?: PageHandler;
   /** Access restrictions for HTTP requests that are not gRPC calls. By default, there are none. */
   readonly access?: HttpAccess;
-  /** HTTP/2 implementation to use; the built-in one by default. With `grpc-js`, the HTTP endpoints in `pages` are served over HTTP/1.1 only. */
+  /** HTTP/2 implementation; defaults to the built-in one. With `grpc-js`, non-gRPC endpoints support only HTTP/1.1. */
   readonly engine?: GrpcEngine;
 }
 
@@ -59,7 +60,7 @@ export interface ServiceOptions {
   readonly deadlineMsMax?: number;
   /** Maximum size of a request message. By default, the limit of the server applies. */
   readonly messageBytesMax?: number;
-  /** Creates the error for a malformed request. Only needed for APIs that prescribe this error, such as etcd's. */
+  /** Custom error factory for malformed requests. Used by APIs that prescribe the error, such as etcd's. */
   readonly undecodable?: Undecodable;
 }
 

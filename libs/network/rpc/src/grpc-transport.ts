@@ -21,12 +21,12 @@ export interface GrpcTransportOptions {
   /** Server for incoming connections. A transport without a server can only dial. */
   readonly server?: GrpcServer;
   readonly log: Log;
-  /** Called with an error from a handler or codec. This is a bug, and the process must stop. */
+  /** Called when a handler or codec throws. Such an error is a bug, so the process must stop. */
   readonly fault: (error: unknown) => void;
   readonly observer?: RpcObserver;
 }
 
-/** Reason that is reported when the other end has closed a connection without an error. */
+/** Close reason reported when the peer disconnects cleanly. */
 const CLOSED_BY_OTHER = 'the other end closed';
 
 /** Creates a `Transport` over bidirectional gRPC streams. */

@@ -29,7 +29,7 @@ export type ServiceHandlers<Name extends ServiceName> = {
     : never;
 };
 
-/** Handler without exact types. The types were checked when the handler was registered. */
+/** Type-erased unary handler. Its request and response types are checked at registration. */
 export type AnyUnaryHandler = (request: unknown, context: CallContext) => unknown;
 export type AnyClientStreamHandler = (requests: AsyncIterable<unknown>, context: CallContext) => Promise<unknown>;
 export type AnyServerStreamHandler = (request: unknown, context: CallContext) => AsyncIterable<unknown>;

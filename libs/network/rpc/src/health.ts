@@ -7,7 +7,7 @@ type ServingStatus = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
 /** Service name that stands for the whole server in gRPC health checks. */
 const WHOLE_SERVER = '';
 
-/** Health of each service of a server. Answers gRPC's health protocol. */
+/** Health status of each service of a server. Implements the gRPC health checking protocol. */
 export class Health {
   private readonly serving = new Map<string, boolean>([[WHOLE_SERVER, true]]);
   private readonly watchers = new Set<() => void>();
@@ -26,7 +26,7 @@ export class Health {
     return this.statusOf(service) === 'SERVING';
   }
 
-  /** Reports every service as not serving from now on, because the server stops. */
+  /** Permanently marks all services as not serving. Called at shutdown. */
   end(): void {
     this.ended = true;
     this.wake();

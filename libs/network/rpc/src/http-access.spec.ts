@@ -8,7 +8,7 @@ interface Answer {
   readonly origin: string | undefined;
 }
 
-/** Sends a request with the given headers to a server with the given restrictions. */
+/** Starts a server with the `access` policy and sends it one request. */
 async function ask(access: HttpAccess, headers: Record<string, string>, method = 'GET'): Promise<Answer> {
   const pages = (): { status: number; body: string } => ({ status: 203, body: 'page' });
   const server = new GrpcServer({ log: silentLog, fault: () => undefined, pages, access });

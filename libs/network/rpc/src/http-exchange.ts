@@ -21,7 +21,10 @@ export interface HttpExchange {
   addHeader(name: string, value: string): void;
   /** Sends the status and the headers of the response. */
   respond(status: number, headers: Readonly<Record<string, string>>): void;
-  /** Writes a chunk of the response body. Calls the callback `left` once the chunk has been sent. */
+  /**
+   * Writes a chunk of the response body.
+   * @param left callback to run once the chunk is sent
+   */
   write(bytes: Buffer, left?: () => void): void;
   end(): void;
   /** Aborts the HTTP request and its response. */

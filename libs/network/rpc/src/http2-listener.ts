@@ -23,7 +23,7 @@ export class Http2Listener {
 
   constructor(
     private readonly engine: ServerEngine,
-    /** Serves requests over HTTP/1.1. If absent, the server supports only HTTP/2. */
+    /** Handler for HTTP/1.1 requests. If absent, the server supports only HTTP/2. */
     serveHttp: ServeHttp | undefined,
   ) {
     this.http1 = serveHttp && new Http1Connections(serveHttp);

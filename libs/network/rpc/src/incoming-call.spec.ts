@@ -39,7 +39,10 @@ interface Reply {
   readonly body: Buffer;
 }
 
-/** Sends chunks of a request, and closes the request unless `open` is set. */
+/**
+ * Sends a request in chunks.
+ * @param leave pass `open` to keep the request stream open afterwards
+ */
 function request(
   session: ClientHttp2Session,
   headers: OutgoingHttpHeaders,

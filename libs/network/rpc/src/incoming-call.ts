@@ -30,7 +30,7 @@ const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_
  * implementation.
  */
 export interface IncomingCall {
-  /** Time at which the client's deadline passes, in milliseconds of the wall clock; Infinity if there is no deadline. */
+  /** Client's deadline as Unix time in milliseconds; Infinity if there is none. */
   readonly deadlineAtMs: number;
   /** Whether the call was closed before the server had sent the final status. */
   readonly cancelled: boolean;
@@ -52,7 +52,7 @@ export interface IncomingCall {
   respond(): void;
   /**
    * Sends a message.
-   * @param left called once the message has left the send queue
+   * @param left callback to run when the message leaves the send queue
    */
   write(message: Uint8Array, left: () => void): void;
   /** Sends the single message of a unary response, with the final status. */
@@ -188,7 +188,7 @@ export class Http2IncomingCall implements IncomingCall {
   }
 }
 
-/** Yields the messages of a call. `flow` is paused while the handler is busy. */
+/** Yields the incoming messages of a call. Applies backpressure by pausing `flow` while the consumer is busy. */
 export async function* messagesOf(
   call: Pick<IncomingCall, 'receive' | 'onClosed'>,
   flow: { pause(): void; resume(): void },
@@ -232,7 +232,7 @@ export function timeoutMs(header: string | string[] | undefined): number | undef
   return unitMs === undefined ? undefined : Math.ceil(Number(amount) * unitMs);
 }
 
-/** Encodes text for the trailer `grpc-message`: as UTF-8, with `%XX` for the percent sign and for all bytes that are not printable ASCII. */
+/** Percent-encodes text for the `grpc-message` trailer. Escapes `%` and every UTF-8 byte that is not printable ASCII. */
 function percentEncoded(text: string): string {
   if (/^[ -$&-~]*$/.test(text)) return text;
   let encoded = '';

@@ -18,17 +18,17 @@ export interface RpcLimits {
   readonly probeStreamsMax: number;
   /** Maximum number of unsent messages on one stream. Further messages are rejected. */
   readonly queueMessagesMax: number;
-  /** Limit for the total size of the unsent messages on one stream. When the limit is reached, further messages are rejected. */
+  /** Size limit for a stream's send queue. Further messages are rejected. */
   readonly queueBytesMax: number;
   /** Maximum size of a batch, in bytes. Longer batches are split. */
   readonly batchBytesMax: number;
   /** Interval at which quiet connections are checked with a ping. */
   readonly keepaliveTimeMs: number;
-  /** Maximum time to wait for the answer to a ping. After this time, the connection is closed. */
+  /** Ping timeout, after which the connection is closed. */
   readonly keepaliveTimeoutMs: number;
   /** Maximum time for opening a connection. */
   readonly dialTimeoutMs: number;
-  /** Time to wait before the second attempt to connect. The time grows with each failed attempt, up to `reconnectMaxMs`. */
+  /** Initial reconnect delay. It grows with each failure, up to `reconnectMaxMs`. */
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
 }

@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { StatusError } from './error-table';
 
-/** Size of the header of a gRPC message: one byte for the compression flag, and four bytes for the size of the message. */
+/** Size of a gRPC message header: a 1-byte compression flag and a 4-byte length. */
 const MESSAGE_HEADER_BYTES = 5;
 
 /**
@@ -9,7 +9,7 @@ const MESSAGE_HEADER_BYTES = 5;
  * Source: "gRPC over HTTP2" (doc/PROTOCOL-HTTP2.md), Length-Prefixed-Message.
  */
 export class MessageReader {
-  /** Beginning of an incomplete message. Undefined in most cases, because a chunk usually contains a whole message. */
+  /** Buffered start of a partly received message. Usually undefined, because most messages arrive in one chunk. */
   private partialMessage: Buffer | undefined;
   private bytes = 0;
   /** Number of bytes that the reader needs before it can continue. */
@@ -21,7 +21,7 @@ export class MessageReader {
     private readonly encoding: string,
   ) {}
 
-  /** Whether the beginning of a message has arrived, but not its end. */
+  /** Whether a message has been only partly received. */
   get partial(): boolean {
     return this.partialMessage !== undefined;
   }

@@ -1,4 +1,4 @@
-/** Observer of calls and batches, for metrics. The argument `method` has the form `/package.Service/Method`. */
+/** Metrics hooks for calls and batches. Method names have the form `/package.Service/Method`. */
 export interface RpcObserver {
   /** Called when a call has ended. @param code name of the gRPC status, such as `OK` */
   callEnded(method: string, code: string, seconds: number): void;

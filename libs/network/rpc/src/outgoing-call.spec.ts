@@ -10,7 +10,10 @@ const HEADERS = { ':status': 200, 'content-type': 'application/grpc' };
 let server: Http2Server;
 let dialler: Http2Dialler;
 
-/** Calls a test server that answers with `answer`. Returns the messages and the result of the call. */
+/**
+ * Makes one call to a test server, and returns the received messages and the final status.
+ * @param answer the server's handler
+ */
 async function seen(answer: (stream: ServerHttp2Stream) => void): Promise<CallEnd & { readonly messages: string[] }> {
   server = createServer().on('stream', (stream) => answer(stream.on('error', () => undefined)));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -13,7 +13,7 @@ export interface CallEnd {
   readonly refused: boolean;
 }
 
-/** Functions that are called for the events of an outgoing call. */
+/** Event callbacks for an outgoing call. */
 export interface CallEvents {
   /** Called when the server has accepted the call. */
   answered(): void;

@@ -1,6 +1,6 @@
 import type { RpcLimits } from './limits';
 
-/** Sends encoded messages. Calls the callback `left` when the write completes or fails. */
+/** Destination for encoded messages. `write` invokes its callback when the write completes or fails. */
 export interface ByteSink {
   write(bytes: Buffer, left: () => void): unknown;
 }

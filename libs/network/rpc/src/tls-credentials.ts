@@ -9,7 +9,7 @@ type ConnectorParameters = Parameters<ChannelCredentials['_createSecureConnector
 type SecureConnector = ReturnType<ChannelCredentials['_createSecureConnector']>;
 
 /**
- * Channel credentials that use the current certificates for each new connection. The usual credentials of grpc-js never change their
+ * Channel credentials that support certificate rotation, unlike those built into grpc-js. Each new connection uses the current
  * certificates.
  */
 export class RenewedChannelCredentials extends ChannelCredentials {

@@ -12,7 +12,7 @@ import {
 import { type Log, SynodError } from '@synod/runtime';
 import { revokedSerials } from './revocation-list';
 
-/** Path of a file, with the name of the setting that contains the path. The name appears in error messages. */
+/** File path and the name of the setting that supplied it. Error messages quote this name. */
 export interface NamedFile {
   readonly path: string;
   readonly name: string;
@@ -23,13 +23,13 @@ export interface TlsFiles {
   /** Certificate with its intermediate certificates, and its key. Required for a server, optional for a client. */
   readonly identity?: { readonly cert: NamedFile; readonly key: NamedFile };
   /**
-   * File with the trusted certificate authorities. A server with this file requires a certificate from every client. A client without this
-   * file trusts the default authorities of Node.js.
+   * File of trusted CA certificates. On a server, setting it makes client certificates mandatory. On a client, it replaces Node's default
+   * CAs.
    */
   readonly ca?: NamedFile;
   /** Certificate revocation list file, in PEM or DER format. Both clients and servers reject the listed certificates. */
   readonly revoked?: NamedFile;
-  /** Name that the peer's certificate must contain, either as its common name or as one of its host names or addresses. */
+  /** Required name in the peer's certificate. It may match the common name, a host name or an IP address. */
   readonly requiredName?: { readonly kind: 'common-name' | 'host'; readonly name: string };
   /** Allowed TLS 1.2 cipher suites, in OpenSSL notation. Setting this option disables TLS 1.3. */
   readonly ciphers?: string;

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 
-/** Metadata key that carries the trace id of a request between services and back to the client. */
+/** gRPC metadata key for the trace id, in both requests and responses. */
 export const TRACE_ID_KEY = 'x-trace-id';
 
 /** Pattern for a valid trace id. Ids sent by clients are validated because they are written to logs. */

@@ -15,18 +15,18 @@ export interface Member {
   readonly incarnation: string;
 }
 
-/** Member of a group, as recorded in the group's log. A group may list a member before any node runs its replica. */
+/** Group member, as recorded in the group's log. Its replica may not have started yet. */
 export interface GroupMember extends ConfiguredMember {
   /** Node that runs this member. Absent until the node has joined. Afterwards, `nodeId` and `incarnation` never change. */
   readonly nodeId?: NodeId;
   readonly incarnation?: string;
-  /** Address for connections from other members, if the log contains one. */
+  /** Peer address of the member. Absent if the log does not record it. */
   readonly address?: string;
-  /** True if the node was a voter before it lost its disk. The node becomes a voter again after its log has caught up. */
+  /** True for a former voter that lost its disk. It is promoted again once it has caught up. */
   readonly returns?: true;
 }
 
-/** Members of a group, as recorded in the group's log. Only `ReconfigurableGroup.change` changes them. */
+/** Group membership, as recorded in the group's log. It changes only through `ReconfigurableGroup.change`. */
 export type GroupConfiguration = Configuration<GroupMember>;
 
 /** Initial members of a group: the configuration at instance 0 of its log. */
@@ -57,16 +57,13 @@ export interface StateMachine<R> {
    * with the current `prefix` (see `load`).
    */
   apply(transaction: PointTransaction, command: Uint8Array, position: Position): R;
-  /**
-   * Called once per store transaction, after the last `apply`. Lets the state machine write data once per transaction instead of once per
-   * command.
-   */
+  /** Called at the end of each store transaction, so that the state machine can combine the writes of several commands. */
   finish?(transaction: PointTransaction): void;
-  /** Called after the store has committed the changes that `apply` made. The proposers receive the results of their commands only after this call. */
+  /** Called after the store commits the changes from `apply`, before the proposers receive their results. */
   committed?(store: PointReader): void;
   /**
-   * Sets the prefix of the keys that hold the state. Called first, and again after a snapshot has replaced the state. Each call must
-   * discard all caches of the old state.
+   * Loads the state stored under `prefix`. Called before any other method, and again after each snapshot is installed. Implementations must
+   * discard all cached state.
    */
   load(prefix: Buffer, store: PointStore): void;
   /**
@@ -97,21 +94,21 @@ export type BarrierResult =
 /** Outcome of a leadership transfer. */
 export type TransferResult =
   /**
-   * This replica has stepped down, because the transfer target is campaigning with a higher ballot. The target serves requests once it has
-   * finished Paxos phase 1.
+   * This replica has stepped down for a leadership transfer. The target is campaigning with a higher ballot, and will serve requests after
+   * Paxos phase 1.
    */
   | { readonly kind: 'transferred' }
   | { readonly kind: 'not-leader'; readonly leader: NodeId | undefined }
   /** No voting member of the group runs on the requested node. */
   | { readonly kind: 'no-such-voter' }
-  /** The requested member did not become leader in time. Either this replica still leads, or a third member does. */
+  /** The leadership transfer timed out or elected the wrong member. This replica may still be the leader. */
   | { readonly kind: 'not-transferred' };
 
 /** Outcome of a configuration change. */
 export type ChangeResult =
   /** The change was chosen and applied on this node. */
   | { readonly kind: 'changed' }
-  /** The change was rejected, for example because it does not fit the current configuration. */
+  /** The configuration change was rejected, for example because it conflicts with the current configuration. */
   | { readonly kind: 'conflict' }
   | { readonly kind: 'not-leader'; readonly leader: NodeId | undefined }
   | { readonly kind: 'overloaded' }
@@ -128,7 +125,7 @@ export interface GroupStatus {
   readonly leader: NodeId | undefined;
   readonly chosenThrough: Instance;
   readonly appliedThrough: Instance;
-  /** Last instance that is no longer in memory. A member that needs this instance or an earlier one must receive a snapshot. */
+  /** Last instance truncated from the in-memory log. A member that has not reached it needs a snapshot. */
   readonly truncatedThrough: Instance;
   /** Group members that have been assigned to a node. */
   readonly members: readonly Member[];
@@ -148,13 +145,13 @@ export interface Group<R> {
    * @param commands at most `VALUE_BYTES_MAX` bytes in total
    */
   proposeAll(commands: readonly Uint8Array[]): Promise<ProposeResult<readonly R[]>>;
-  /** Waits until a read of the store is linearizable. The promise never rejects. */
+  /** Waits until the local store is up to date for a linearizable read. Never rejects. */
   readBarrier(): Promise<BarrierResult>;
   /** Transfers leadership to the replica on another node. New proposals wait until the transfer succeeds or times out. The promise never rejects. */
   transferLeadership(to: NodeId): Promise<TransferResult>;
 }
 
-/** Group whose members can be changed through its log. */
+/** Group that supports membership changes. */
 export interface ReconfigurableGroup<R> extends Group<R> {
   /** Members of the group, according to the log entries that this replica has applied. */
   readonly configuration: GroupConfiguration;
@@ -175,14 +172,11 @@ export interface GroupOptions<R> {
   /** True to start an election immediately if the group has no leader. Set it only on the member that should lead. */
   readonly preferred: boolean;
   /**
-   * Called with `true` when this replica can serve requests as the leader. At that time, the replica has applied all earlier log entries.
-   * Called with `false` when this replica is no longer the leader. Never called inside `propose` or `readBarrier`.
+   * Called when this replica becomes ready to lead (`true`) or loses leadership (`false`). A ready leader has applied all earlier log
+   * entries. Never called from within `propose` or `readBarrier`.
    */
   readonly leadershipChanged?: (leads: boolean) => void;
-  /**
-   * Configuration that this node received when it joined an existing group. The caller must store the configuration and pass it again after
-   * a restart.
-   */
+  /** Configuration received on joining an existing group. The caller must persist it and pass it on every restart. */
   readonly joined?: GroupConfiguration;
   /** Called after a configuration change is applied. */
   readonly configurationChanged?: (configuration: GroupConfiguration) => void;

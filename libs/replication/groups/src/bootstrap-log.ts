@@ -7,11 +7,10 @@ import { NodeLog } from './node-log';
 const SEGMENT_BYTES = 1 << 20;
 
 /**
- * Writes a write-ahead log for a replica whose state is already in its store. Tools use this function to create data folders without a
- * running host.
+ * Writes the initial write-ahead log for a prepopulated store. Tools use this function to create data folders offline.
  *
- * The log contains the initial members but no commands. A member that joins later with an empty disk therefore receives a snapshot.
- * @param through last instance that the state includes; must equal the applied index in the store (`writeGroupState`)
+ * The log contains the initial members but no commands, so new members must catch up from a snapshot.
+ * @param through last instance applied to the store; must equal the applied index passed to `writeGroupState`
  */
 export async function writeBootstrapLog(
   disk: Disk,

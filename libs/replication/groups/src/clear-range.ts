@@ -4,8 +4,8 @@ import { prefixEnd, withSnapshot, successor, type PointStore, type Timers } from
 const KEYS_PER_STEP = 1_000;
 
 /**
- * Removes all keys that start with a prefix. Each step removes some keys in one event-loop turn.
- * @param shouldContinue called before each step; the removal stops if it returns false
+ * Deletes all keys under `prefix`, one batch per event-loop turn.
+ * @param shouldContinue predicate checked before each batch; false stops the deletion
  */
 export async function clearPrefix(
   store: PointStore,

@@ -4,25 +4,25 @@ import type { GroupId, NodeId } from './api';
 import type { HostedGroup } from './hosted-group';
 import type { LedGroup } from './peer-messages';
 
-/** Number of election timeouts within which a new leader must announce its leadership. Otherwise it is considered failed. */
+/** Time limit for a new leader to announce itself, in election timeouts. A leader that misses this limit counts as failed. */
 const UNLISTED_TIMEOUTS = 5;
 
-/** Maximum delay of an election after a leader's exit, as a fraction of the election timeout. */
+/** Maximum time between a leader's exit and the next election, as a fraction of the election timeout. */
 const EXIT_DELAY_SHARE = 1 / 20;
-/** Maximum jitter added to the election timeout when the leader goes silent, as a fraction of that timeout. */
+/** Maximum random delay before starting an election against a silent leader, as a fraction of the election timeout. */
 const SILENT_DELAY_SHARE = 3 / 10;
 
 /** State of the failure detector for the leader of one group. */
 interface LeaderWatch {
-  /** Ballot of the last leader that reported its leadership of this group. */
+  /** Ballot of the last leader that announced itself for this group. */
   listed: Ballot | undefined;
-  /** Time at which the leader's node stopped listing this group among those it leads, in monotonic microseconds. */
+  /** Monotonic time at which the leader stopped claiming leadership of this group, in microseconds. */
   unlistedSinceUs: number | undefined;
-  /** Time at which this node starts an election, in monotonic microseconds. Messages from the leader's node postpone the election. */
+  /** Election deadline, in monotonic microseconds. Messages from the leader's node push it back. */
   suspectAtUs: number;
 }
 
-/** Latest report from a peer about the groups that this peer leads. */
+/** Groups that a peer leads, according to its latest report. */
 interface LedList {
   readonly version: number;
   readonly groups: ReadonlyMap<GroupId, Ballot>;
@@ -85,7 +85,7 @@ export class FailureDetector {
     this.ledGroups.delete(nodeId);
   }
 
-  /** Reports whether this node has the given version of the list of groups that a peer leads. */
+  /** Reports whether the cached list of groups led by a peer is at `version`. */
   hasLedGroups(nodeId: NodeId, version: number): boolean {
     return this.ledGroups.get(nodeId)?.version === version;
   }
@@ -112,7 +112,7 @@ export class FailureDetector {
     return true;
   }
 
-  /** Reports whether a node no longer leads the group, according to the messages from that node. */
+  /** Reports whether the presumed leader's own messages show that it has stepped down. */
   private hasStoppedLeading(group: HostedGroup<unknown>, watch: LeaderWatch, leader: NodeId, now: number): boolean {
     const believed = group.replica.leaderBallot;
     if (believed === undefined) return false;

@@ -3,19 +3,16 @@ import { type Ballot, type Instance, NO_BALLOT } from '@synod/paxos';
 import { prefixEnd, type PointReader, type StoreReader, type PointTransaction } from '@synod/runtime';
 import type { GroupId } from './api';
 
-/** Prefix byte of the store keys that record each group's progress. A group's own key prefix must start with a higher byte. */
+/** Key prefix for the groups' progress records. The prefixes for group data must start with a higher byte. */
 const STATES = '\x00';
-/** First byte of all keys in slot 1 (see `Slot`). All keys in slot 0 must start with a lower byte. */
+/** Key prefix of the second storage slot (see `Slot`). Keys in the first slot must sort before this prefix. */
 const SECOND_SLOT = Buffer.from([0xfe]);
 /** Size of a stored `GroupState` in format 1, in bytes. Format 1 contains only the applied index. */
 const APPLIED_BYTES = 6;
 /** Size of a stored `GroupState` in format 2, in bytes. Format 2 does not contain the term. */
 const SLOT_BYTES = 13;
 
-/**
- * One of the two areas of the store that can hold a group's state. A snapshot is written to the idle slot. One transaction then makes that
- * slot the current one.
- */
+/** One of two storage areas for a group's state. A snapshot is written to the inactive slot, which then becomes active in one transaction. */
 export type Slot = 0 | 1;
 
 /** Stored record of a group's progress through its log. */
@@ -54,8 +51,8 @@ export function readGroupState(reader: PointReader, group: GroupId): GroupState 
 }
 
 /**
- * Writes the progress of a group. Call it in the transaction that applies the commands or installs the snapshot, so that the group's state
- * and progress always agree.
+ * Writes a group's applied position. Must run in the same transaction as the commands or snapshot, so that the position always matches the
+ * data.
  */
 export function writeGroupState(transaction: PointTransaction, group: GroupId, state: GroupState): void {
   const bytes = Buffer.allocUnsafe(SLOT_BYTES + 8);
@@ -67,7 +64,7 @@ export function writeGroupState(transaction: PointTransaction, group: GroupId, s
   transaction.put(key(group), bytes);
 }
 
-/** Returns the key prefix of one slot. A group has two slots: one for its state, and one for the next snapshot. */
+/** Returns the key prefix of a storage slot. Each group has two slots: one for its current state, and one for an incoming snapshot. */
 export function slotPrefix(prefix: Buffer, slot: Slot): Buffer {
   return slot === 0 ? prefix : Buffer.concat([SECOND_SLOT, prefix]);
 }

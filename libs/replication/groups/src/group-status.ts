@@ -11,7 +11,7 @@ export interface StatusSource {
   nodeOf(replicaId: ReplicaId): NodeId | undefined;
 }
 
-/** Status of a group. Computes `leader` and `members` only when they are read. */
+/** Status of a group. The `leader` and `members` fields are computed lazily. */
 export class HostedGroupStatus implements GroupStatus {
   readonly group: GroupStatus['group'];
   readonly replicaId: GroupStatus['replicaId'];

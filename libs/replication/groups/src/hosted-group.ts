@@ -19,27 +19,21 @@ import { HostedGroupStatus } from './group-status';
 import { otherSlot, slotPrefix, type GroupState } from './group-states';
 import { SuspendDetector } from './suspend-detector';
 
-/**
- * Maximum size of the commands that wait to be proposed, in bytes. Above this size, new proposals fail with `overloaded`, so that a slow
- * leader does not run out of memory.
- */
+/** Size limit for the proposal queue, in bytes. Further proposals fail with `overloaded`, so that a slow leader does not run out of memory. */
 const WAITING_BYTES_MAX = 16 << 20;
 
-/** Maximum number of cached node ids for new replicas that the local configuration does not list yet. */
+/** Maximum number of node ids cached for replicas that are not yet in the configuration. */
 const UNLISTED_REPLICAS_MAX = 64;
 
 type Resolve<T> = (result: T) => void;
 
 /**
- * Commands that were proposed in the same event-loop turn. They become one log entry. Invariant `values-are-bounded`: an entry with several
- * commands has at most `VALUE_BYTES_MAX` bytes.
+ * Batch of commands proposed in one event-loop turn, which becomes one log entry. Invariant `values-are-bounded`: only a single-command
+ * entry may exceed `VALUE_BYTES_MAX`.
  */
 interface OpenBatch<R> {
   readonly commands: Uint8Array[];
-  /**
-   * Callbacks for the callers that proposed the commands. Each callback receives the outcome of the whole batch and selects the results of
-   * its own commands.
-   */
+  /** Completion callbacks, one per proposer. Each extracts its own results from the outcome of the whole batch. */
   readonly proposers: Resolve<ProposeResult<readonly R[]>>[];
   bytes: number;
 }
@@ -54,7 +48,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   private readonly proposals = new Map<number, OpenBatch<R>>();
   private readonly reads = new Map<number, Resolve<BarrierResult>[]>();
   private readonly changes = new Map<number, Resolve<ChangeResult>>();
-  /** Nodes of new replicas, by replica id. `nodeOf` uses this map if the configuration does not contain the replica's node yet. */
+  /** Fallback map from replica id to node id, for replicas that are not yet in the configuration. */
   private readonly unlistedReplicas = new Map<ReplicaId, NodeId>();
   private readonly transfers = new Map<number, Resolve<TransferResult>>();
   /** Results of the commands applied in this event-loop turn, by instance. Deleted once the callers have received them. */
@@ -72,10 +66,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     readonly options: GroupOptions<R>,
     readonly self: Member,
     readonly replica: Replica,
-    /**
-     * Position up to which the store has applied the group's log. Invariant `applied-in-order`: the applied index grows by one with each
-     * applied instance.
-     */
+    /** Applied position in the group's log. Invariant `applied-in-order`: it advances one instance at a time. */
     private state_: GroupState,
     private readonly wake: () => void,
     private readonly clock: Clock,
@@ -100,7 +91,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     this.push({ kind: 'truncate', flushedThrough: through });
   }
 
-  /** Switches the group to a new snapshot. The store must already use this snapshot as the state of the group. */
+  /** Switches the running group to a received snapshot. The caller must first install the snapshot in the store. */
   install(state: GroupState, configuration: GroupConfiguration, store: PointStore): void {
     this.state_ = state;
     this.options.stateMachine.load(slotPrefix(this.options.prefix, state.slot), store);
@@ -259,7 +250,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     this.options.stateMachine.finish?.(transaction);
   }
 
-  /** Resolves the promises of finished requests. Called after the store transaction of this event-loop turn has committed. */
+  /** Resolves the promises of finished requests. Runs in each event-loop turn, after the store transaction commits. */
   settle(effects: readonly Effects[]): void {
     for (const { settled } of effects) {
       for (const settlement of settled) {
@@ -298,10 +289,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     if (this.results.size > 0) this.results = new Map();
   }
 
-  /**
-   * Returns true if this replica has become the leader since the last call, and false if it has stopped leading. Returns undefined if
-   * nothing has changed.
-   */
+  /** Returns the change in this replica's leadership since the last call: true if gained, false if lost, undefined if unchanged. */
   leadershipChange(): boolean | undefined {
     const leads = this.replica.leads && !this.stopped;
     if (leads === this.led) return undefined;
@@ -335,8 +323,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   }
 
   /**
-   * Reports whether the lease for a read has expired. Invariant `lease-checked-at-the-answer`: the caller receives the answer only while
-   * the lease is valid.
+   * Reports whether the leader lease expired before a read could be answered. Invariant `lease-checked-at-the-answer`: the lease must still
+   * be valid when the caller gets the answer.
    */
   private isLeaseOver(settlement: Effects['settled'][number]): boolean {
     if (settlement.outcome !== 'read-ready' || settlement.leasedUntilUs === undefined) return false;
@@ -348,8 +336,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   }
 
   /**
-   * Makes room in the open batch for commands of `bytes` bytes.
-   * @returns the reason why the commands cannot be proposed now; undefined if they can
+   * Reserves space for commands in the current proposal batch.
+   * @returns undefined on success, or the reason for rejecting the commands
    */
   private reserveRoom(bytes: number): { kind: 'overloaded' } | ReturnType<typeof this.notLeader> | undefined {
     if (this.stopped || this.replica.role === 'follower') return this.notLeader();

@@ -2,7 +2,7 @@ import type { Instance } from '@synod/paxos';
 import type { GroupId } from './api';
 import type { GroupRecord } from './log-records';
 
-/** Index of the write-ahead log: the groups in each segment, with the highest log instance of each group. */
+/** Index of the write-ahead log. For each segment, it records every group's highest instance. */
 export class LogIndex {
   private readonly segments = new Map<number, Map<GroupId, Instance>>();
   private readonly starts = new Map<GroupId, Instance>();
@@ -19,7 +19,7 @@ export class LogIndex {
     return this.starts.get(group) ?? 0;
   }
 
-  /** Returns the highest instance of each group in the segments before `segment`. */
+  /** Returns each group's highest Paxos instance in the log segments older than `segment`. */
   before(segment: number): Map<GroupId, Instance> {
     const highest = new Map<GroupId, Instance>();
     for (const [number, groups] of this.segments) {
@@ -34,7 +34,7 @@ export class LogIndex {
   }
 }
 
-/** Returns the instance of a vote or a learned value. Returns 0 for all other kinds of records. */
+/** Returns the Paxos instance that a log record refers to. Returns 0 unless the record is a vote or a learned value. */
 function instanceOf(record: GroupRecord): Instance {
   switch (record.kind) {
     case 'voted':

@@ -8,8 +8,8 @@ import { decodeGroupRecord, encodeGroupRecord, RECORD_KIND, type GroupRecord } f
 /** Number of log segments that a truncation always keeps: the current segment and the one before it. */
 const SEGMENTS_KEPT = 2;
 /**
- * Maximum size of the commands that one truncation may copy to the newest segment, in bytes. If more must be copied, the old segments stay
- * for now.
+ * Limit on the command bytes rewritten during log truncation. Truncation is postponed if it would copy more than this to the newest
+ * segment.
  */
 const REWRITTEN_BYTES_MAX = 16 << 20;
 
@@ -108,9 +108,8 @@ export class NodeLog {
   }
 
   /**
-   * Returns the records that must be copied before the old segments are deleted. Returns undefined if the old segments cannot be deleted
-   * yet.
-   * @param before number of the oldest segment that stays in the log
+   * Returns the records to re-append before old segments are deleted, or undefined if deletion must wait.
+   * @param before number of the oldest segment to keep
    */
   private recordsToRewrite(before: number, groups: ReadonlyMap<GroupId, LoggedGroup>): LoggedRecord[] | undefined {
     const rewritten: LoggedRecord[] = [];

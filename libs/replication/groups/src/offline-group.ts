@@ -9,7 +9,7 @@ import { decodeGroupRecord, RECORD_KIND } from './log-records';
 export interface OfflineGroup {
   /** Progress of the group in the store: its last applied instance and its term. */
   readonly state: GroupState;
-  /** Key prefix under which the store holds the group's state. */
+  /** Key prefix of the group's state in the store. */
   readonly prefix: Buffer;
   /** Log entries that are newer than the state in the store. The caller must apply them in order. */
   readonly entries: readonly SurvivingEntry[];
@@ -20,7 +20,7 @@ export interface OfflineGroup {
 export interface OfflineGroupOptions {
   readonly store: StoreReader;
   readonly group: GroupId;
-  /** Key prefix with which the group was added to the `ReplicaHost`. */
+  /** Key prefix of the group's data, as passed to `ReplicaHost`. */
   readonly prefix: Buffer;
   /** Location of the member's write-ahead log. If omitted, only the store is read, which is useful when the log is corrupt. */
   readonly log?: { readonly disk: Disk; readonly folder: string };

@@ -27,12 +27,9 @@ export interface ReplicaHostPorts {
 export interface ReplicationTimes {
   /** Period between two heartbeats to each peer. */
   readonly heartbeatUs: number;
-  /** Period between two ticks of a replica that waits for answers. On a tick, the replica may resend messages. */
+  /** Tick interval while a replica is waiting for replies. Ticks drive retransmission. */
   readonly tickUs: number;
-  /**
-   * Base election timeout. A replica starts an election when the leader's node has been silent for a random time between one and two times
-   * this value.
-   */
+  /** Base election timeout. The actual timeout is randomized between one and two times this value. */
   readonly electionTimeoutUs: number;
   /** Interval between flushes of the store. After a crash, the node replays unflushed changes from its log. */
   readonly flushUs: number;
@@ -52,12 +49,9 @@ export interface LogLimits {
    * need more syncs.
    */
   readonly segmentBytes: number;
-  /**
-   * Maximum number of applied instances that a group keeps in memory for members that lag behind. A member that needs older instances
-   * receives a snapshot.
-   */
+  /** Maximum number of applied instances that a group keeps in memory for lagging members. A member that lags further receives a snapshot. */
   readonly tailInstances: number;
-  /** Maximum size of the applied instances that a group keeps in memory, in bytes. */
+  /** Size limit for a group's in-memory cache of applied log entries, in bytes. */
   readonly tailBytes: number;
   /** Maximum size of the votes that a lagging replica keeps in memory, in bytes. */
   readonly behindBytes?: number;
@@ -91,7 +85,7 @@ export interface RecoveredState {
 
 /** Callbacks for the checkers of the simulation. */
 export interface ReplicationObserver {
-  /** Called for each message that is sent only after its log record is durable, such as a vote. */
+  /** Observes each outgoing message that depends on a durable log record. Votes are one example. */
   vouched(group: GroupId, from: Member, envelope: Envelope): void;
   applied(group: GroupId, by: Member, delivery: Delivery): void;
   /** Called at a restart, before the replica starts. */
@@ -116,6 +110,6 @@ export interface ReplicaHostOptions {
   /** Default: `eager`. Use `thrifty` if followers serve no watches. */
   readonly messaging?: Messaging;
   readonly observer?: ReplicationObserver;
-  /** Called once if the log or the store fails. The caller must then end the process, because the log may have lost Paxos promises and votes. */
+  /** Called once on a fatal log or store error. The process must then exit, because Paxos promises and votes may have been lost. */
   readonly failed: (error: unknown) => void;
 }

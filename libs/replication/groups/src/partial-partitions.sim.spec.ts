@@ -1,6 +1,6 @@
 import { OneGroup } from './testing/one-group';
 
-/** Maximum time until a write succeeds, in microseconds. Enough for four elections. */
+/** Timeout for a write, in microseconds. Long enough for four elections. */
 const WITHIN_US = 9_000_000;
 
 const MACHINES: Readonly<Record<number, readonly string[]>> = {
@@ -18,7 +18,7 @@ function leaveOnly(cluster: OneGroup, pairs: readonly (readonly [string, string]
   cluster.world.network.cut(cut);
 }
 
-/** Proposes `word` on every member that believes it is the leader. Returns the time until a proposal was applied, in microseconds. */
+/** Measures how long the cluster takes to apply a command, in microseconds. Proposes the command on every member that claims to lead. */
 async function progress(cluster: OneGroup, word: string): Promise<number> {
   const began = cluster.world.now;
   let done = false;
@@ -41,7 +41,7 @@ async function leaderOf(cluster: OneGroup): Promise<string> {
   return cluster.leader!.status().leader!;
 }
 
-/** Returns the links of a star topology: `middle` paired with each other machine. */
+/** Returns the links of a star topology centred on the given machine. */
 function star(cluster: OneGroup, middle: string): (readonly [string, string])[] {
   return cluster.nodes.filter(({ name }) => name !== middle).map(({ name }) => [middle, name] as const);
 }

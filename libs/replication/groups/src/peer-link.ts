@@ -21,7 +21,7 @@ export type Peer = Omit<Identity, 'clusterId'>;
 export interface PeerEvents {
   connected(peer: Peer): void;
   received(peer: Peer, message: PeerMessage): void;
-  /** Called when a peer's machine refuses a connection to the peer's network port. The peer's process has probably ended. */
+  /** Called when a connection to a peer is refused. The peer's process has probably exited. */
   processEnded(nodeId: NodeId): void;
 }
 
@@ -35,15 +35,15 @@ const RELEASE: PeerRelease = { speaks: 2, understands: 1 };
 const BACKOFF_MIN_US = 50_000;
 /** Maximum jitter added to the reconnect backoff. Kept low, so that a brief network failure does not become a long outage. */
 const BACKOFF_SPREAD_US = 200_000;
-/** Time without a connection after which the node with the higher id also dials its peer. Normally, only the node with the lower id dials. */
+/** Delay before the node with the higher id dials a disconnected peer. This is a fallback: normally, the node with the lower id dials. */
 const REVERSE_DIAL_US = 3_000_000;
-/** Maximum time between opening a connection and the peer's hello message. After that time, this node closes the connection and opens a new one. */
+/** Timeout for the peer's hello message on a new connection. On timeout, this node reconnects. */
 const HELLO_TIMEOUT_US = 1_000_000;
-/** Maximum time for `checkProcess`. After that time, the node assumes that the process is running. */
+/** Timeout for checking whether a peer's process is alive. On timeout, the process is assumed to be alive. */
 const CHECK_TIMEOUT_US = 1_000_000;
 /**
- * Maximum number of consecutive `checkProcess` probes. One probe is not enough, because a dying process may still accept connections
- * briefly.
+ * Maximum number of probes to detect that a peer has exited. One is not enough, because a dying process may briefly still accept
+ * connections.
  */
 const CHECKS_MAX = 10;
 const CHECK_PAUSE_US = 20_000;
@@ -76,11 +76,11 @@ export class PeerLinks {
   private readonly open = new Map<NodeId, Open>();
   private readonly addresses = new Map<NodeId, string>();
   private readonly redials = new Map<NodeId, Cancel>();
-  /** Cancel functions for the pending checks of whether a peer's process has exited, by peer id. */
+  /** Pending liveness checks of peer processes, by peer id. Each value is a function that cancels the check. */
   private readonly processChecks = new Map<NodeId, Cancel>();
   /** Last reason for rejecting each node. A repeated rejection for the same reason is not logged again. */
   private readonly rejections = new Map<NodeId, string>();
-  /** Traffic with each peer, on its latest connection and on all earlier ones. */
+  /** Traffic counters per peer, split into the latest connection and the total of earlier ones. */
   private readonly traffics = new Map<NodeId, { readonly earlier: Traffic; readonly latest: Traffic }>();
   private stopped = false;
 
@@ -117,7 +117,7 @@ export class PeerLinks {
     this.redials.get(nodeId)?.();
   }
 
-  /** Returns the address that `setAddress` has set for a peer. If none was set, returns the address that the connected peer has reported. */
+  /** Returns a peer's configured address (see `setAddress`), falling back to its self-reported one. */
   address(nodeId: NodeId): string | undefined {
     return this.addresses.get(nodeId) ?? this.open.get(nodeId)?.peer?.address;
   }

@@ -1,7 +1,7 @@
 import type { Ballot, Instance, Message, ReplicaId } from '@synod/paxos';
 import type { GroupId, NodeId } from './api';
 
-/** Group that the sender of this message leads. */
+/** Paxos group led by the sender of this message. */
 export interface LedGroup {
   readonly group: GroupId;
   readonly ballot: Ballot;
@@ -10,7 +10,7 @@ export interface LedGroup {
 
 /** Versions of the peer protocol that a release supports. */
 export interface PeerRelease {
-  /** Protocol version of the messages that a release sends; 0 if the release has no protocol versions. */
+  /** Peer protocol version that a release sends; 0 for releases that predate versioning. */
   readonly speaks: number;
   /** Lowest version of the peer protocol that the release can read. */
   readonly understands: number;
@@ -27,10 +27,10 @@ export type PeerMessage =
       /** Address at which the sender serves its peers. Absent if the sender does not report it. */
       readonly address?: string;
     } & PeerRelease)
-  /** Heartbeat, which shows that the sender is running. `ledVersion` is the version of the list of groups that the sender leads. */
+  /** Heartbeat, which shows that the sender is running. `ledVersion` changes whenever the sender starts or stops leading a group. */
   | { readonly kind: 'heartbeat'; readonly ledVersion: number }
   | { readonly kind: 'led-groups'; readonly version: number; readonly groups: readonly LedGroup[] }
-  /** Request for the list of groups that the receiver leads. Sent if the sender does not have the latest list. */
+  /** Request for the list of groups that a peer leads. Sent when the cached list is missing or stale. */
   | { readonly kind: 'led-groups-request' }
   /** Notice that the group has removed the receiver's replica. The receiver must stop the replica. */
   | { readonly kind: 'removed'; readonly group: GroupId; readonly replicaId: ReplicaId }

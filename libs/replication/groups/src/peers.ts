@@ -17,8 +17,8 @@ interface Node {
 }
 
 /**
- * Communication of a node with its peers. All groups on the node share one `Peers` object. Also starts an election for a group if its
- * leader has failed.
+ * Handles a node's communication with its peers, and starts an election when a group's leader fails. All groups on the node share one
+ * `Peers` object.
  */
 export class Peers {
   private readonly ports: ReplicaHostPorts;
@@ -60,8 +60,8 @@ export class Peers {
   }
 
   /**
-   * Starts to watch the leader of a group.
-   * @param impatient true to start an election at once; false to wait for a random delay first
+   * Starts failure detection for a group's leader.
+   * @param impatient whether to skip the random delay before starting an election
    */
   watch(group: HostedGroup<unknown>, impatient: boolean): void {
     this.failures.watch(group, impatient);
@@ -90,14 +90,14 @@ export class Peers {
     this.links.send(nodeId, { kind: 'group', group: group.bootstrap.group, from: group.self.replicaId, to, message });
   }
 
-  /** Sends all peers a list of the groups that this node leads. The list is sent with the next heartbeat. */
+  /** Records that this node gained or lost leadership of a group. The next heartbeat sends peers the updated list of groups. */
   ledGroupsChanged(): void {
     this.ledVersion++;
   }
 
   /**
-   * Sends a heartbeat to all peers. Also sends a list of the groups that this node leads, if a peer does not have this list yet. Starts an
-   * election for each group whose leader has probably failed.
+   * Sends heartbeats, and tells out-of-date peers which groups this node leads. Also starts an election in each group whose leader is
+   * suspected.
    */
   heartbeat(): void {
     for (const nodeId of this.links.connectedNodes()) {
@@ -119,8 +119,8 @@ export class Peers {
   }
 
   /**
-   * Called when a peer's process has probably ended. Starts an election in every group that the peer leads. If the process is still
-   * running, this is harmless: members that receive its heartbeats reject the election.
+   * Handles a peer's suspected exit by starting elections in the groups that it leads. A false alarm is harmless, because members reject
+   * elections while the leader's heartbeats arrive.
    */
   private peerEnded(nodeId: NodeId): void {
     this.failures.recordExit(nodeId);
@@ -161,7 +161,7 @@ export class Peers {
     }
   }
 
-  /** Reports whether this node accepts messages of the replica `replicaId` from the given peer. */
+  /** Reports whether the given peer may send messages on behalf of the replica `replicaId`. */
   private isFromMember(group: HostedGroup<unknown>, peer: Peer, replicaId: number): boolean {
     if (group.hasRemoved(replicaId)) {
       this.links.send(peer.nodeId, { kind: 'removed', group: group.bootstrap.group, replicaId });

@@ -6,11 +6,11 @@ import type { LoggedRecord } from './node-log';
 interface RecoveredGroup {
   initialMembers: readonly Member[] | undefined;
   readonly records: ReplicaRecord[];
-  /** Ids of the replicas that the group has removed from this node. */
+  /** Ids of this node's former replicas, which were removed from the group. */
   readonly destroyed: Set<ReplicaId>;
 }
 
-/** Log records read at startup, kept until their group is added. */
+/** Log records recovered at startup, by group. They are held until the host adds the group. */
 export class RecoveredGroups {
   private readonly groups = new Map<GroupId, RecoveredGroup>();
 

@@ -41,11 +41,10 @@ import { SnapshotServer } from './snapshot-server';
 import { readConfiguration, writeConfiguration } from './stored-configurations';
 
 /**
- * Host for the replicas of many Paxos groups on one node. All groups share one write-ahead log, one store, and one connection to each peer.
+ * Host for one node's replicas of many Paxos groups. The groups share a write-ahead log, a store and one connection per peer.
  *
- * The host works once in each event-loop turn. It passes the collected inputs to the replicas, appends all their records to the log
- * together, applies the chosen commands in one store transaction, and answers the callers. Paxos promises and votes are sent only after
- * their records are durable.
+ * The host processes one batch per event-loop turn. It feeds queued inputs to the replicas and logs their records together. It then applies
+ * chosen commands in one store transaction and answers the callers. Paxos promises and votes are sent only once they are durable.
  */
 export class ReplicaHost {
   private readonly groups_ = new Map<GroupId, HostedGroup<unknown>>();
@@ -211,7 +210,7 @@ export class ReplicaHost {
     return this.peers.isResponsive(nodeId);
   }
 
-  /** Returns the number of bytes that this node has exchanged with a peer since the start, without snapshots. */
+  /** Returns the bytes exchanged with a peer since startup, excluding snapshot transfers. */
   peerTraffic(nodeId: NodeId): Traffic {
     return this.peers.traffic(nodeId);
   }
@@ -426,7 +425,7 @@ export class ReplicaHost {
   }
 }
 
-/** Returns the configuration of the last configuration change in `entries`. At least one entry must contain a change. */
+/** Returns the newest configuration in `entries`, which must include a configuration change. */
 function latestConfiguration(entries: readonly ChosenEntry[]): GroupConfiguration {
   const changes = entries.map(({ value }) => changeIn<GroupMember>(value)).filter((change) => change !== undefined);
   return changes.at(-1) as GroupConfiguration;

@@ -27,7 +27,7 @@ export async function readChunk(
   return { kind: 'chunk', snapshot, after, entries, checksum: chunkChecksum(after, entries), last };
 }
 
-/** Returns the checksum of a chunk. The checksum covers the sizes of keys and values, so that it changes if a byte moves from a key to its value. */
+/** Returns the checksum of a chunk. The checksum includes the sizes of keys and values, so it also detects a shifted boundary between them. */
 export function chunkChecksum(after: Buffer, entries: readonly Entry[]): number {
   const size = Buffer.allocUnsafe(4);
   let checksum = 0;

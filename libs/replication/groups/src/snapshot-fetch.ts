@@ -12,12 +12,12 @@ import { chunkChecksum } from './snapshot-chunk';
 import { snapshotProtocol } from './snapshot-codec';
 import type { SnapshotChunk, SnapshotDescriptor, SnapshotRequest, SnapshotResponse } from './snapshot-messages';
 
-/** Number of bytes to receive between flushes of the store. Bounds the unflushed data in memory. */
+/** Number of snapshot bytes received between store flushes. Limits the unflushed data held in memory. */
 const FLUSH_BYTES = 4 << 20;
 /** Maximum time to wait for a chunk. After that time, the receiver requests the chunk again over a new connection. */
 const CHUNK_TIMEOUT_US = 5_000_000;
 const RETRY_US = 200_000;
-/** Maximum number of successive attempts without a new chunk. After that, the fetch fails, and the replica may ask another member. */
+/** Limit on consecutive snapshot requests without progress. At the limit the fetch fails, and the replica may try another member. */
 const FAILED_ATTEMPTS_MAX = 10;
 
 export interface SnapshotFetchOptions {
@@ -31,7 +31,7 @@ export interface SnapshotFetchOptions {
   readonly address: string;
   /** Fields that every request contains: cluster, group, and the replica that needs the snapshot. */
   readonly request: Omit<SnapshotRequest, 'snapshotId' | 'after'>;
-  /** Key prefix under which the received entries are written. No other code may use this prefix until the snapshot is complete. */
+  /** Destination key prefix for the incoming snapshot. The transfer needs exclusive use of the prefix until it completes. */
   readonly prefix: Buffer;
   /** Reports whether a snapshot is newer than the state of this replica. */
   readonly isUseful: (snapshot: SnapshotDescriptor) => boolean;
@@ -44,9 +44,8 @@ export interface SnapshotFetchOptions {
 }
 
 /**
- * Fetches one snapshot and writes it to an unused part of the store. Requests one chunk at a time, which limits the memory that both nodes
- * need. After a broken connection, the fetch continues after the last received key. After a crash, the next start removes the unfinished
- * snapshot.
+ * Downloads a snapshot into an unused part of the store, one chunk at a time to bound memory use. A download resumes after a broken
+ * connection, but is discarded after a crash.
  */
 export class SnapshotFetch {
   private connection: Connection<SnapshotRequest> | undefined;

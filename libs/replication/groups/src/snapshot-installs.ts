@@ -21,9 +21,9 @@ export interface SnapshotInstallEvents {
 /**
  * Installs snapshots for groups that are too far behind to catch up from the log.
  *
- * Each group has two slots in the store. The snapshot is written to the idle slot, while the group continues to use the other one. When the
- * snapshot is complete, one transaction switches the slots. A crash therefore leaves either the old state or the new one. Invariant
- * `snapshot-is-of-its-index`: the same transaction also writes the index and the configuration of the snapshot.
+ * Each group has two storage slots, one active and one idle. The snapshot is written to the idle slot, and a final transaction swaps the
+ * two. A crash therefore leaves either the old state or the new one. Invariant `snapshot-is-of-its-index`: that transaction also writes the
+ * snapshot's index and configuration.
  */
 export class SnapshotInstalls {
   /** Groups that are installing a snapshot. */

@@ -8,7 +8,7 @@ export interface SnapshotRequest {
   readonly group: GroupId;
   /** Replica that will install the snapshot. */
   readonly replicaId: ReplicaId;
-  /** Id of the snapshot to continue. Empty to start a new snapshot. */
+  /** Id of the snapshot transfer to resume; empty to start a new transfer. */
   readonly snapshotId: string;
   /** Last key that the receiver already has, without the group's prefix. Empty for the first chunk. */
   readonly after: Buffer;

@@ -18,12 +18,9 @@ import { readConfiguration } from './stored-configurations';
 
 /** Maximum number of snapshots to serve at the same time. Further requests are rejected. Each open snapshot makes the store file grow. */
 const VIEWS_MAX = 4;
-/**
- * Maximum time between two requests for the same snapshot. After that time, the server releases the snapshot. The time is long enough for
- * the receiver to reconnect after a network failure.
- */
+/** Idle timeout of a snapshot transfer, after which the server releases the snapshot. It leaves the receiver enough time to reconnect. */
 const IDLE_US = 30_000_000;
-/** Time for which a snapshot is kept after its last chunk was sent. The receiver may have to request that chunk again. */
+/** Grace period before a fully sent snapshot is released, in case the receiver requests the last chunk again. */
 const DONE_US = 2_000_000;
 
 const EXPIRED: SnapshotResponse = { kind: 'refused', reason: 'the snapshot has expired' };
@@ -31,7 +28,7 @@ const EXPIRED: SnapshotResponse = { kind: 'refused', reason: 'the snapshot has e
 /** Data of a group that the snapshot server reads. */
 export interface ServedGroup {
   readonly prefix: Buffer;
-  /** Initial members of the group. The store contains a configuration only after the first change. */
+  /** Initial members of the group, used until the first membership change writes a configuration to the store. */
   readonly initialMembers: readonly Member[];
   readonly configuration: GroupConfiguration;
 }
@@ -122,7 +119,7 @@ export class SnapshotServer {
     return served;
   }
 
-  /** Releases all snapshots of a group that were opened for one replica. */
+  /** Releases the snapshots being served to one replica of a group. */
   private releaseFor(group: GroupId, replicaId: ReplicaId): void {
     for (const [id, served] of this.served) {
       if (served.group === group && served.replicaId === replicaId) this.release(id);

@@ -3,8 +3,8 @@ import type { GroupId, NodeId } from './api';
 import type { RecoveredState } from './options';
 
 /**
- * Returns the error for a node that has lost its log. The node must not vote, because it may have forgotten Paxos promises.
- * @param evidence first part of the error message: a fact that proves the loss
+ * Returns the error for a node that has lost its log. Such a node must not vote, because it may have forgotten Paxos promises.
+ * @param evidence sign of the loss, used to start the error message
  */
 export function lostLogError(evidence: string): SynodError {
   return new SynodError(
@@ -13,7 +13,7 @@ export function lostLogError(evidence: string): SynodError {
   );
 }
 
-/** Returns the error for a node whose store is lost or does not belong to its log. */
+/** Returns the error for a node whose store is missing or does not match the node's log. */
 export function lostStoreError(group: GroupId, { truncatedThrough, appliedThrough }: RecoveredState): SynodError {
   return new SynodError(
     'corrupt',

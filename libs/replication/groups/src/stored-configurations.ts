@@ -1,7 +1,7 @@
 import type { PointReader, PointTransaction } from '@synod/runtime';
 import type { GroupConfiguration, GroupId } from './api';
 
-/** First bytes of the keys under which the store holds group configurations. */
+/** Key prefix for group configurations in the store. */
 const PREFIX = Buffer.from([0x00, 0x00]);
 
 /**

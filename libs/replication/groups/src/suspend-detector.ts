@@ -1,14 +1,11 @@
 import type { Clock } from '@synod/runtime';
 
-/**
- * Shortest suspension that the detector reports, in milliseconds. Large enough that routine wall-clock adjustments are not mistaken for
- * suspensions.
- */
+/** Threshold for reporting a process suspension, in milliseconds. It is high enough to ignore routine wall-clock adjustments. */
 const SLACK_MS = 100;
 
 /**
- * Detects a suspension of the machine. A suspension usually stops the monotonic clock, but not the wall clock. A large forward correction
- * of the wall clock is also reported as a suspension. A suspension that stops both clocks cannot be detected; see docs/guarantees.md.
+ * Detects machine suspension by checking whether the wall clock has jumped ahead of the monotonic clock. A large wall-clock correction can
+ * cause a false positive. A suspension that stops both clocks goes undetected; see docs/guarantees.md.
  */
 export class SuspendDetector {
   private last: { readonly monotonicUs: number; readonly wallMs: number } | undefined;

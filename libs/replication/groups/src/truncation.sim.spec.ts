@@ -1,7 +1,7 @@
 import type { LogLimits } from './options';
 import { NODES, WordCluster } from './testing/word-cluster';
 
-/** Tiny log limits: a few test commands fill a segment, and a member that misses more than four commands needs a snapshot. */
+/** Tiny log limits for tests. A few commands fill a segment, and lagging by more than four commands forces a snapshot. */
 const TINY: LogLimits = { segmentBytes: 4 << 10, tailInstances: 4, tailBytes: 1 << 20 };
 const SECOND_US = 1_000_000;
 /** Size of large test values. A few of these values fill one snapshot chunk. */
@@ -87,7 +87,7 @@ describe('a node that missed truncated entries', () => {
     return on;
   }
 
-  /** Waits until node n3 has stored the given entry of the replicated word list. Returns false after 20 simulated seconds. */
+  /** Waits until the word at the given index is replicated to node n3. Returns false after 20 simulated seconds. */
   function arrives(on: WordCluster, word: number): Promise<boolean> {
     const key = Buffer.from([0xfe, 1, 0, ...Buffer.from('word'), 0, 0, 0, word]);
     return on.world.run(() => on.nodes[2]?.host?.store.get(key) !== undefined, 20 * SECOND_US);

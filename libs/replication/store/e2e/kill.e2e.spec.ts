@@ -33,8 +33,8 @@ afterAll(async () => {
 });
 
 /**
- * Runs the child process, and kills it after it has reported `count` flushes.
- * @returns number of the last transaction that the child process reported as durable
+ * Runs the child process and kills it after `count` flushes.
+ * @returns sequence number of the last transaction reported as durable
  */
 async function runAndKill(engine: string, count: number): Promise<number> {
   const child = spawn(process.execPath, [program, engine, join(folder, engine)], {

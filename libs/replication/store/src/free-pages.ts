@@ -4,15 +4,15 @@ import { wordAt, type Head, type LmdbFile } from './lmdb-file';
 export interface WalkedVersion {
   readonly file: LmdbFile;
   readonly head: Head;
-  /** One byte for each page of the file: 1 if the page belongs to a tree, otherwise 0. */
+  /** Usage map with one byte per page: 1 if the page belongs to a tree, otherwise 0. */
   readonly used: Uint8Array;
 }
 
 /**
- * Checks a list of free pages. Each listed page must exist and must not be in use.
+ * Checks that every page in a free list exists and is unused.
  *
- * All numbers in the list have 8 bytes. The first number says how many numbers follow. Each other number is a free page, or 0 if the page
- * was reused. The pair −n, p means n free pages, beginning with page p.
+ * The list is a count followed by entries, all 8-byte integers. An entry is a page number, or 0 for a reused page. The pair (−n, p) stands
+ * for n consecutive pages starting at p.
  * @throws {SynodError} `corrupt`, with file and offset
  */
 export function checkFreePages(list: Buffer, { file, head, used }: WalkedVersion): void {

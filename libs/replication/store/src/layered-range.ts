@@ -1,11 +1,11 @@
 import type { Entry, KeyRange } from '@synod/runtime';
 import type { Memtable } from './memtable';
 
-/** Direction in which a range is read. With this interface, the same code reads forwards and backwards. */
+/** Scan direction. It lets forward and reverse scans share one implementation. */
 interface Direction {
   first(table: Memtable): string | undefined;
   next(table: Memtable, last: string): string | undefined;
-  /** Returns false if the read must stop before this key. */
+  /** Reports whether `key` is still within the range being scanned. */
   inside(key: string): boolean;
   precedes(a: string, b: string): boolean;
 }
@@ -65,7 +65,7 @@ class BaseCursor {
     return this.current?.key;
   }
 
-  /** Returns the current entry if its key is `key`, and then moves to the next entry. Otherwise returns undefined. */
+  /** Consumes and returns the current entry if it matches `key`. Otherwise returns undefined. */
   take(key: string): Entry | undefined {
     if (this.current?.key !== key) return undefined;
     const { entry } = this.current;

@@ -42,8 +42,8 @@ export interface StoreBase extends Engine {
 }
 
 /**
- * LMDB storage layer to which the memtables are flushed. Only this file uses lmdb-js. All writes use `batch`, with `overlappingSync` off.
- * With these settings, lmdb-js commits and syncs on its own thread, so that the event loop does not wait for the disk.
+ * LMDB layer that stores the flushed memtables. Only this file uses lmdb-js.
+ * All writes use `batch` with `overlappingSync` off. This makes lmdb-js commit and sync on its own thread, without blocking the event loop.
  */
 export class LmdbBase implements StoreBase {
   private constructor(
@@ -156,7 +156,7 @@ function treePages({ treeBranchPageCount, treeLeafPageCount, overflowPages }: Tr
   return treeBranchPageCount + treeLeafPageCount + overflowPages;
 }
 
-/** Shortens a range boundary, because LMDB rejects very long keys. The range still contains the same keys. */
+/** Truncates a range bound to a length that LMDB accepts. The range still selects the same stored keys. */
 function bound(bytes: Uint8Array): Uint8Array {
   return bytes.length === 0 ? FIRST_KEY : bytes.subarray(0, STORE_KEY_BYTES_MAX + 1);
 }

@@ -53,7 +53,7 @@ export interface Tree {
   readonly root: number | undefined;
 }
 
-/** File header that describes one version of the store. The file has two headers, and LMDB uses the one with the later transaction. */
+/** LMDB file header. Each of the file's two headers describes one version of the store, and LMDB uses the newer one. */
 export interface Head {
   readonly offset: number;
   readonly version: number;

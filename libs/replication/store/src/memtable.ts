@@ -27,7 +27,7 @@ export class Memtable {
   bytes = 0;
   /** Approximate memory of the memtable, in bytes. Includes changes that were replaced or undone. */
   memoryBytes = 0;
-  /** This number increases with every change to the memtable. Cursors use the number to notice changes. */
+  /** Change counter of the memtable. Cursors use it to notice changes. */
   version = 0;
 
   constructor(private readonly hashOf: (key: Uint8Array) => number) {}

@@ -2,12 +2,9 @@ import { SynodError } from '@synod/runtime';
 import { currentHead, withStoreFile } from './store-file';
 import { TreeCheck } from './tree-check';
 
-/** Time that one step of the page check may take, in milliseconds. Between the steps, the event loop can do other work. */
+/** Time budget for one scrub step, in milliseconds. The scrub yields to the event loop between steps. */
 const STEP_MS = 2;
-/**
- * Maximum number of attempts per scrub step. A step can fail spuriously if it reads a file header that LMDB is writing, whereas real
- * corruption fails every attempt.
- */
+/** Maximum number of attempts per scrub step. Retries distinguish real corruption from a race with LMDB's header writes. */
 const ATTEMPTS = 3;
 
 /**

@@ -1,4 +1,4 @@
-/** Maximum number of keys in one of the sorted sublists (runs) of a `SortedKeys`. */
+/** Maximum number of keys per sublist in `SortedKeys`. */
 const RUN_LENGTH_MAX = 256;
 
 /**

@@ -8,7 +8,7 @@ import { TreeCheck } from './tree-check';
 
 const PAGE_BYTES = 4_096;
 
-/** Page numbers in the newest version of a store file, by kind of page. */
+/** Page numbers of a store file's latest version, grouped by page type. */
 interface Pages {
   readonly branch: readonly number[];
   readonly leaf: readonly number[];
@@ -38,7 +38,7 @@ describe('checkStorePages', () => {
   afterEach(() => jest.restoreAllMocks());
   afterAll(() => rm(folder, { recursive: true }));
 
-  /** Writes and removes keys so that the data tree has two levels of branches, and some values need overflow pages. */
+  /** Builds a test B-tree with two branch levels and some overflow pages, using puts and deletes. */
   function fill(store: LmdbStore, round: number): void {
     store.transaction((transaction) => {
       for (let key = 0; key < 4_000; key++) {

@@ -10,8 +10,8 @@ const PAGE_BYTES_MAX = 65_536;
 const PAGES_MAX = 2 ** 31;
 
 /**
- * Checks the parts of a store file that LMDB reads when it opens the file: both file headers, and the root pages that they name. LMDB does
- * not check them itself, and may crash the process if they are corrupt. `checkStorePages` checks all other pages.
+ * Checks both headers of a store file, and their root pages. LMDB reads these parts unchecked when it opens the file, so corruption there
+ * may crash the process. `checkStorePages` checks all other pages.
  * @param folder folder of the store; a missing or empty file passes
  * @throws {SynodError} `corrupt`, with file and offset; `failed-precondition` if another version of LMDB wrote the file
  */

@@ -12,7 +12,7 @@ import {
 /** Flag of a leaf node whose value is stored in overflow pages. The other flags of LMDB never occur in a store. */
 const IN_OVERFLOW = 0x01;
 
-/** Limits for the keys that a page may contain: at least `start` and less than `end`. An absent limit allows all keys. */
+/** Key range allowed on a page, from `start` (included) to `end` (excluded). A missing bound leaves that side open. */
 interface Bounds {
   readonly start?: Buffer;
   readonly end?: Buffer;
@@ -31,10 +31,7 @@ export interface TreeVisitor {
   entry?(entry: EntryPlace): void;
 }
 
-/**
- * Checks all pages of one tree in a store file: their kind, their position, and the order of their keys. LMDB could crash the process if it
- * read a corrupt page.
- */
+/** Validates the type, position and key order of every page in an LMDB tree. Reading a corrupt page through LMDB could crash the process. */
 export class TreeCheck {
   readonly counts = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
   private readonly leafPage: Page;
@@ -52,9 +49,8 @@ export class TreeCheck {
   }
 
   /**
-   * Checks the leaves of the tree one after the other. Stops after each leaf, so that the caller can continue later.
-   * @param from key at which to start; the check skips all leaves before this key
-   * @yields the first key of the next leaf; undefined after the last leaf
+   * Checks the tree incrementally, yielding after each leaf.
+   * @param from key at which to resume @yields the first key of the next leaf; undefined after the last leaf
    * @throws {SynodError} `corrupt`, with file and offset
    */
   *steps(from: Buffer | undefined): Generator<Buffer | undefined, void, void> {
@@ -70,9 +66,8 @@ export class TreeCheck {
   }
 
   /**
-   * Checks whether the file header contains the correct number of pages and the correct number of entries. Call this method only after all
-   * leaves were checked.
-   * @throws {SynodError} `corrupt` if a number is wrong
+   * Verifies the page and entry counts in the file header. All leaves must have been checked first.
+   * @throws {SynodError} `corrupt` if a count is wrong
    */
   checkCounts(): void {
     for (const [what, count] of Object.entries(this.counts)) {
@@ -110,7 +105,7 @@ export class TreeCheck {
 
   /**
    * Reports whether all keys of a page are lower than `from`.
-   * @param end exclusive end of the page's keys
+   * @param end exclusive upper bound of the page's keys
    */
   private isBefore(end: Buffer, from: Buffer): boolean {
     return Buffer.compare(end, from) <= 0;
@@ -193,7 +188,7 @@ const WORDS: Record<string, string> = {
 };
 const NAME: Record<number, string> = { [PAGE.branch]: 'branch', [PAGE.leaf]: 'leaf', [PAGE.overflow]: 'overflow' };
 
-/** Branch or leaf page. Reads fields of two bytes through a `Uint16Array`, because this is faster. */
+/** Branch or leaf page of the LMDB file. For speed, 16-bit fields are read through a `Uint16Array`. */
 class Page {
   readonly bytes: Buffer;
   private readonly words: Uint16Array;
@@ -227,7 +222,7 @@ class Page {
     return this.words[this.place(index) / 2 + 2] === IN_OVERFLOW;
   }
 
-  /** Returns the value of one node on this page. If the value is in overflow pages, returns the reference to these pages. */
+  /** Returns the value of the entry at `index` on this page. For a value stored in overflow pages, returns the reference to those pages. */
   value(index: number): Buffer {
     const place = this.place(index);
     const at = place + NODE_BYTES + this.words[place / 2 + 3]!;
@@ -266,8 +261,8 @@ class Page {
   }
 
   /**
-   * Checks that the keys of this page ascend and lie in the range that the parent page allows. Ignores the first key of a branch, because
-   * it has no meaning.
+   * Checks that this page's keys are ascending and within the bounds set by the parent page. Skips the first key of a branch page, which is
+   * unused.
    * @returns a description of the first error, or undefined
    */
   findDisorder(start: Buffer | undefined, end: Buffer | undefined): string | undefined {
@@ -301,7 +296,7 @@ class Page {
   }
 
   /**
-   * Works like `findDisorder`, but for keys that are numbers. Only the tree of free pages has such keys.
+   * Checks the order of a page's integer keys. Only the freelist tree has such keys; `findDisorder` handles the others.
    * @returns a description of the first error, or undefined
    */
   findIntegerDisorder(start: Buffer | undefined, end: Buffer | undefined): string | undefined {

@@ -40,7 +40,7 @@ export interface Batch extends BatchHeader {
 const KEPT_BYTES_MAX = 8 << 20;
 const FIRST_BYTES = 64 << 10;
 
-/** Collects the records of a batch in one buffer, and uses the same buffer for the next batch. Copies each record only once. */
+/** Builds a batch of records in a reusable buffer. Copies each record only once. */
 export class BatchBuilder {
   private buffer = Buffer.allocUnsafe(FIRST_BYTES);
   private end = BATCH_HEADER_BYTES;
@@ -118,8 +118,8 @@ export function parseBatch(bytes: Buffer, place: Place): Batch | undefined {
 }
 
 /**
- * Writes the batch header into `bytes` and returns `bytes`.
- * @param bytes encoded records, with free space for the header before them
+ * Fills in the batch header in place, and returns the buffer.
+ * @param bytes space for the header, followed by the encoded records
  */
 function sealed(bytes: Buffer, place: Place, { sequence, syncedOffset }: BatchHeader): Buffer {
   bytes.set(BATCH_MAGIC, 0);

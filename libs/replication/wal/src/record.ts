@@ -2,7 +2,7 @@ import { SynodError } from '@synod/runtime';
 
 /** Record of the write-ahead log. The log stores the bytes without reading them; the host defines their meaning. */
 export interface WalRecord {
-  /** Kind of the record, 0 to 255. The host must never use the number of an old kind for a new one. */
+  /** Record type code, 0 to 255. Retired codes must never be reused. */
   readonly kind: number;
   /** Id of the Paxos group that the record belongs to; at most 255 bytes of UTF-8. */
   readonly group: string;
@@ -15,8 +15,8 @@ export interface ReplayedRecord extends WalRecord {
 }
 
 /**
- * Size of the fields at the start of each record, in bytes. They are: kind u8, size of the group id u8, size of the payload u32. The group
- * id and the payload follow. All integers in the log are big-endian.
+ * Size of a record header in bytes: kind (u8), group id length (u8) and payload length (u32). The group id and the payload follow. All
+ * integers in the log are big-endian.
  */
 const PREFIX_BYTES = 6;
 const PAYLOAD_BYTES_MAX = 1 << 30;
@@ -35,7 +35,7 @@ export function recordBytes({ kind, group, payload }: WalRecord): number {
 }
 
 /**
- * Writes a record into a buffer. Call `recordBytes` first, because it checks the record.
+ * Writes a record into a buffer. The caller must first validate the record with `recordBytes`.
  * @returns the offset after the record
  */
 export function writeRecord(record: WalRecord, into: Buffer, at: number): number {
@@ -48,7 +48,7 @@ export function writeRecord(record: WalRecord, into: Buffer, at: number): number
   return at + PREFIX_BYTES + groupBytes + payload.length;
 }
 
-/** Decodes the records of a batch. The checksum of the batch must have been checked before. */
+/** Decodes the records of a batch. The caller must verify the checksum first. */
 export function* readRecords(body: Buffer): Generator<ReplayedRecord> {
   for (let at = 0; at < body.length;) {
     const kind = body.readUInt8(at);

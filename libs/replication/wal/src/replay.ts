@@ -24,7 +24,7 @@ export interface ReplayOptions {
   readonly onRecord: (record: ReplayedRecord, segment: number) => void;
 }
 
-/** Result of a replay. Describes the end of the log. */
+/** State of the log's tail after a replay. */
 export interface ReplayEnd {
   readonly oldestSegment: number;
   /** Number of the newest segment; 0 if the log has none. */
@@ -32,16 +32,13 @@ export interface ReplayEnd {
   readonly nextSequence: number;
   /** Last batch of the log. Absent if the log contains no batch. */
   readonly lastBatch?: LastBatch;
-  /** Ignored data at the ends of segments. Crashes can leave such data. */
+  /** Stale data at the ends of segments, left by a crash and ignored during replay. */
   readonly overlaps: readonly Overlap[];
 }
 
-/** Ignored data at the end of a segment. A crash during `rewriteLastBatch` can leave such data. */
+/** Leftover data at the end of a segment, caused by a crash during `rewriteLastBatch`. Replay ignores it. */
 export interface Overlap extends Place {
-  /**
-   * Encoded records of the leftover batch at the end of the segment; undefined if the leftover data is not a valid batch. The next segment
-   * must begin with the same records.
-   */
+  /** Encoded records in the segment's leftover data, if that data is a valid batch. The next segment must begin with the same records. */
   readonly copy: Buffer | undefined;
 }
 
@@ -174,9 +171,9 @@ async function replaySegment(
 }
 
 /**
- * Reads the batch at `offset`. The next segment begins with a copy of this batch (see `rewriteLastBatch`).
+ * Reads the duplicate batch at the end of a segment. `rewriteLastBatch` leaves this duplicate when it copies the batch to the next segment.
  * @returns undefined if there is no valid batch at `offset`
- * @throws {SynodError} `corrupt` if the segment contains other batches after `offset`
+ * @throws {SynodError} `corrupt` if other batches follow
  */
 async function copyAt(
   reader: SegmentReader,

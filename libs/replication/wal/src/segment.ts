@@ -60,13 +60,13 @@ export function parseSegmentHeader(bytes: Buffer): SegmentHeader | undefined {
   };
 }
 
-/** File name of a new segment until it is complete. A replay ignores this file, and the next new segment overwrites it. */
+/** Temporary file name used while creating a segment. Replay ignores a leftover file, and the next segment overwrites it. */
 const DRAFT = 'draft';
 
 /**
- * Creates or replaces a log segment. This is atomic, even in a crash.
+ * Creates or replaces a log segment atomically, even across a crash.
  * @param batch first batch of the segment; may be empty
- * @returns the open file; all writes to this file are durable without `sync`
+ * @returns the file, opened for synchronous writes (no `sync` needed)
  */
 export async function createSegment(
   disk: Disk,

@@ -3,8 +3,8 @@ import { FaultyDisk, type Survival } from './testing/faulty-disk';
 import { Wal } from '.';
 
 /**
- * Returns the records for several appends, one to three for each append. Their payloads have the form `appendIndex.recordIndex`.
- * @param sizes approximate sizes of the appends
+ * Generates one to three test records per log append. Payloads start with `appendIndex.recordIndex`.
+ * @param sizes approximate record size for each append
  */
 function appendsOf(sizes: readonly number[]): string[][] {
   return sizes.map((size, append) =>
@@ -18,8 +18,8 @@ interface Run {
 }
 
 /**
- * Appends records until the power fails. Returns the disk and the number of acknowledged appends.
- * @param wave number of appends that run at the same time
+ * Appends records until the simulated power failure. Returns the disk and the number of acknowledged appends.
+ * @param wave number of concurrent appends
  */
 async function play(
   appends: readonly string[][],
@@ -51,14 +51,11 @@ async function replayOf(disk: FaultyDisk): Promise<string[]> {
   return replayed;
 }
 
-/**
- * Set of crash states that were already checked, so that duplicates can be skipped. A state consists of the disk contents and the number of
- * acknowledged appends.
- */
+/** Crash states already checked, for deduplication. A crash state consists of the disk contents and the number of acknowledged appends. */
 class Seen {
   private readonly keys = new Set<string>();
 
-  /** Records a disk's contents. Returns true if they were not seen before with the same value of `acknowledged`. */
+  /** Records a crash state: the disk contents and the number of acknowledged appends. Returns true if the state is new. */
   add(disk: FaultyDisk, acknowledged: number): boolean {
     const files = disk.names().map((name) => `${name} ${disk.contents(name).toString('latin1')}`);
     const key = [acknowledged, ...files].join('\0');
@@ -127,10 +124,7 @@ describe('A restart', () => {
   const appends = appendsOf([5, 40, 12, 30]);
   const survivals: Survival[] = [() => true, () => false, (piece) => piece % 2 === 0, (piece) => piece % 2 === 1];
 
-  /**
-   * Possible states of the log before a restart. Each entry contains the name of the state, a function that creates the state, and the
-   * segment size in bytes.
-   */
+  /** Test cases for the state of the log before a restart, as [name, setup function, segment size in bytes]. */
   const crashed: [string, (disk: FaultyDisk) => Promise<void>, number][] = [
     ['a last batch among others', () => Promise.resolve(), 10_000],
     ['a last batch that stands alone', () => Promise.resolve(), 1],
@@ -214,9 +208,9 @@ describe('A restart', () => {
 
 describe('Truncation', () => {
   /**
-   * Appends one record to the group `idle`. Then appends the numbers from 0 to 11 to the group `busy`. Deletes old segments between these
-   * appends. The function stops early if the power fails.
-   * @param copiesForward true to append the record of the group `idle` again before each deletion
+   * Runs the crash-test workload until it ends or the power fails. Appends one record to group `idle`, then the numbers 0 to 11 to group
+   * `busy`. Old segments are deleted along the way.
+   * @param copiesForward whether to re-append the `idle` record before each deletion
    */
   async function count(
     powerFailsAtByte: number,

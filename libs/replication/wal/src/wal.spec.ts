@@ -228,7 +228,7 @@ describe('A failing disk', () => {
   });
 
   describe('A log from a crash between the copy of its last batch and the end of the start', () => {
-    /** Returns the disk of a process that has crashed after it appended the given records. */
+    /** Appends the records to a new log and returns its disk without closing the log, as after a process crash. */
     async function leftOf(...texts: readonly string[]): Promise<FaultyDisk> {
       const disk = new FaultyDisk();
       const { wal } = await reopen(disk);
@@ -236,7 +236,7 @@ describe('A failing disk', () => {
       return disk;
     }
 
-    /** Returns a disk whose log has the batches a, b and c in one segment, and a copy of c in the next segment. */
+    /** Returns a disk with overlapping log segments: the first holds batches a, b and c, and the second repeats c. */
     async function overlapping(): Promise<FaultyDisk> {
       const disk = await leftOf('a', 'b', 'c');
       const old = disk.contents(SEGMENT);

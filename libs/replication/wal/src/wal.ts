@@ -20,10 +20,7 @@ export interface WalOptions {
   readonly folder: string;
   /** Maximum size of a segment, in bytes. A larger batch gets a segment of its own. */
   readonly segmentBytes?: number;
-  /**
-   * Name of the release that writes the log. The name must not be longer than 32 characters. If another release cannot read the log, the
-   * error message contains this name.
-   */
+  /** Release name to record in the log, at most 32 characters. An incompatible release shows it in its error message. */
   readonly release?: string;
   /** Record kinds that this release can read. `open` fails if the log contains any other kind. If absent, all kinds are accepted. */
   readonly knownKinds?: readonly number[];
@@ -58,7 +55,7 @@ export class Wal {
   /** Offset in the current segment at which the next batch will be written. Everything before this offset is synced. */
   private offset = SEGMENT_HEADER_BYTES;
 
-  /** Number of the oldest segment that a replay needs. The header of the next new segment will contain this number. */
+  /** Oldest segment still needed for replay. Its number is recorded in the next segment's header. */
   private oldest: number;
   /** Number of the oldest segment that `deleteBefore` has kept. */
   private deletedBefore: number;
@@ -106,7 +103,7 @@ export class Wal {
     return new Wal(options, file, number, replayed);
   }
 
-  /** Number of the segment to which the log writes now. Earlier segments no longer change. */
+  /** Sequence number of the active log segment. Earlier segments are immutable. */
   get currentSegment(): number {
     return this.segment;
   }
@@ -117,8 +114,8 @@ export class Wal {
   }
 
   /**
-   * Deletes all segments before `oldest` in the background. If a restart needs records from these segments, the caller must first append
-   * copies of the records, and wait until the copies are durable.
+   * Deletes all segments before `oldest` in the background. The caller must first re-append and sync any of their records that crash
+   * recovery needs.
    */
   truncateBefore(oldest: number): void {
     this.oldest = Math.max(this.oldest, Math.min(oldest, this.segment));

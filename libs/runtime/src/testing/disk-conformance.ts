@@ -4,10 +4,7 @@ import type { Disk } from '../disk';
 export interface DiskBench {
   /** Disk whose data folder is empty. */
   readonly disk: Disk;
-  /**
-   * Simulates a power cut. After the power cut, the test must use the returned disk, and must open all files again. A simulated disk may
-   * lose data that was not synced. A real disk loses nothing.
-   */
+  /** Simulates a power cut. The test must then reopen its files on the returned disk. Only a simulated disk can lose unsynced data. */
   readonly powerCut: () => Promise<Disk>;
 }
 

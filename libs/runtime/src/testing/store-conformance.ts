@@ -2,14 +2,11 @@ import { compareBytes, successor } from '../byte-order';
 import { type Entry, type PointSnapshot, type PointStore, readRange, STORE_KEY_BYTES_MAX } from '../point-store';
 import { type KeyRange, type Store, type StoreReader } from '../store';
 
-/** Store for one contract test, and a function that simulates a power cut. */
+/** Contract test fixture: a store and a function that simulates a power cut. */
 export interface StoreBench<S = Store> {
   /** Store without any keys. */
   readonly store: S;
-  /**
-   * Simulates a power cut. After the power cut, the test must use the returned store instead of `store`. A simulated store may lose
-   * transactions that were not flushed. A real store loses nothing.
-   */
+  /** Simulates a power cut and returns the store to use from then on. Only simulated stores can lose unflushed transactions in this test. */
   readonly powerCut: () => Promise<S>;
 }
 
@@ -126,7 +123,7 @@ function describeEntries(on: On<PointStore>): void {
 }
 
 function describeRanges(on: On): void {
-  /** Defines the same test twice: for data that was just written, and for data that was flushed. */
+  /** Defines two variants of a test: one on unflushed data and one on flushed data. */
   const onBoth = (
     fact: string,
     scenario: (store: Store, fill: (...keys: string[]) => Promise<void>) => Promise<void>,

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 const POLL_MS = 500;
 
 /**
- * Watches the npm process that started this process (`npx synod …`, `npm run …`). Calls `onEnd` when npm ends. Does nothing if npm did not
- * start this process. The function polls, because Node.js does not report the end of a parent.
+ * Calls `onEnd` when the ancestor npm or npx process exits. Does nothing outside npm. Uses polling, because Node.js has no event for a
+ * parent's exit.
  */
 export function watchNpm(onEnd: () => void): void {
   const npm = process.env['npm_command'] === undefined ? undefined : npmAncestor();
@@ -29,8 +29,8 @@ function watchLink(child: number, parent: number, onEnd: () => void): void {
 }
 
 /**
- * Finds the nearest npm or npx process among the ancestors of this process.
- * @returns `pid`: process id of npm; `child`: process id of npm's child, which is this process or one of its ancestors
+ * Finds this process's nearest npm or npx ancestor.
+ * @returns the process ids of that ancestor (`pid`) and of the next process down the chain (`child`)
  */
 function npmAncestor(): { pid: number; child: number } | undefined {
   let child = process.pid;
@@ -41,10 +41,7 @@ function npmAncestor(): { pid: number; child: number } | undefined {
   return undefined;
 }
 
-/**
- * Reports whether a command line belongs to npm or npx. Such a command line begins with a title like "npm exec synod up", or contains the
- * path of npm's script.
- */
+/** Reports whether a command line belongs to npm or npx. Matches either the process title ("npm exec synod up") or the script path. */
 function isNpm(command: readonly string[]): boolean {
   const [program = '', script = ''] = command;
   return /^np[mx]\b/.test(program) || /\bnp[mx](-cli\.js)?$/.test(script);

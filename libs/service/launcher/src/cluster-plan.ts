@@ -20,14 +20,14 @@ export const SINGLE_SHAPE: ClusterShape = {
   'mapreduce-worker': 1,
 };
 
-/** Loopback ports of one process. Nodes with Paxos groups have an additional port for connections between nodes. */
+/** Loopback ports of one process. Only nodes that host Paxos groups have a peer port. */
 export interface Ports {
   readonly client: number;
   readonly peer?: number;
   readonly http: number;
 }
 
-/** Plan for one process of a cluster. Saved in `cluster.json` at the first start, and never changed afterwards. */
+/** Launch settings for one cluster process. Saved to `cluster.json` on first start and never changed. */
 export interface ProcessPlan {
   readonly service: Service;
   /** Node id: the service name and a 1-based index, such as `storage-shard-2`. */
@@ -46,10 +46,10 @@ export const DEFAULT_PORT_BASE = 2379;
 /** Offset from a node's client port to its HTTP port for metrics and health checks. */
 const HTTP_OFFSET = 1000;
 
-/** Function that chooses the ports of a process. `index` is the position of the process among those of the same service, counted from 0. */
+/** Function that assigns ports to a process. `index` is the process's 0-based index within its service. */
 export type PortAllocator = (service: Service, index: number) => Ports;
 
-/** Returns an allocator for the default ports of all services. If `base` is not 2379, all ports are shifted by the difference. */
+/** Returns an allocator that gives each service its default ports, shifted by `base - 2379`. */
 export function fixedPorts(base: number): PortAllocator {
   const shift = base - DEFAULT_PORT_BASE;
   const ports = (client: number, peer?: number): Ports => ({

@@ -1,5 +1,5 @@
 /**
- * Node.js flags for every service. With a young generation of 32 MiB instead of 16 MiB, the heap needs half as many garbage collections
- * under load. This costs up to 64 MiB of memory for each process.
+ * Node.js flags for every service. Doubling the young generation to 32 MiB halves the number of garbage collections under load. It costs up
+ * to 64 MiB per process.
  */
 export const NODE_FLAGS = ['--enable-source-maps', '--max-semi-space-size=32', '--min-semi-space-size=32'] as const;

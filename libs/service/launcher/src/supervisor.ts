@@ -16,7 +16,7 @@ export interface RunningProcess {
   readonly dataDir: string;
 }
 
-/** Event that a supervisor reports: a process has died, was stopped by another program, or was restarted. */
+/** Process lifecycle event from a supervisor: a crash, an external stop or a restart. */
 export type SupervisorEvent =
   | {
       readonly kind: 'died';
@@ -43,9 +43,9 @@ export interface SupervisorOptions {
 
 /** Pause before a process is restarted. The pause begins at `first` and doubles with each restart, up to `most`. */
 const RESTART_PAUSE_MS = { first: 300, most: 5_000 };
-/** Uptime after which a process counts as stable, and its restart backoff is reset to `RESTART_PAUSE_MS.first`. */
+/** Minimum uptime for a process to count as stable. Reaching it resets the restart backoff. */
 const STEADY_MS = 10_000;
-/** Time between two checks of whether a starting process is ready. */
+/** Polling interval for the readiness of a starting process. */
 const READY_POLL_MS = 100;
 /** Time between SIGTERM and SIGKILL. The whole cluster must stop within 5 s. */
 const DRAIN_MS = 4_000;
@@ -55,7 +55,7 @@ const LAST_OUTPUT_BYTES = 2_000;
 interface Supervised {
   readonly process: ProcessPlan;
   child: ChildProcess | undefined;
-  /** Whether somebody has stopped this process on purpose. If so, the process is not restarted. */
+  /** Whether the process was stopped deliberately and must not be restarted. */
   stoppedOnPurpose: boolean;
   /** Most recent output of the process, kept for extracting an error message. */
   lastOutput: string;
@@ -72,7 +72,7 @@ interface Supervised {
 export class Supervisor {
   private readonly supervised: ReadonlyMap<string, Supervised>;
   private stopping = false;
-  /** Number of calls of `ready` that have not returned yet. */
+  /** Number of pending `ready` calls. */
   private waiters = 0;
 
   constructor(private readonly options: SupervisorOptions) {

@@ -21,7 +21,7 @@ export class InfoRequested extends Error {
 /** Flags that only print information and take no value. */
 const QUESTIONS = ['help', 'version'];
 
-/** Value of a setting and the source of this value. Error messages contain the source. */
+/** Setting value, with its origin for use in error messages. */
 interface Given {
   readonly value: unknown;
   readonly source: string;
@@ -30,7 +30,10 @@ interface Given {
 /** Values of all settings, and the source of each value for error messages. */
 export interface ReadSettings<S extends Settings> {
   readonly values: Values<S>;
-  /** Source of each value: the name of the flag, environment variable or key in the file. Absent if the value is the default. */
+  /**
+   * Origin of each setting's value: the name of a flag, an environment variable or a configuration file key. Settings left at their default
+   * have no entry.
+   */
   readonly sources: Readonly<Partial<Record<keyof S & string, string>>>;
 }
 
@@ -81,7 +84,7 @@ export function loadConfig<S extends Settings>(
 }
 
 /**
- * Returns the text of one setting from a flag or an environment variable, without checking any setting.
+ * Returns the raw text of one setting from a flag or an environment variable. Does not validate any values.
  * @throws {UsageError} if there is an unknown flag
  */
 export function givenText(settings: Settings, setting: string, { argv, env }: ConfigSources): string | undefined {
@@ -110,7 +113,7 @@ function readFlags(argv: readonly string[], table: readonly SettingNames[]): Map
   return flags;
 }
 
-/** Reports whether an argument is a flag, and not a value such as -1. */
+/** Reports whether an argument is a flag. Negative numbers are not flags. */
 function isFlag(argument: string): boolean {
   return /^--?[a-z]/.test(argument);
 }

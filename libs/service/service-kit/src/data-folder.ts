@@ -17,9 +17,9 @@ export interface Version {
   readonly incarnation: string;
   /** Id of the cluster that the node has joined. Absent until the node has joined one. */
   readonly clusterId?: string;
-  /** Id of the cluster that the node must rejoin, because its data was moved to quarantine. Absent once the node has rejoined. */
+  /** Id of the cluster to rejoin after the node's data is quarantined. Absent once the node has rejoined. */
   readonly returnsTo?: string;
-  /** Id that this folder will get when its data is moved to a quarantine folder. Absent until the id is chosen. */
+  /** Id that this data folder will have after its old data is quarantined. Absent until chosen. */
   readonly nextIncarnation?: string;
   /** Description of the corruption that the node found in its data. */
   readonly harm?: string;
@@ -191,16 +191,13 @@ export class DataFolder {
     await writeVersion(this.folder, this.current);
   }
 
-  /** Stores a description of the corruption in the VERSION file, for the next start of the node. */
+  /** Records detected corruption in the VERSION file, so the node sees it at the next startup. */
   async recordCorruption(harm: string): Promise<void> {
     this.current = { ...this.current, harm };
     await writeVersion(this.folder, this.current);
   }
 
-  /**
-   * Returns the incarnation id that the data folder will have after its contents are quarantined. The first call chooses and saves the id;
-   * later calls return the same one.
-   */
+  /** Reserves the incarnation id that the data folder will use after quarantine. The id is persisted, so repeated calls return the same one. */
   async reserveIncarnation(): Promise<string> {
     const { nextIncarnation = drawIncarnation() } = this.current;
     if (this.current.nextIncarnation === undefined) {
@@ -257,8 +254,8 @@ export class DataFolder {
 }
 
 /**
- * Quarantines the contents of a symlinked folder. The folder may be on another disk, so its files move into a subfolder on that disk. The
- * symlink stays in place, and the main quarantine folder gets a link to the subfolder.
+ * Quarantines a symlinked folder's files in a subfolder of the link target, because the target may be on another disk. Adds a link to that
+ * subfolder in the main quarantine folder.
  */
 async function quarantineLinked(link: string, quarantine: string): Promise<void> {
   const folder = await readlink(link);
@@ -281,7 +278,7 @@ function drawIncarnation(): string {
   return randomBytes(8).toString('hex');
 }
 
-/** Creates a folder and its parents, and makes their names durable. */
+/** Creates a folder and its parents, and syncs the new directory entries. */
 export async function createFolder(folder: string): Promise<void> {
   try {
     const first = await mkdir(folder, { recursive: true });

@@ -11,7 +11,7 @@ export type ReadMetric<L extends string> = () => readonly Reading<L>[] | Promise
 
 const DURATION_BUCKETS = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1];
 
-/** Metrics of one registry. Gauges and counters are read each time Prometheus requests the metrics. */
+/** Set of metrics in a Prometheus registry. Gauges and counters are sampled on each scrape. */
 export class MetricSet {
   constructor(protected readonly registry: Registry) {}
 

@@ -6,10 +6,7 @@ import { StreamTraffic } from './stream-traffic';
 /** Prometheus metrics of a service. The metrics describe gRPC calls, the Node.js process, and the service itself. */
 export class Metrics extends MetricSet {
   readonly rpc: RpcObserver;
-  /**
-   * Metrics that omit the `service` and `node` labels: Node.js and process metrics, and metrics that must match another program's, such as
-   * etcd's.
-   */
+  /** Metrics exported without the `service` and `node` labels, such as Node.js, process and etcd-compatible metrics. */
   readonly unlabelled: MetricSet;
   private readonly process = new Registry();
   private readonly calls: Counter;

@@ -3,7 +3,7 @@ import { type Log, SynodError } from '@synod/runtime';
 import { UsageError } from './usage-error';
 
 /**
- * Opens the certificate files that the settings name. The caller must close the result.
+ * Opens the configured certificate files. The caller must close the result.
  * @throws {UsageError} if a file cannot be used; the message contains the name of the setting
  */
 export function openTls(files: TlsFiles | undefined, log: Log): TlsMaterial | undefined {

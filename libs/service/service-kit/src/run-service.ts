@@ -3,7 +3,7 @@ import { NodeRemoved, SynodError } from '@synod/runtime';
 import { type ConfigSources, InfoRequested } from './config';
 import { UsageError } from './usage-error';
 
-/** Time between two checks of whether the parent process is still running. */
+/** Polling interval for detecting the exit of the parent process. */
 const PARENT_POLL_MS = 500;
 
 /** Service that has started and can be stopped. */
@@ -27,7 +27,7 @@ export class RestartRequested extends SynodError {
   }
 }
 
-/** Time limit for stopping a service. After this time, the process exits even if the service has not stopped. */
+/** Shutdown timeout for a service. When it expires, the process exits anyway. */
 const STOP_MS = 4_000;
 
 /**
@@ -88,10 +88,7 @@ function report(error: unknown): number {
   return error instanceof NodeRemoved ? 0 : 1;
 }
 
-/**
- * Calls `onEnd` when the parent process ends. SYNOD_PARENT_PID contains the id of the parent. The function polls, because Node.js does not
- * report the end of a parent.
- */
+/** Calls `onEnd` when the parent process (SYNOD_PARENT_PID) exits. Polls, because Node.js has no event for this. */
 function watchParent(onEnd: () => void): void {
   const parent = Number(process.env['SYNOD_PARENT_PID'] ?? '');
   if (!Number.isInteger(parent) || parent <= 0) return;

@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 
-/** Name of a setting in another program, such as etcd. Synod also accepts this name, so that existing configurations keep working. */
+/** Alternative name for a setting, accepted for compatibility with another program such as etcd. */
 export interface Alias {
   /** Name in camelCase, such as `listenClientUrls`. The name of the flag is derived from it: `--listen-client-urls`. */
   readonly name: string;
@@ -55,7 +55,7 @@ export function flagsOf(settings: Settings): ReadonlySet<string> {
   return new Set(namesOf(settings).flatMap(({ flags }) => flags));
 }
 
-/** Returns the environment variables that begin with a prefix but belong to no setting. They are probably spelling mistakes. */
+/** Returns the unrecognized environment variables with the given prefix. They are probably typos. */
 export function unknownVariables(
   settings: Settings,
   env: Readonly<Record<string, string | undefined>>,

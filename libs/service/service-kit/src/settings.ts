@@ -41,7 +41,7 @@ export function addressesSetting(description: string): z.ZodType<string[]> {
     .describe(description);
 }
 
-/** Returns a setting for one or more endpoints, separated by commas: `host:port`, `http://host:port` or `https://host:port`. */
+/** Returns the schema for a comma-separated list of endpoints. Each is `host:port`, `http://host:port` or `https://host:port`. */
 export function endpointsSetting(description: string): z.ZodType<Endpoint[]> {
   return z
     .union([z.string(), z.array(z.string())], { error: 'host:port or http(s)://host:port are wanted, with commas' })
@@ -83,7 +83,7 @@ export function fileSetting(description: string): z.ZodType<string | undefined> 
     .describe(description);
 }
 
-/** Settings for TLS connections to the coordination service: its certificate authority, and the client certificate of this service. */
+/** TLS settings for connecting to the coordination service: the trusted CA and the client certificate. */
 export function consensusTlsSettings() {
   return {
     consensusCaFile: fileSetting(
@@ -95,11 +95,8 @@ export function consensusTlsSettings() {
 }
 
 /**
- * Returns the TLS files for the coordination service. Returns undefined if no certificate authority is given.
- * @throws {UsageError} in these cases:
- * - A client certificate is given without its key.
- * - A client certificate is given without a certificate authority.
- * - A key is given without its client certificate.
+ * Returns the TLS files for the coordination service; undefined if no certificate authority is given.
+ * @throws {UsageError} if a client certificate lacks its key or a certificate authority, or if a key lacks its certificate
  */
 export function consensusTlsFiles(config: {
   readonly consensusCaFile: string | undefined;
@@ -209,8 +206,8 @@ export function commonSettings(listenDefault: string) {
 }
 
 /**
- * Checks that a service without TLS listens only on loopback addresses, unless `insecureListen` is true.
- * @param addresses the address for each flag; the keys are flags such as `--listen`
+ * Rejects plaintext listeners on non-loopback addresses, unless `insecureListen` is set.
+ * @param addresses listen addresses, keyed by flag name (such as `--listen`)
  * @throws {UsageError} if other machines can reach one of the addresses
  */
 export function assertListenable(

@@ -11,7 +11,7 @@ import type { Metrics } from './metrics';
  */
 export class StatusServer {
   private readonly servers: Server[] = [];
-  /** Handler for the pages of this server. Another server, such as a gRPC server, can use this handler to serve the same pages. */
+  /** Request handler for the status pages. It is exposed so that other servers, such as the gRPC server, can also serve them. */
   readonly answer: PageHandler;
   private readonly listener: RequestListener;
 

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import type { Log } from '@synod/runtime';
 
 /**
- * Reports the service's state to systemd, for units with `Type=notify`. Does nothing if systemd expects no notification. Runs the
- * `systemd-notify` program, because the protocol needs Unix datagram sockets, which Node.js lacks.
+ * Reports the service's state to systemd, for units with `Type=notify`. Does nothing if systemd expects no notification. Uses the
+ * `systemd-notify` program, because Node.js lacks the required Unix datagram sockets.
  */
 export function notifySystemd(
   state: 'READY=1' | 'STOPPING=1',

@@ -3,11 +3,11 @@ const WITHIN_MS = 100_000;
 const PAUSE_MS = 20;
 
 /**
- * Repeats a check until it succeeds.
- * @param what description of the condition, for the error "waited 100 s for …"
- * @param fact the check; returns false or undefined if it must be repeated
- * @returns the value with which the check succeeded
- * @throws {Error} if the time limit passes, or if `fact` throws
+ * Polls until a condition holds.
+ * @param what description of the condition, for the timeout error
+ * @param fact function to poll; false or undefined means "not yet"
+ * @returns the first successful result of `fact`
+ * @throws {Error} on timeout, or if `fact` throws
  */
 export async function eventually<T>(
   what: string,

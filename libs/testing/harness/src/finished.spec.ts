@@ -27,7 +27,7 @@ describe('finished', () => {
   });
 
   it('kills a program that hangs with all its children, and does not wait for others that hold its output', async () => {
-    /** Runs a shell script that exceeds the time limit, and returns the process id that the error message quotes. */
+    /** Runs a shell script that prints a process id and then hangs. Extracts that id from the timeout error and returns it. */
     const hanging = async (script: string): Promise<number> => {
       const since = performance.now();
       const error = await finished('sh', ['-c', script], { withinMs: 1_000 }).catch((reason: Error) => reason);

@@ -18,7 +18,7 @@ export interface RunOptions {
   readonly cwd?: string;
   /** Environment variables in addition to those of this process. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Pattern to search for in the output. When the output matches, the program receives SIGINT. For programs that run forever. */
+  /** Stop pattern for a long-running program. The program receives SIGINT as soon as its output matches. */
   readonly until?: RegExp;
   /** Abort signal that kills the program and all its descendants. */
   readonly signal?: AbortSignal;

@@ -3,19 +3,19 @@ import { eventually } from './eventually';
 
 /** Range of ports for tests, below the operating system's ephemeral port range. */
 const PORTS = { first: 10_000, end: 32_000 };
-/** Number of ports in a block. Each test file has blocks of its own. */
+/** Number of ports per block. Each test file reserves its own blocks. */
 const BLOCK = 2_000;
 /** Default offset from a service's client port to its HTTP port. */
 const HTTP_OFFSET = 1_000;
-/** Values for `synod up --port-base` in tests. Each block of ports provides `count` base ports, `step` ports apart. */
+/** Layout of the base ports (`synod up --port-base`) in a test's port block. `step` is the distance between them. */
 const BASES = { at: 0, step: 30, count: 3 };
 const REACH = 540;
-/** Time for which a block of ports stays reserved after its test file has finished. */
+/** Delay before a finished test file's port block can be reused. */
 const HELD_MS = 10_000;
-/** Offsets within a port block that are reserved for `singlePort`. */
+/** Part of a port block that is reserved for allocating one port at a time. */
 const SINGLE = { at: 600, end: 600 + 380 };
 
-/** Block of ports that belongs to one test file. `guard` listens on the last port of the block, so that no other test file takes the block. */
+/** Block of ports reserved for one test file. The `guard` server holds the reservation by listening on the block's last port. */
 class Block {
   private bases = 0;
   private singles = SINGLE.at;
@@ -38,7 +38,7 @@ class Block {
     });
   }
 
-  /** Releases the block of ports to other test files, after a delay that lets this file's services exit. */
+  /** Releases this test file's reserved ports after a delay, so its services have time to exit. */
   releaseLater(): void {
     setTimeout(() => this.guard.close(), HELD_MS).unref();
   }
@@ -65,10 +65,10 @@ class Block {
   }
 }
 
-/** Function that returns all ports that a service uses for a given base port. */
+/** Function that maps a base port to all the ports of a service. */
 export type PortsFrom = (base: number) => readonly number[];
 
-/** Blocks of ports that this process has taken. New ports come from the last block. */
+/** Port blocks reserved by this process. New ports are allocated from the last one. */
 const blocks: Promise<Block>[] = [];
 
 // Jest accepts `afterAll` only before the first test begins. Outside Jest, the blocks are released when the process
@@ -91,7 +91,7 @@ async function fromBlock(take: (block: Block) => Promise<number | undefined>): P
   }
 }
 
-/** Returns ports that nobody uses and no other test file will get. Each port is returned only once. */
+/** Returns free ports reserved for this test file. Never returns the same port twice. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) ports.push(await fromBlock((block) => block.singlePort()));

@@ -22,7 +22,7 @@ export function isAlive({ pid, startTime }: Seen): boolean {
   return stat !== undefined && stat.startTime === startTime && stat.state !== 'Z';
 }
 
-/** Waits until all processes have ended, and returns the time that this took. */
+/** Waits for all processes to exit, and returns the elapsed time. */
 export async function msUntilGone(processes: readonly Seen[]): Promise<number> {
   const since = performance.now();
   await eventually('all processes to end', () => !processes.some(isAlive));

@@ -6,7 +6,7 @@ import type { MessageFaults } from './message-faults';
 import { seal } from './seal';
 import type { VirtualTime } from './virtual-time';
 
-/** Data on its way from one end of a connection to the other. Messages travel as objects with checksums, or as encoded bytes. */
+/** Packet in transit on a connection. It carries messages either as checksummed objects or as encoded bytes. */
 type Packet =
   | { readonly kind: 'objects'; readonly messages: readonly unknown[]; readonly sums: readonly number[] }
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array; readonly count: number }
@@ -85,7 +85,7 @@ export class End implements Connection<unknown> {
   peer: End | undefined;
   private outbox: unknown[] = [];
   private readonly inTransit: Packet[] = [];
-  /** Number of messages that are in `outbox` or on their way to the other end. */
+  /** Number of outgoing messages that are queued or in flight. */
   private unread = 0;
   private greeted = false;
   private greetingArrived = false;

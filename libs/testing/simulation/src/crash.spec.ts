@@ -150,10 +150,7 @@ describe('a file after a crash', () => {
 describe('a store after a crash', () => {
   const key = Buffer.from('count');
 
-  /**
-   * Runs 30 transactions and then a crash, once for each seed. The first 10 transactions are flushed. Returns the last surviving
-   * transaction of each run.
-   */
+  /** For each seed, commits 10 transactions, flushes, commits 20 more and crashes. Returns how many transactions survived in each run. */
   async function survivors(kind: CrashKind): Promise<number[]> {
     const found: number[] = [];
     for (const seed of SEEDS) {

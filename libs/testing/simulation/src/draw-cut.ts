@@ -35,8 +35,8 @@ export function drawCut(
 }
 
 /**
- * Splits the servers and clients into two sides. The number of servers on a side is uniformly distributed, so a side often has just one
- * server.
+ * Splits the servers and clients into the two sides of a network partition. All split sizes are equally likely, so a single server is often
+ * cut off.
  */
 function sides(order: readonly string[], clients: readonly string[], draws: Draws): [string[], string[]] {
   const size = order.length < 2 ? 1 : draws.between(1, order.length - 1);

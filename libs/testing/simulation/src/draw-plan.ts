@@ -20,7 +20,7 @@ export interface PlanOptions {
 interface FaultSchedule {
   readonly draws: Draws;
   readonly timesUs: readonly number[];
-  /** Upper bound for the duration of a fault. Each fault draws its own duration. */
+  /** Maximum duration of a fault. Actual durations are random. */
   readonly durationUsMax: number;
   readonly victim: () => Target;
 }
@@ -69,7 +69,7 @@ function scheduleOf(seed: number, kind: FaultKind, { servers, horizonUs }: PlanO
   return { draws, timesUs, durationUsMax: draws.logUniform(100_000, 4 * SECOND), victim };
 }
 
-/** Returns all actions of one fault kind. Some kinds have no actions, because they last for the whole run. */
+/** Returns the scheduled actions that inject one kind of fault. Always-on faults need no actions. */
 function faultsOf(kind: FaultKind, schedule: FaultSchedule, options: PlanOptions): NemesisAction[] {
   const { draws, victim } = schedule;
   const { servers } = options;
@@ -209,7 +209,7 @@ function drawClocks(
   });
 }
 
-/** Returns a random number of milliseconds, positive or negative. Its absolute value has the distribution of `logUniform`. */
+/** Returns a time offset in milliseconds, with a random sign and a log-uniform magnitude. */
 function drawSignedMs(draws: Draws, max: number): number {
   return draws.logUniform(1, max) * (draws.chance(1, 2) ? 1 : -1);
 }

@@ -22,11 +22,11 @@ export function hashText(text: string): number {
 }
 
 /**
- * Returns the `n`-th random 32-bit number for one entity. The result depends only on the arguments. If a fault is removed from a failing
- * run, all other random choices therefore stay the same.
+ * Returns the `n`-th 32-bit number in a node's or link's random sequence. The function is stateless, so removing a fault from a run leaves
+ * other random choices unchanged.
  * @param seed integer from 0 to 2^53 − 1
- * @param stream kind of choice: `net`, `disk`, `nemesis`, `workload` …
- * @param entity name of the node or link that the choice is about
+ * @param stream purpose of the sequence, such as `net`, `disk`, `nemesis` or `workload`
+ * @param entity name of the node or link
  */
 export function draw(seed: number, stream: string, entity: string, n: number): number {
   return new Draws(seed, stream, entity).at(n);
@@ -74,7 +74,7 @@ export class Draws implements Random {
     return this.below(denominator) < numerator;
   }
 
-  /** Returns an integer with an exponential distribution, at most ten times the mean. */
+  /** Returns an exponentially distributed integer, capped at ten times the mean. */
   exponential(mean: number): number {
     if (mean <= 0) return 0;
     // JavaScript engines may differ in the last bits of a logarithm. Rounding keeps the difference out of the trace.

@@ -7,12 +7,12 @@ const nextTurn = setImmediate;
 const STEPS_PER_TURN = 256;
 
 /**
- * Mode of a simulation. In both modes, all promise jobs run between two steps.
+ * Strategy for draining pending promise callbacks between simulation steps.
  *
- * - `turning`, the default: each step is a `setImmediate` callback.
- * - `frozen`: the simulation never returns to the event loop, so no real file, socket or thread can answer.
+ * - `turning` (default): each step runs in a `setImmediate` callback.
+ * - `frozen`: the simulation never yields to the event loop, so real I/O cannot complete.
  *
- * If the two modes give different traces, a node has waited for a real file, socket or thread.
+ * If the two modes give different traces, a node depends on a real file, socket or thread.
  */
 export type Drain = 'turning' | 'frozen';
 
@@ -63,7 +63,7 @@ export function drive(drain: Drain, step: () => boolean, onUnhandled: (reason: u
   });
 }
 
-/** Returns the internal function that Node calls after every callback to run promise jobs. */
+/** Returns Node's internal `process._tickCallback`, which drains the microtask queue. */
 function tickCallback(): () => void {
   const { _tickCallback: drainNow } = process as unknown as { readonly _tickCallback?: () => void };
   if (drainNow === undefined)

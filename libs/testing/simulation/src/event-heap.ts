@@ -1,6 +1,6 @@
-/** Owner of an event, usually a process. Its events are skipped if it is dead, and deferred while it is suspended. */
+/** Owner of an event, usually a simulated process. Events of a dead owner are skipped. Events of a suspended owner are deferred. */
 export interface Owner {
-  /** Number of the node; 0 for events that belong to no node. */
+  /** Node number; 0 for global events. */
   readonly id: number;
   /** Name of the node; `world` for events that belong to no node. */
   readonly node: string;

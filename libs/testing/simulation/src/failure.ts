@@ -7,7 +7,7 @@ export class SeedFailure extends Error {
     readonly atUs: number,
     /** Number of events that had run when the failure occurred. */
     readonly event: number,
-    /** Node whose event failed; `world` if the event belonged to no node. */
+    /** Node on which the failure occurred, or `world` if it occurred outside any node. */
     readonly node: string,
     cause: unknown,
   ) {
@@ -16,7 +16,10 @@ export class SeedFailure extends Error {
   }
 }
 
-/** Error that a simulated store throws if a killed process uses the store. The error ends the code of this process, and is never reported. */
+/**
+ * Error thrown when a killed process accesses its simulated store. It unwinds any code still running for that process and is never
+ * reported.
+ */
 export class ProcessGone extends Error {
   constructor(node: string) {
     super(`the process of ${node} was killed`);
@@ -25,8 +28,8 @@ export class ProcessGone extends Error {
 }
 
 /**
- * Returns the name of the invariant that an error breaks, or `uncaught`. Does not use `instanceof`, because several
- * bundled copies of the error class may exist.
+ * Returns the name of the violated invariant, or `uncaught` for any other error. Avoids `instanceof`, because bundles may contain several
+ * copies of the error class.
  */
 export function invariantOf(error: unknown): string {
   if (typeof error === 'object' && error !== null && 'invariant' in error && typeof error.invariant === 'string') {
@@ -39,7 +42,7 @@ function textOf(cause: unknown): string {
   return cause instanceof Error ? `${cause.name}: ${cause.message}` : String(cause);
 }
 
-/** Returns the thrown value if it is an error, else an error that contains its text. */
+/** Wraps a thrown value in an `Error`, unless it already is one. */
 export function asError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }

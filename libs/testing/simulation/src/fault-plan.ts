@@ -9,7 +9,7 @@ export type Target = string;
 /** Fault target that stands for whichever node is the leader when the fault starts. */
 export const LEADER: Target = '@leader';
 
-/** One action of the nemesis, as data. A test can load a plan from a text file, and shrink it by removing actions. */
+/** One fault to inject. Faults are plain data, so that a fault plan can be loaded from a text file and shrunk. */
 export type NemesisAction =
   | {
       readonly kind: 'crash';
@@ -34,7 +34,7 @@ export type NemesisAction =
       readonly directions: readonly Direction[];
       readonly forUs: number;
     }
-  /** Isolation of one node: messages to it, from it, or both are lost. */
+  /** Network fault that drops a node's incoming messages, outgoing messages, or both. */
   | {
       readonly kind: 'isolate';
       readonly atUs: number;
@@ -44,7 +44,7 @@ export type NemesisAction =
     }
   /** Network fault that holds back messages between some nodes, and delivers them when the fault ends. */
   | { readonly kind: 'clog'; readonly atUs: number; readonly directions: readonly Direction[]; readonly forUs: number }
-  /** Delays all messages of several nodes. Each node has its own start and end time. */
+  /** Network fault that holds back the messages of several nodes, each during a different interval. */
   | { readonly kind: 'swizzle-clog'; readonly atUs: number; readonly clogs: readonly NodeClog[] }
   | { readonly kind: 'reset'; readonly atUs: number; readonly a: string; readonly b: string }
   | {
@@ -93,7 +93,7 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 /** All faults of one run. */
 export interface FaultPlan {
   readonly seed: number;
-  /** Fault kinds that this run uses. A run without any fault must make progress quickly. */
+  /** Fault kinds enabled in this run. If there are none, the run must make progress quickly. */
   readonly kinds: readonly FaultKind[];
   readonly shape: WorldShape;
   readonly clocks: readonly { readonly node: string; readonly error: ClockError }[];

@@ -8,12 +8,12 @@ import { ProcessGone } from './failure';
 export type CrashKind = 'process' | 'power';
 
 /**
- * One run of a process, from its start to its end. After the end, the timers, connections and disk calls of the process have no effect, and
- * its pending promises never settle.
+ * One lifetime of a simulated process. Once the process dies, its timers, connections and disk calls have no effect, and its pending
+ * promises never settle.
  */
 export class Incarnation implements Owner {
   state: 'running' | 'suspended' | 'dead' = 'running';
-  /** Work that became due while the process was suspended, in order. */
+  /** Queue of work deferred while the process is suspended. */
   private deferred: (() => void)[] = [];
 
   constructor(
@@ -45,8 +45,8 @@ export class Incarnation implements Owner {
   }
 
   /**
-   * Checks that the process is alive. The code of a killed process can still run until the end of the current turn.
-   * @throws {ProcessGone} if the process is dead
+   * Throws if the simulated process has been killed. Its code can otherwise keep running until the end of the event-loop turn.
+   * @throws {ProcessGone}
    */
   mustLive(): void {
     if (this.state === 'dead') throw new ProcessGone(this.node);

@@ -43,12 +43,15 @@ export class Link {
     return this.delayMinUs + this.draws.exponential(this.delayMeanUs);
   }
 
-  /** Calls `run` after a random network delay. `run` must first check with `holds()` whether the link is blocked. */
+  /** Calls `run` after a random network delay. The link may be blocked by then, so `run` must call `holds()` first. */
   carry(owner: Owner, run: () => void): void {
     this.time.schedule(this.drawDelayUs(), owner, run);
   }
 
-  /** Reports whether the link is blocked. If so, keeps `run` and calls it when the link opens. */
+  /**
+   * Defers `run` if the link is blocked. The link calls `run` once it is unblocked.
+   * @returns whether `run` was deferred
+   */
   holds(owner: Owner, run: () => void): boolean {
     if (!this.blocked) return false;
     this.held.push({ owner, run });

@@ -1,13 +1,13 @@
 import { CALM, type NetworkShape } from './shape';
 
-/** Decides which datagrams are lost or duplicated, and counts the faults that hit messages and connections. */
+/** Chooses which datagrams to drop or duplicate, and counts injected network faults. */
 export class MessageFaults {
   private readonly tally = new Map<string, number>();
   private calmed = false;
 
   constructor(private readonly shape: NetworkShape) {}
 
-  /** Ends the loss and duplication of messages. Messages are still delayed. */
+  /** Stops dropping and duplicating messages. Delays continue. */
   calm(): void {
     this.calmed = true;
   }

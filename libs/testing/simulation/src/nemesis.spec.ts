@@ -18,7 +18,7 @@ function planOf(...actions: NemesisAction[]): FaultPlan {
   return { seed: 1, kinds: [], shape: CALM, clocks: [], actions };
 }
 
-/** Creates a simulated cluster, and a nemesis that injects the faults of `plan` into this cluster. The nodes send no messages by themselves. */
+/** Creates an idle simulated cluster, and starts a nemesis that injects the faults in `plan`. */
 function worldUnder(plan: FaultPlan, leader?: () => string | undefined): { world: World; nemesis: Nemesis } {
   const world = new World({ seed: plan.seed, shape: plan.shape });
   for (const name of SERVERS) addNoteNode(world, name);

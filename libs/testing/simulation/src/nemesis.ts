@@ -7,7 +7,7 @@ import type { SimNode } from './sim-node';
 import type { World } from './world';
 
 export interface NemesisOptions {
-  /** Returns the name of the current leader. If there is no leader, the faults for `LEADER` hit a random server. */
+  /** Returns the name of the current leader. While there is none, faults aimed at the leader hit a random server. */
   readonly leader?: () => string | undefined;
 }
 
@@ -35,7 +35,7 @@ export class Nemesis {
   }
 
   /**
-   * Ends all faults and cancels all pending actions. All nodes run again.
+   * Ends the active faults, cancels the scheduled ones, and brings the nodes back up.
    * @param only nodes to heal; all nodes if absent. The other nodes keep their present faults.
    */
   heal(only?: ReadonlySet<string>): void {
@@ -133,10 +133,7 @@ export class Nemesis {
     this.later(forUs, () => node.disk.slow(0));
   }
 
-  /**
-   * Returns the directions in which messages travel between a node and all other nodes. `in` means only messages to the node, and `out`
-   * means only messages from the node.
-   */
+  /** Returns a node's one-way network links: incoming, outgoing or both. */
   private around(name: string, way: 'in' | 'out' | 'both'): Direction[] {
     const others = [...this.world.nodes.keys()].filter((other) => other !== name);
     const into = way === 'out' ? [] : others.map((from) => ({ from, to: name }));

@@ -17,16 +17,13 @@ export interface Direction {
 
 /** Network's view of a machine. */
 export interface Machine {
-  /**
-   * Whether the machine has power. A machine with power refuses connections while no process runs on it. A machine
-   * without power does not answer at all.
-   */
+  /** Whether the machine is powered on. If its process is down, a powered machine refuses connections, while an unpowered one stays silent. */
   readonly powered: boolean;
   /** Process that runs on the machine, if any. */
   readonly incarnation: Incarnation | undefined;
 }
 
-/** Error message for a connection attempt if no process runs on the target machine, or if a firewall rejects the attempt. */
+/** Error message for a refused connection: the target process is down, or a firewall rejects the connection. */
 const REFUSED = 'connection refused';
 
 /** Owner of events that belong to the network, not to a machine. */
@@ -83,7 +80,7 @@ export class Network {
     return link;
   }
 
-  /** Cuts links between machines. A link that was cut twice must also be uncut twice. Streams over a cut link break after a timeout. */
+  /** Cuts links between machines. Cuts are counted, so each must be undone separately. Streams over a cut link break after a timeout. */
   cut(directions: readonly Direction[]): void {
     for (const { from, to } of directions) {
       if (from === to) continue;
@@ -106,7 +103,10 @@ export class Network {
     for (const { from, to } of directions) this.link(from, to).removeClog();
   }
 
-  /** Removes all cuts and clogs between the given machines; between all machines if `among` is absent. */
+  /**
+   * Restores all cut or clogged network links.
+   * @param among restricts the call to the links between these machines
+   */
   clear(among?: ReadonlySet<string>): void {
     for (const link of this.links.values()) {
       if (among === undefined || (among.has(link.from) && among.has(link.to))) link.clear();
@@ -139,12 +139,12 @@ export class Network {
     }
   }
 
-  /** Ends the loss and duplication of messages. Messages are still delayed. */
+  /** Stops dropping and duplicating messages. Network delays still apply. */
   calm(): void {
     this.faults.calm();
   }
 
-  /** Returns the number of faults that hit messages and connections, by kind. */
+  /** Returns the number of injected message and connection faults, by kind. */
   counts(): ReadonlyMap<string, number> {
     return this.faults.counts();
   }
@@ -195,7 +195,7 @@ export class Network {
     });
   }
 
-  /** Sends the answer to a connection request. A blocked link delays the answer, except in datagram mode. */
+  /** Replies to a connection attempt. In stream mode, the reply is held while the link is blocked. */
   private reply(connection: SimConnection, run: () => void): void {
     const { down, dialler } = connection;
     const arrive = (): void => {

@@ -6,12 +6,12 @@ import timersPromises from 'node:timers/promises';
 /** Function that undoes a change. */
 export type Undo = () => void;
 
-/** Handler for the use of a forbidden function. Receives the name of the function, and always throws. */
+/** Callback for calls to a function that the simulation forbids. Receives the function's name, and always throws. */
 export type Trap = (name: string) => never;
 
 const RealDate = Date;
 
-/** Replaces a method of an object by a function that calls `caught(name)`. */
+/** Replaces the method `owner[member]` with a stub that calls `caught(name)`. */
 function trap(owner: object, member: string, name: string, caught: Trap): Undo {
   const before = Object.getOwnPropertyDescriptor(owner, member);
   if (before !== undefined && before.configurable !== true && before.writable !== true) return () => undefined;
@@ -27,7 +27,7 @@ function trap(owner: object, member: string, name: string, caught: Trap): Undo {
   };
 }
 
-/** Returns a `Date` that converts and formats times but fails when asked for the current time. */
+/** Returns a replacement `Date` constructor that fails on any attempt to read the current time. */
 function timelessDate(caught: Trap): DateConstructor {
   return new Proxy(RealDate, {
     construct: (target, parts: unknown[], newTarget) =>

@@ -45,7 +45,7 @@ describe.each([1, 2])('with fate %i', (fate) => {
   });
 });
 
-/** Runs a scenario that uses the disk or the store of a node. The scenario continues after a power cut of this node. */
+/** Runs a test scenario against a node's disk or store. The scenario itself survives the node's power cuts. */
 async function throughLives<P extends Disk | PointStore>(
   world: World,
   portOf: (ports: NodePorts) => P,

@@ -1,7 +1,6 @@
 /**
- * Freezes a message and everything in it. Byte arrays cannot be frozen. To detect a change in them, call this function again and compare
- * the checksums.
- * @returns checksum of all byte arrays in the message
+ * Deep-freezes a message, except for its byte arrays, which cannot be frozen.
+ * @returns checksum of the byte arrays, so that callers can detect later mutation
  */
 export function seal(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 0;

@@ -1,11 +1,8 @@
 /** Behaviour of the network in one run, apart from planned faults. Times are virtual microseconds. */
 export interface NetworkShape {
-  /** Upper bound for a link's base latency, which is chosen at random for each direction. */
+  /** Upper bound for a link's base latency. Each direction of a link gets a random base latency. */
   readonly delayMinUsMax: number;
-  /**
-   * Upper bound for a link's mean jitter. Jitter is exponentially distributed, with a mean chosen at random for each direction of each
-   * link.
-   */
+  /** Upper bound on mean network jitter. Each link direction has exponential jitter with its own random mean. */
   readonly delayMeanUsMax: number;
   /** Names of the protocols whose messages the network may lose, duplicate and reorder. */
   readonly datagramProtocols: readonly string[];
@@ -13,15 +10,13 @@ export interface NetworkShape {
   readonly duplicatePermille: number;
   /** Maximum number of messages in flight in each direction of a connection. */
   readonly queueMax: number;
-  /**
-   * Whether messages are encoded to bytes with the codec of their protocol. Otherwise they travel as frozen objects.
-   */
+  /** Whether messages pass through their protocol's codec. If false, they are delivered as frozen objects. */
   readonly codec: boolean;
   /** Time limit for opening a connection. */
   readonly dialTimeoutUs: number;
-  /** Probability, per thousand, that a connection attempt over a cut link is refused immediately instead of timing out. */
+  /** Probability, in thousandths, that connecting over a blocked link fails immediately instead of timing out. */
   readonly rejectPermille: number;
-  /** Minimum time that a connection stays open after one end has stopped answering. */
+  /** Minimum delay before a silent connection times out. */
   readonly silenceMinUs: number;
   readonly silenceMaxUs: number;
 }
@@ -34,9 +29,9 @@ export interface DiskShape {
   readonly syncMeanUs: number;
 }
 
-/** Extra delay added to timers in one run, to imitate a real event loop that fires timers late. */
+/** Timer lateness settings for a simulation run. They imitate the delays of a real event loop. */
 export interface TimerShape {
-  /** Maximum time by which a timer may fire late. Applies only to timers with a nonzero delay. */
+  /** Maximum lateness of a timer. Zero-delay timers are never late. */
   readonly latenessUsMax: number;
   /** Maximum time until a zero-delay timer fires. */
   readonly turnUsMax: number;

@@ -54,7 +54,7 @@ export class SimClock implements Clock {
     this.error = error;
   }
 
-  /** Moves the wall clock by some milliseconds, as an administrator or a time daemon does. */
+  /** Steps the wall clock by the given milliseconds, as an administrator or NTP would. */
   stepWall(ms: number): void {
     this.steppedMs += ms;
   }

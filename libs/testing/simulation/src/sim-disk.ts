@@ -14,16 +14,16 @@ import { SimFile, type LossPattern } from './sim-file';
 import { Folder, FolderTree } from './sim-folders';
 import type { VirtualTime } from './virtual-time';
 
-/** Kind of a disk call. Each kind has its own duration. */
+/** Kind of disk operation. The simulator gives each kind its own latency. */
 export type DiskWork = 'read' | 'write' | 'sync';
 
-/** Disk call in progress. If its process dies, the kernel may or may not execute it. */
+/** Pending disk operation. It may or may not take effect if its process dies. */
 interface Call {
   readonly work: DiskWork;
   readonly effect: () => void;
 }
 
-/** Function that decides, after a failed sync, which unsynced changes of a file are lost. */
+/** Callback that drops some of a file's unsynced changes after a failed sync. */
 type Forget = (pattern: LossPattern, fate: Draws) => void;
 
 const LOSS_PATTERNS: readonly LossPattern[] = ['keep', 'drop', 'torn-tail', 'each-by-chance'];
@@ -45,7 +45,7 @@ export class SimDisk {
     DiskWork,
     { readonly code: string; readonly failed: (isForgotten: boolean) => void }
   >();
-  /** Mean extra duration of a sync while a fault slows the disk; otherwise 0. */
+  /** Mean extra sync latency during a slow-disk fault; otherwise 0. */
   private slowUs = 0;
 
   constructor(
@@ -58,15 +58,15 @@ export class SimDisk {
     this.fate = time.draws('disk-fate', name);
   }
 
-  /** Makes every sync slower, by a random time with the given mean. 0 ends the slowdown. */
+  /** Adds a random delay with mean `meanUs` to every sync. Pass 0 to disable it. */
   slow(meanUs: number): void {
     this.slowUs = meanUs;
   }
 
   /**
-   * Causes an error in the next disk call of the given kind.
-   * @param code error code of the operating system, such as `ENOSPC` or `EIO`
-   * @param failed callback for the error; `isForgotten` is true if unsynced data may be lost even if a later sync succeeds
+   * Makes the next disk operation of the given kind fail.
+   * @param code OS error code, such as `ENOSPC` or `EIO`
+   * @param failed called on the failure; its `isForgotten` argument means that a later sync may not save the unsynced data
    */
   failNext(work: DiskWork, code: string, failed: (isForgotten: boolean) => void = () => undefined): void {
     this.failures.set(work, { code, failed });
@@ -98,8 +98,8 @@ export class SimDisk {
   }
 
   /**
-   * Runs a disk operation after a random delay. If the process dies first, the promise never settles.
-   * @param forget discards a file's unsynced writes when the sync fails; only given for file syncs
+   * Runs a disk operation after a random delay. The promise never settles if the process dies first.
+   * @param forget callback that discards the unsynced writes after a failed file sync
    */
   call<T>(inc: Incarnation, work: DiskWork, effect: () => T, forget?: Forget): Promise<T> {
     if (inc.state === 'dead') return new Promise(() => undefined);
@@ -287,7 +287,7 @@ function errno(code: string, what: string): NodeJS.ErrnoException {
   return Object.assign(new Error(`${code}: ${what}`), { code });
 }
 
-/** Executes a disk operation that a dead process has started, and ignores errors. */
+/** Completes a disk operation that was in flight when its process died. Ignores errors. */
 function attempt(effect: () => void): void {
   try {
     effect();

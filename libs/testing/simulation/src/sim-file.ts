@@ -8,7 +8,7 @@ type Change =
   | { readonly seq: number; readonly kind: 'write'; readonly offset: number; readonly bytes: Buffer }
   | { readonly seq: number; readonly kind: 'truncate'; readonly size: number };
 
-/** Bytes of a file in one place: the page cache or the disk. */
+/** One copy of a simulated file's contents, either in the page cache or on the disk. */
 class Content {
   private bytes = Buffer.alloc(0);
   size = 0;
@@ -40,7 +40,10 @@ class Content {
   }
 }
 
-/** Rule that decides which unsynced changes survive a power cut or a failed sync. Extreme cases find more bugs than average cases. */
+/**
+ * Policy for which unsynced writes survive a power cut or a failed sync. It includes the extremes (all and none), because they find more
+ * bugs.
+ */
 export type LossPattern = 'keep' | 'drop' | 'torn-tail' | 'each-by-chance';
 
 /** Content of a file. Processes see every change immediately. A power cut or a failed sync can lose or garble only unsynced changes. */
@@ -89,7 +92,7 @@ export class SimFile {
     this.pending = this.pending.slice(done);
   }
 
-  /** Simulates a failed sync. Only some of the unsynced changes reach the disk. As in a real kernel, no later sync writes the others. */
+  /** Simulates a failed sync. Only some of the unsynced changes reach the disk. Later syncs do not retry the rest, as in a real kernel. */
   forget(mark: number, pattern: LossPattern, fate: Draws): void {
     const forgotten = this.pending.filter(({ seq }) => seq <= mark);
     this.pending = this.pending.filter(({ seq }) => seq > mark);
@@ -112,7 +115,7 @@ export class SimFile {
     }
   }
 
-  /** Applies unsynced changes after a power cut or a failed sync. `pattern` decides which parts reach the disk and which are lost. */
+  /** Simulates the effect of a power cut or failed sync on unsynced changes. The loss pattern determines which of them reach the disk. */
   private land(changes: readonly Change[], pattern: LossPattern, fate: Draws): void {
     if (pattern === 'keep') for (const change of changes) apply(this.durable, change);
     else if (pattern !== 'drop' && changes.length > 0) this.damage(changes, pattern, fate);
@@ -154,7 +157,7 @@ function sectorsOf(change: Change): Change[] {
   return pieces;
 }
 
-/** Returns a copy of `bytes` with a damaged end. The damaged part contains zeros or random bytes. */
+/** Returns a copy of `bytes` with its tail overwritten by zeros or random data. */
 function garbled(bytes: Buffer, fate: Draws): Buffer {
   const good = fate.below(bytes.length);
   const rest = bytes.length - good;

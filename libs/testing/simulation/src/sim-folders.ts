@@ -10,10 +10,7 @@ export class Folder {
   readonly durable = new Map<string, Entry>();
 }
 
-/**
- * Atomic change to the directory entries of one or more folders, such as a rename. Syncing any of these folders makes the whole change
- * durable.
- */
+/** Atomic directory operation, such as a rename. Syncing any affected folder makes the whole operation durable. */
 interface NameChange {
   readonly seq: number;
   readonly names: readonly { readonly folder: Folder; readonly name: string; readonly entry: Entry | undefined }[];

@@ -26,10 +26,7 @@ export interface NodePorts {
   readonly probes: Probes;
 }
 
-/**
- * Creates the host for a new process. The disk keeps its content from earlier processes. If this function throws or rejects, the simulation
- * fails.
- */
+/** Creates the host each time a simulated node starts. The disk persists across restarts. Any error fails the simulation. */
 export type MakeHost<H> = (ports: NodePorts, incarnation: number) => H | Promise<H>;
 
 export interface NodeOptions {
@@ -51,7 +48,7 @@ export class SimNode<H> {
   constructor(
     private readonly time: VirtualTime,
     private readonly network: Network,
-    /** Number of the node. The first node has number 1. */
+    /** Node number, starting at 1. */
     readonly id: number,
     readonly name: string,
     private readonly makeHost: MakeHost<H>,
@@ -63,7 +60,7 @@ export class SimNode<H> {
     this.store = new SimStore(time, name, this.disk);
   }
 
-  /** Host of the current process; absent while the node is down or the host is being created. */
+  /** Application object running on this node; undefined while the node is down or starting. */
   get host(): H | undefined {
     return this.built;
   }
@@ -78,10 +75,7 @@ export class SimNode<H> {
     return this.inc.state === 'suspended' ? 'paused' : 'running';
   }
 
-  /**
-   * Whether the machine has power. A machine with power refuses connections while no process runs on it. A machine
-   * without power does not answer at all.
-   */
+  /** Whether the machine is powered on. If its process is down, a powered machine refuses connections, while an unpowered one stays silent. */
   get powered(): boolean {
     return this.inc !== undefined || this.lastKill === 'process';
   }
@@ -132,7 +126,7 @@ export class SimNode<H> {
     this.store.replace();
   }
 
-  /** Suspends the process. The network, the disk and the clocks do not stop. SIGSTOP and long garbage collections have the same effect. */
+  /** Suspends the process, like SIGSTOP or a long GC pause. The network, the disk and the clocks keep running. */
   pause(): void {
     if (this.inc?.state !== 'running') return;
     this.note('pause', '');

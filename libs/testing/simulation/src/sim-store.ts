@@ -15,7 +15,7 @@ import type { CrashKind, Incarnation } from './incarnation';
 import type { SimDisk } from './sim-disk';
 import type { VirtualTime } from './virtual-time';
 
-/** Sorted map from keys to values. Each key is a string with one character for each byte. */
+/** Sorted map with binary keys, each encoded as a string of one character per byte. */
 type Tree = BTree<string, Buffer>;
 
 /** State of the store after a transaction. */
@@ -36,7 +36,7 @@ export class SimStore {
   private writtenBytes = 0;
   /** State at the last flush. A power cut cannot lose it. */
   private flushed: Boundary = { version: 0, writtenBytes: 0, tree: this.tree.clone() };
-  /** Some unflushed states of the store. A crash may restore one of them. */
+  /** Rollback points for a simulated crash: a random sample of the store's states since the last flush. */
   private candidates: Boundary[] = [];
   private readonly fate: Draws;
   private writing = false;
@@ -67,7 +67,7 @@ export class SimStore {
     this.candidates = [];
   }
 
-  /** Returns a read-only view for checks from outside the simulated processes. */
+  /** Returns a read-only view of the store, for use by tests and checkers. */
   view(): StoreReader {
     return { get: (key) => this.get(textOf(key)), range: (range) => this.range(range) };
   }

@@ -21,8 +21,8 @@ export class Trace {
   private readonly texts = new Map<string, number>();
 
   /**
-   * @param linesMax number of last lines to keep
-   * @param listener function that receives every line immediately
+   * @param linesMax number of recent lines to keep
+   * @param listener called with each line as it is added
    */
   constructor(
     private readonly linesMax: number,
@@ -76,7 +76,7 @@ function formatLine(line: TraceLine): string {
 const ITEMS_SHOWN = 12;
 const BYTES_SHOWN = 24;
 
-/** Returns a short text for a value. Long byte arrays and lists are truncated, so that a trace line stays short. */
+/** Formats a value for a trace line, truncating long byte arrays and lists. */
 export function describe(value: unknown, depth: number): string {
   if (typeof value === 'string') return depth === 0 ? value : JSON.stringify(value);
   if (typeof value === 'bigint') return `${value}n`;

@@ -16,14 +16,11 @@ export interface TimeOptions {
   readonly traceLines?: number;
   /** Function that receives every line of the trace. */
   readonly onTraceLine?: (line: string) => void;
-  /**
-   * Maximum number of events in one virtual second, over all nodes. The simulation treats a higher number as a livelock and fails
-   * (invariant `events-bounded`).
-   */
+  /** Limit on events per virtual second, across all nodes. Exceeding it fails the run as a livelock (invariant `events-bounded`). */
   readonly eventsPerSecondMax?: number;
 }
 
-/** Owner of events that belong to no node: those of the nemesis, the network and the test itself. */
+/** Owner of the events that belong to no node. These events come from the nemesis, the network or the test itself. */
 export const NOBODY: Owner = { id: 0, node: 'world', state: 'running' };
 
 /** Virtual time of a simulation: a queue of events, each due at a virtual microsecond. `World` runs the events. */

@@ -13,7 +13,7 @@ const ROUNDS = 3;
 /** Number of rounds for puts. Their rate depends on the disk, and varies more than the rate of reads. */
 const PUT_ROUNDS = 5;
 const SECONDS = 4;
-/** Length of each part of the warm-up. The first part sends put requests, and the second part sends read requests. */
+/** Duration of each of the two warm-up phases: first puts, then reads. */
 const WARM_UP_SECONDS = 8;
 const WATCHERS = 1_000;
 const FAILOVERS = 5;
@@ -29,7 +29,7 @@ interface Workload {
   run(trio: Trio, leader: string, seconds: number): Promise<Sample>;
 }
 
-/** Compares three consensus members of Synod with three members of etcd, if etcd is installed. */
+/** Benchmarks a three-member Synod cluster against a three-member etcd cluster, if etcd is installed. */
 export async function consensusArea(say: (text: string) => void): Promise<string> {
   for (const { name, missing } of [SYNOD, ETCD]) if (missing !== undefined) say(`without ${name}: needs ${missing}`);
   say(H2LOAD_MISSING ? 'our own load generator: h2load is not installed (Debian: nghttp2-client)' : 'load by h2load');
@@ -63,7 +63,7 @@ export async function consensusArea(say: (text: string) => void): Promise<string
   }
 }
 
-/** Returns the load tests for put requests: separate calls to each system, and one stream to Synod. */
+/** Returns the put benchmarks: unary calls for every system, plus a streaming variant for Synod. */
 async function putsAsCallsAndOnAStream(trios: readonly Trio[]): Promise<Contender[]> {
   const inflight = Math.max(...INFLIGHT);
   const contenders: Contender[] = [];
@@ -159,7 +159,7 @@ function header(names: readonly string[]): string[] {
   return ['', ...columns, ...(names.length === 2 ? ['ratio'] : [])];
 }
 
-/** Formats one row of the table. With two systems, the last cell is the ratio of their speeds. */
+/** Formats one row of benchmark results. When two systems are compared, the last cell is their throughput ratio. */
 function loadRow(name: string, figures: readonly Figures[]): string[] {
   const cells = figures.flatMap(({ perSecond, p50Ms, p99Ms }) => [
     whole(perSecond),

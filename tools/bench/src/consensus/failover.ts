@@ -4,12 +4,12 @@ import type { Trio } from './trio';
 
 const PUT_MS = 1_000;
 const RETRY_MS = 5;
-/** Time for a restarted member to catch up before the next failure. */
+/** Pause between injected failures, so that the restarted member can catch up. */
 const SETTLE_MS = 3_000;
 
 /**
- * Kills the leader with SIGKILL, and returns the milliseconds until another member acknowledges a put. Asks both survivors repeatedly, as a
- * client with several endpoints does.
+ * Measures failover time: the milliseconds from killing the leader (SIGKILL) to the next acknowledged put. Retries on both survivors, like
+ * a multi-endpoint client.
  */
 export async function failoverMs(trio: Trio): Promise<number> {
   const leader = await trio.leader();

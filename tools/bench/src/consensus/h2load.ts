@@ -11,7 +11,7 @@ const STREAMS_PER_CONNECTION = 64;
 /** Whether `h2load` is missing (Debian package nghttp2-client). This load generator uses much less CPU than one written in JavaScript. */
 export const H2LOAD_MISSING = spawnSync('h2load', ['--version']).error !== undefined;
 
-/** Keeps `inflight` identical calls in progress for `seconds`, which must be a whole number. */
+/** Runs h2load for `seconds` (rounded up), with `inflight` concurrent copies of `call`. */
 export async function h2load(address: string, call: PreparedCall, inflight: number, seconds: number): Promise<Sample> {
   const wholeSeconds = Math.ceil(seconds);
   const folder = await mkdtemp(path.join(tmpdir(), 'synod-h2load-'));

@@ -50,7 +50,11 @@ export class Http2Load {
   }
 }
 
-/** Keeps `inflight` calls in progress for `seconds`. The function `draw` chooses each call. */
+/**
+ * Generates closed-loop load for the given duration.
+ * @param draw picks the next call
+ * @param inflight number of concurrent calls
+ */
 export async function http2Load(
   address: string,
   draw: () => PreparedCall,

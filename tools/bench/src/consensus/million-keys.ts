@@ -8,14 +8,14 @@ const KEYS = 1_000_000;
 const BATCH = 128;
 const INFLIGHT = 32;
 const PROBE_MS = 20;
-/** Time for the server to compact the loaded keys in memory and flush them to disk. */
+/** Pause after loading, so that the server can compact its memory and flush to disk. */
 const SETTLE_MS = 10_000;
 
 export interface MillionKeys {
   readonly keysPerSecond: number;
   /** Anonymous memory of the largest member process, in bytes. */
   readonly memoryBytes: number;
-  /** Time from the start of a follower's process to its first linearizable read. */
+  /** Startup time of a follower, measured until it serves its first linearizable read. */
   readonly startMs: number;
 }
 

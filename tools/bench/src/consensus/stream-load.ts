@@ -10,7 +10,7 @@ const RESPONSES = (1 << 3) | 2;
 const ID = 1 << 3;
 const ERROR = (6 << 3) | 2;
 
-/** Keeps `inflight` puts in progress on one stream of a member. */
+/** Benchmarks puts over a single stream to one member. `inflight` is the number of concurrent puts. */
 export async function streamLoad(address: string, inflight: number, seconds: number): Promise<Sample> {
   const value = Buffer.alloc(VALUE_BYTES, 'v');
   const key = Buffer.from('bench');
@@ -74,7 +74,7 @@ export async function streamLoad(address: string, inflight: number, seconds: num
 }
 
 /**
- * Returns the ids of the requests that a message answers.
+ * Extracts the request ids from a batch of responses.
  * @throws {Error} if a request failed
  */
 function answeredIds(message: Buffer): number[] {

@@ -12,10 +12,10 @@ export interface Place {
   readonly http: string;
 }
 
-/** A program that serves the etcd v3 API, and the way to start one of its members. */
+/** System to benchmark: an implementation of the etcd v3 API, with its launch command. */
 export interface System {
   readonly name: string;
-  /** Name of a missing program that this system needs; undefined if everything is installed. */
+  /** Name of a required program that is not installed, if any. */
   readonly missing: string | undefined;
   commandLine(self: Place, all: readonly Place[]): readonly [program: string, ...args: string[]];
 }

@@ -31,7 +31,7 @@ export function batchedStream(address: string): OpenEcho {
     transport.connect(echoProtocol, address, { receive: () => received(1), closed: broken });
 }
 
-/** Opens a stream that sends each message as a gRPC message of its own. */
+/** Opens an unbatched echo stream, with one gRPC message per payload. */
 export function singleStream(address: string): OpenEcho {
   const channels = new GrpcChannels();
   return ({ received, broken }) => {
@@ -42,7 +42,7 @@ export function singleStream(address: string): OpenEcho {
   };
 }
 
-/** Opens a bare HTTP/2 stream. Every `MESSAGE_BYTES` bytes are one message. */
+/** Opens a raw HTTP/2 stream to the echo server. Messages have no framing; each is `MESSAGE_BYTES` long. */
 export function http2Stream(session: ClientHttp2Session): OpenEcho {
   return ({ received, broken }) => {
     const stream = session.request({ ':method': 'POST', ':path': '/' });
@@ -58,7 +58,7 @@ export function http2Stream(session: ClientHttp2Session): OpenEcho {
   };
 }
 
-/** Keeps up to `window` messages in flight on one stream. Sends them in groups of `batch`. */
+/** Returns a benchmark that pipelines up to `window` messages on one stream, sending `batch` at a time. */
 export function pipelined(name: string, open: OpenEcho, window: number, batch = 1): Contender {
   const body = Buffer.alloc(MESSAGE_BYTES);
   const run = (seconds: number): Promise<Sample> =>

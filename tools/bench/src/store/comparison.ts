@@ -5,14 +5,14 @@ import { type System, usageOf } from './system';
 const ROUNDS = 3;
 const SECONDS = 3;
 
-/** One system, and the operation that a workload repeats on it. */
+/** System under test, with the operation to benchmark. */
 export interface Side {
   readonly name: string;
   readonly system: Pick<System, 'processes'>;
   readonly operation: () => Promise<unknown>;
 }
 
-/** Runs workloads on several systems in turns, and collects a table of their rates and costs. */
+/** Benchmarks several systems in turn. Collects their throughput and resource use in a table. */
 export class Comparison {
   private readonly rows = [['', '', 'per second', 'ratio', 'p50 ms', 'p99 ms', 'CPU µs', 'bytes written', 'stolen']];
 
@@ -22,7 +22,10 @@ export class Comparison {
     private readonly only: RegExp,
   ) {}
 
-  /** Measures one workload. Ratios refer to the first side. A side is undefined if its system is not installed. */
+  /**
+   * Benchmarks one workload on several systems, with the first as the baseline.
+   * @param sides systems to compare; an entry is undefined if its system is not installed
+   */
   async run(name: string, inflight: number, sides: readonly (Side | undefined)[]): Promise<void> {
     if (!this.only.test(name)) return;
     this.say(name);
@@ -71,7 +74,7 @@ export class Comparison {
   }
 }
 
-/** Runs the load on one system, and adds up the resources that it uses after the warm-up. */
+/** Runs the benchmark load on one system and measures its resource usage, excluding the warm-up. */
 class Meter implements Contender {
   readonly name: string;
   private readonly cpuUs = new Map<string, number>();
@@ -100,7 +103,7 @@ class Meter implements Contender {
     return sample;
   }
 
-  /** Returns three cells: processor time per operation, bytes written per operation, and the share of stolen time. */
+  /** Returns three table cells: CPU time per operation, bytes written per operation, and the percentage of CPU steal time. */
   costs(): string[] {
     const { operations, seconds, writtenBytes, stolenUs } = this.total;
     const cpuUs = [...this.cpuUs.values()].reduce((sum, us) => sum + us, 0);

@@ -1,4 +1,4 @@
-/** Function that draws the number of a key. */
+/** Function that returns the index of a random key. */
 export type Draw = () => number;
 
 const FILL_INFLIGHT = 4_096;
@@ -23,7 +23,7 @@ export function zipf(count: number): Draw {
   };
 }
 
-/** Calls `write` for every number below `count`, many at a time. */
+/** Calls `write` for each index in `[0, count)`, with many calls in flight. */
 export async function fill(count: number, write: (index: number) => Promise<unknown>): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {

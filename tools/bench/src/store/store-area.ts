@@ -15,7 +15,7 @@ const WARM_UP_SECONDS = 8;
 const STARTING = 'put after a start, 256 in flight';
 const GROWN = 'put, 256 in flight, 3 million keys';
 
-/** Source of values. They are random, so that no engine gains from compression. */
+/** Random bytes for benchmark values, so that no storage engine benefits from compression. */
 const NOISE = randomBytes(8 << 20);
 
 /** Compares single-key operations on three replicas of Synod with one durable Redis server. */
@@ -85,7 +85,7 @@ async function compareHotKey(comparison: Comparison, system: SynodCluster): Prom
   ]);
 }
 
-/** Compares puts into a fresh store with puts into a store of three million keys. */
+/** Benchmarks puts on an empty store and on a store with three million keys. */
 async function compareGrown(comparison: Comparison, say: (text: string) => void): Promise<void> {
   const [fresh, grown] = [await startSynod(say), await startSynod(say)];
   try {

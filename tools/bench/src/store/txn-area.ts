@@ -12,8 +12,8 @@ const CLIENTS = [1, 32, 128];
 const WARM_UP_SECONDS = 10;
 
 /**
- * Compares transactions that read and then update two accounts. Synod keeps three replicas. PostgreSQL keeps one copy, either on one server
- * or split over two servers that commit with PREPARE TRANSACTION.
+ * Benchmarks Synod (three replicas) against unreplicated PostgreSQL. Each transaction reads and updates two accounts. PostgreSQL runs on
+ * one server, or on two with PREPARE TRANSACTION.
  */
 export async function txnArea(say: (text: string) => void, only: RegExp): Promise<string> {
   const comparison = new Comparison(say, only);
@@ -53,7 +53,7 @@ export async function txnArea(say: (text: string) => void, only: RegExp): Promis
   }
 }
 
-/** Returns the key of an account. Each even account shares its hash tag, and so its shard, with the next account. */
+/** Returns the key of an account. Accounts 2n and 2n + 1 have the same hash tag, so they are on the same shard. */
 function keyOf(id: number): string {
   return `{${id >> 1}}/${id}`;
 }

@@ -1,6 +1,6 @@
 import { type Draws, SimFile, type SimNode } from '@synod/simulation';
 
-/** First bytes of each batch in a log; see libs/replication/wal. */
+/** Magic bytes that start each write-ahead log batch; see libs/replication/wal. */
 const BATCH_MAGIC = Buffer.from('SBt1');
 /** Size of the header of a segment. The first batch follows it. */
 const SEGMENT_HEADER_BYTES = 64;

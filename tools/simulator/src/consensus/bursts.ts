@@ -8,7 +8,7 @@ import type { Machine } from './machine';
 const PREFIX = Buffer.from('burst/');
 const PUTS_MIN = 3;
 const PUTS_MAX = 10;
-/** Maximum time between two puts of a burst. Shorter than a Paxos round, so that the puts overlap. */
+/** Maximum gap between puts in a burst. It is shorter than a Paxos round, so that the puts overlap. */
 const GAP_US_MAX = 400;
 
 /** Writes many keys at almost the same time, sometimes while the leader crashes. At the end, every acknowledged write must exist. */

@@ -24,8 +24,8 @@ interface Latecomer {
 }
 
 /**
- * Compacts the history step by step, and reads and watches old revisions. Every revision that was not compacted must
- * stay readable without change. After a compaction was acknowledged, reads of older revisions must be rejected.
+ * Workload that compacts the history while reading and watching old revisions. Uncompacted revisions must stay readable and unchanged.
+ * Reads below an acknowledged compaction must fail.
  */
 export class Compactions implements Workload<MemberClient> {
   readonly name = 'compactions';

@@ -27,11 +27,11 @@ const SECOND_US = 1_000_000;
 const WORK_US = 10 * SECOND_US;
 /** Time limit for the cluster to recover after all faults have ended, including any repairs by the simulated operator. */
 const HEAL_US = 30 * SECOND_US;
-/** Maximum duration of each phase of `strike`: message loss, then normal operation. */
+/** Maximum duration of each phase of `strike()`: the message loss, and the normal operation that follows. */
 const STRIKE_US = 4_000;
 /** Maximum downtime of a leader that crashed during a burst of writes. */
 const STRUCK_US = 3 * SECOND_US;
-/** Time limit for a put at each member after all faults have ended. */
+/** Timeout for the put that checks each member after the faults have ended. */
 const PUT_US = 10 * SECOND_US;
 /** Minimum number of acknowledged operations. A run with fewer proves nothing. */
 const ACKNOWLEDGED_MIN = 60;
@@ -170,7 +170,10 @@ class ConsensusArea {
     });
   }
 
-  /** Drops some messages of a leader. Later messages arrive. Then the leader crashes. The next leader may find gaps between accepted instances. */
+  /**
+   * Provokes log gaps for the next leader. Briefly drops the current leader's messages, lets later ones through, and then crashes that
+   * leader.
+   */
   private strike({ name, node }: Machine, draws: Draws): void {
     const { world, cluster } = this;
     if (this.healed || this.operator?.inScenario === true) return;
@@ -238,8 +241,8 @@ function hasClocksApart(seed: number): boolean {
 }
 
 /**
- * For a few seeds, turns the fault plan into a clock-skew scenario: wall clocks differ by many seconds, leaders crash, and most other
- * faults are removed. For other seeds, returns the plan unchanged.
+ * Turns the fault plan into a clock-skew scenario for a few seeds only. In that scenario, wall clocks differ by many seconds, leaders
+ * crash, and most other faults are disabled.
  */
 function withClocksApart(plan: FaultPlan, servers: readonly string[]): FaultPlan {
   if (!hasClocksApart(plan.seed)) return plan;
@@ -283,7 +286,10 @@ function drawTimes(draws: Draws): ReplicationTimes {
   };
 }
 
-/** Chooses random settings for the simulated operator, who changes the members of the cluster. With `quiet`, the operator makes no random changes. */
+/**
+ * Chooses the behaviour of the simulated operator at random.
+ * @param quiet whether to disable random membership changes
+ */
 function drawHabits(seed: number, { initialMembers }: ConsensusShape, quiet: boolean): OperatorHabits {
   const draws = new Draws(seed, 'plan', 'operator');
   const all: readonly OperatorAction[] = [

@@ -22,7 +22,7 @@ export interface ConsensusShape {
   readonly logLimits: LogLimits;
   /** Leader lease settings; absent if every linearizable read asks a majority. */
   readonly leases: LeaseOptions | undefined;
-  /** Whether some disks become full during the simulation. In such a simulation, each member monitors the free space on its disk. */
+  /** Whether the simulation fills up some disks. If so, every member monitors its free disk space. */
   readonly disksFill: boolean;
 }
 
@@ -67,10 +67,7 @@ export class ConsensusCluster {
     return this.machines.find(({ member }) => member?.host.isLeader === true);
   }
 
-  /**
-   * Reads the list of members from the configuration of `member`, and returns the machines of these members. Call this method only after
-   * all members have started.
-   */
+  /** Returns the machines in `member`'s view of the cluster membership. All members must have started. */
   machinesOf(member: ConsensusNode): Machine[] {
     return this.machines.filter((machine) => member.members.some(({ nodeId }) => nodeId === machine.name));
   }
@@ -140,7 +137,7 @@ export class ConsensusCluster {
     }
   }
 
-  /** Quarantines a corrupt folder and ends the process, so the promise never resolves. A new process starts with an empty folder. */
+  /** Quarantines a corrupt data folder and restarts the simulated process with an empty one. Never resolves. */
   private async recoverFolder(
     machine: Machine,
     corruption: SynodError,
@@ -164,7 +161,7 @@ export class ConsensusCluster {
     throw corruption;
   }
 
-  /** Fails if a member has started with a corrupt log. Also fails if a member has lost its data but still uses its old replica id. */
+  /** Asserts that a member has neither started with a corrupt log nor reused its replica id after losing its disk. */
   private checkDamage(machine: Machine, node: ConsensusNode): void {
     const { damage, name, lostReplica } = machine;
     if (damage === 'corrupt') throw new Broken('invariant', 'rot-is-detected', `${name} started with a corrupt log`);
@@ -207,7 +204,7 @@ export class ConsensusCluster {
     });
   }
 
-  /** Returns the expected cause of an error, such as `removed-member-stopped`. Returns undefined if the error is a bug. */
+  /** Returns a label for an expected error, such as `removed-member-stopped`. Returns undefined if the error is a bug. */
   private reasonOf(
     { damage, removalAsked, joins, clusterId }: Machine,
     { kind, message }: SynodError,

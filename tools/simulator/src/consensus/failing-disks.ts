@@ -4,7 +4,7 @@ import type { Machine } from './machine';
 
 const SECOND_US = 1_000_000;
 
-/** Injects disk failures: a write or a sync of the log fails. The process must then end, because it cannot find out which data is on disk. */
+/** Fault injector that makes a log write or sync fail. The affected process must exit, because it cannot know which data reached the disk. */
 export class FailingDisks {
   /** Processes whose disk has failed. All of them must end. */
   private readonly doomed: { readonly machine: string; readonly isDead: () => boolean }[] = [];
@@ -52,7 +52,7 @@ export class FailingDisks {
   }
 }
 
-/** Reports whether an error, or one of its causes, is a disk error of the operating system. */
+/** Reports whether an error's cause chain includes a disk error (EIO or ENOSPC). */
 export function isOfFailingDisk(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {
     if ('code' in cause && (cause.code === 'EIO' || cause.code === 'ENOSPC')) return true;

@@ -1,17 +1,17 @@
 import type { Anomaly } from '@synod/simulation';
 
-/** Information that the owner of a lock has about this lock. */
+/** A client's claim that it owns the lock. */
 export interface Claim {
   readonly owner: string;
   /** Fencing token of the lock or election. */
   readonly token: bigint;
-  /** Whether the owner is certain to hold the lock now: its lease is still valid, and it has not released the lock. */
+  /** Whether the owner definitely still holds the lock: its lease is valid, and it has not unlocked. */
   readonly certain: boolean;
 }
 
 /**
- * Resource that a lock protects. Rejects every token below the highest token seen, so former owners cannot change the resource. A rejection
- * of the present owner is an anomaly.
+ * Resource that is protected by a lock with fencing tokens. The resource rejects every token below the highest one seen, so former lock
+ * owners cannot change it. Rejecting the current owner counts as an anomaly.
  * Source: Burrows, "The Chubby Lock Service", OSDI 2006, §2.4.
  */
 export class FencedResource {
@@ -33,7 +33,7 @@ export class FencedResource {
     return !refused;
   }
 
-  /** Records that a client has lost its lock. Reports an anomaly if the client was guaranteed to still hold the lock. */
+  /** Handles a client's loss of its lock. Reports an anomaly if the client should still hold it. */
   deposed({ owner, token, certain }: Claim): void {
     if (!certain) return;
     const detail = `${owner} with token ${token} lost its place`;

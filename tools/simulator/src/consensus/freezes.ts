@@ -3,14 +3,17 @@ import { Broken } from '../broken';
 import type { FaultSetting, Machine } from './machine';
 
 const SECOND_US = 1_000_000;
-/** Shortest and longest suspension of a leader. Every suspension is longer than a lease and an election together. */
+/** Range of durations for a simulated leader pause. Even the shortest pause outlasts a lease plus an election. */
 const FREEZE_US = { min: SECOND_US, max: 2.5 * SECOND_US };
-/** Minimum and maximum time for which a suspended leader stays isolated after it resumes. */
+/** Duration range of the partition that isolates a frozen leader after it resumes. */
 const ALONE_US = { min: SECOND_US / 2, max: 1.5 * SECOND_US };
 /** Time between cutting a leader off and suspending it. The leader's lease usually outlasts this time. */
 const AWAKE_US = 5_000;
 
-/** Suspends leaders that are cut off from the other members. A leader that resumes must notice that its lease has expired. */
+/**
+ * Suspends the current leader at random times, and cuts it off from the other members. On resuming, the leader must notice that its lease
+ * has expired.
+ */
 export function freezeLeaders(world: World, draws: Draws, { leader, machines, withinUs }: FaultSetting): void {
   const endUs = world.now + withinUs;
   for (let count = draws.between(2, 3); count > 0; count--) {

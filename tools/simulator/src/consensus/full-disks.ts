@@ -12,12 +12,9 @@ const SECOND_US = 1_000_000;
 const KEY = Buffer.from('space');
 /** Limits of the simulated members. The store has no quota; only the free disk space is limited. */
 export const SPACE_LIMITS: QuotaLimits = { quotaBytes: Infinity, reserveBytes: 64 << 20 };
-/**
- * Bounds for the time that a disk stays full. A member needs this time to notice the full disk, raise its alarm, and
- * reject writes.
- */
+/** Duration range of a disk-full fault. The fault lasts long enough for the member to raise its alarm and reject writes. */
 const FULL_US = { min: 2 * SECOND_US, max: 4 * SECOND_US };
-/** Time within which a member is certain to notice that its disk is full. */
+/** Maximum delay before a member notices that its disk is full. */
 const NOTICED_US = SECOND_US;
 
 /** Fills some disks at random times, and frees their space after a while. */
@@ -39,8 +36,8 @@ export function fillDisks(world: World, draws: Draws, { leader, machines, within
 }
 
 /**
- * Puts and deletes one key, mostly at members whose disk is full. Such a member must reject everything that adds data
- * (`reserve-is-for-making-room`), and accept everything that frees space.
+ * Workload that puts and deletes one key, mostly on members with a full disk. Such members must reject writes that add data, but accept
+ * those that free space (invariant `reserve-is-for-making-room`).
  */
 export class Space implements Workload<MemberClient> {
   readonly name = 'space';

@@ -5,13 +5,13 @@ import type { Tally, Workload } from '../workload/workload';
 import type { MemberClient } from './member-client';
 
 const PREFIX = Buffer.from('lease/');
-/** Maximum amount by which the leader's clock runs fast, in milliseconds per second. A fast clock makes leases expire slightly early. */
+/** Maximum drift of the leader's clock, in milliseconds gained per second. A fast clock makes leases expire slightly early. */
 const FAST_PERMILLE = 1;
 
-/** Time to live and last renewal of a lease, as recorded by the client that holds the lease. */
+/** Client's record of its lease: the TTL and the time of the last renewal. */
 interface Promised {
   readonly ttlUs: number;
-  /** Time at which the holder sent the last acknowledged renewal. */
+  /** Send time of the last lease renewal that the cluster acknowledged. */
   readonly renewedAt: number;
 }
 
@@ -22,7 +22,7 @@ interface Session extends Promised {
   renewedAt: number;
 }
 
-/** Returns the virtual time until which a lease must exist, even if the leader's clock runs fast. */
+/** Returns the earliest virtual time at which a lease may expire. Allows for a fast clock on the leader. */
 export function certainUntil({ ttlUs, renewedAt }: Promised): number {
   return renewedAt + ttlUs - (ttlUs * FAST_PERMILLE) / 1000;
 }

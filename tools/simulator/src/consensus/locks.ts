@@ -14,7 +14,7 @@ const EMPTY = Buffer.alloc(0);
 interface Bid {
   readonly name: string;
   readonly giveUp: AbortController;
-  /** Fencing token of the lock, and position of the client in the queue. This field is undefined until the client gets the lock. */
+  /** Client's queue position and fencing token; undefined until it acquires the lock. */
   granted: { readonly place: Place; readonly token: bigint } | undefined;
   /** Whether the attempt has ended. */
   over: boolean;
@@ -28,10 +28,7 @@ interface Session {
   bid: Bid | undefined;
 }
 
-/**
- * Workload in which several clients compete for one lock. The lock protects a resource. A client that uses the resource sends the fencing
- * token of the lock. Some clients give up or disappear.
- */
+/** Workload in which clients compete for a lock and use its fencing token to access a shared resource. Some clients give up or disappear. */
 export class Locks implements Workload<MemberClient> {
   readonly name = 'locks';
   readonly clients = 3;
@@ -133,7 +130,7 @@ export class Locks implements Workload<MemberClient> {
     this.context.world.probes.sometimes('lock-granted');
   }
 
-  /** Uses the protected resource. Then writes to the store, but only if the client still owns the lock. */
+  /** Accesses the lock-protected resource, then makes a store write conditional on still holding the lock. */
   private async use(host: MemberClient, client: number, session: Session, bid: Bid): Promise<void> {
     const { granted } = bid;
     if (granted === undefined) return;

@@ -2,9 +2,9 @@ import type { SimNode } from '@synod/simulation';
 import type { ConsensusNode } from '../../../../apps/consensus/src/node';
 import { SimGauge } from './sim-gauge';
 
-/** Machine that may run a member, with the contents of its data folder and the faults of its disk. */
+/** Simulated machine that can host a member. Tracks its data folder and disk faults. */
 export class Machine {
-  /** Serial number of the data folder; 0 while the machine is idle. */
+  /** Serial number of the machine's data folder; 0 while the machine hosts no member. */
   private folder = 0;
   /** Id of the machine's current data folder. */
   incarnation = '';
@@ -14,17 +14,17 @@ export class Machine {
   clusterId: string | undefined;
   /** Id of the cluster that the member must join again after a quarantine. */
   returnsTo: string | undefined;
-  /** Damage to the disk that the cluster has not handled yet: a replaced disk, or a corrupt log. */
+  /** Unrepaired disk damage: a blank replacement disk or a corrupt log. */
   damage: 'blank' | 'corrupt' | undefined;
   /** Id of the replica whose data was lost or corrupted. No process may act as this replica again. */
   lostReplica: number | undefined;
-  /** Whether an operator asked to remove the member. Its process may then end. */
+  /** Whether the operator has requested this member's removal. If so, the member's process is allowed to exit. */
   removalAsked = false;
-  /** Whether the process ended by itself for an expected reason. */
+  /** Whether the process exited voluntarily, for an expected reason. */
   ended = false;
   /**
-   * Planned disk failure. The process must end, and restarts `backAfterUs` microseconds later. If `darkAfterUs` is present, the machine
-   * loses power that many microseconds after the restart.
+   * Planned disk failure, which must make the process exit. `backAfterUs` is the restart delay. `darkAfterUs`, if set, is the delay from
+   * the restart to a power cut.
    */
   failing: { readonly backAfterUs: number; readonly darkAfterUs?: number } | undefined;
   /** Free space on the disk. */

@@ -4,19 +4,19 @@ import type { ConsensusNode } from '../../../../apps/consensus/src/node';
 import type { CoordinationClient } from '../workload/workload';
 import type { Machine } from './machine';
 
-/** Client-side timeout of a call. It is longer than the timeout that a member uses for its own requests to the leader. */
+/** Client-side call timeout. It exceeds the members' timeout for requests to the leader. */
 const PATIENCE_US = 12_000_000;
 /** Interval at which a waiting client checks its connection. */
 const LOOK_US = 500_000;
 /** Maximum delay of a message to or from a member. */
 const WAY_US_MAX = 3_000;
 
-/** Kind of the error that a client gets if no answer arrives. */
+/** Error kind reported to a client when no reply arrives. */
 type Lost = 'unavailable' | 'outcome-unknown';
 
 /**
- * Client of the members, comparable to an etcd client. It can call any member, and gets no answer if that member dies. Network faults do
- * not affect the client, so it also reaches a member that is cut off from its peers.
+ * Simulated client of the consensus members, similar to an etcd client. A call gets no answer if its member dies. The client bypasses
+ * network faults, so it can reach even an isolated member.
  */
 export class MemberClient implements CoordinationClient {
   readonly coordination: CoordinationClient['coordination'];

@@ -24,9 +24,9 @@ export type OperatorAction = 'grow' | 'outgrow' | 'remove' | 'remove-leader' | '
 
 /** Minimum number of voters that the cluster needs before the operator may destroy a disk. */
 const VOTERS_MIN = 3;
-/** Maximum time for which the simulation suspends a new leader. */
+/** Longest simulated pause of a newly elected leader. */
 const PAUSE_US_MAX = 4_000_000;
-/** Maximum pause between the simulated operator's checks of the cluster while a scenario runs. */
+/** Maximum polling interval of the simulated operator during a scenario. */
 const HURRY_US_MAX = 100_000;
 
 /**
@@ -36,11 +36,11 @@ const HURRY_US_MAX = 100_000;
  * have ended.
  */
 export class Operator {
-  /** Whether a change with an unknown outcome may still take effect. */
+  /** Whether an earlier membership change is in doubt and could still take effect. */
   private unsettled = false;
   private perturbs = true;
   private scenario: Outgrowth | undefined;
-  /** Whether the simulated operator begins by running the `Outgrowth` scenario. */
+  /** Whether the simulated operator runs a scripted membership scenario (`Outgrowth`) first. */
   private startsWithScenario: boolean;
   /** Whether nothing is left to repair. */
   tidy = false;
@@ -60,7 +60,7 @@ export class Operator {
     return this.scenario !== undefined;
   }
 
-  /** Inspects and changes the cluster forever. Rejects only on errors that are bugs. */
+  /** Runs the operator loop forever: inspects the cluster and changes its membership. A rejection indicates a bug. */
   async work(): Promise<never> {
     for (;;) {
       await this.client.pause(
@@ -113,7 +113,7 @@ export class Operator {
     return this.change({ kind: 'update', replicaId: member.replicaId, address: this.machineOf(member).address });
   }
 
-  /** Makes a removed member's machine available for a new member. */
+  /** Frees the machine of a removed member for reuse. */
   private retireLeftovers(members: readonly GroupMember[]): boolean {
     const names = new Set(members.map((member) => this.machineOf(member).name));
     const leftover = this.cluster.machines.find((machine) => !machine.idle && !names.has(machine.name));
@@ -201,7 +201,7 @@ export class Operator {
     if (this.scenario !== undefined) this.startsWithScenario = false;
   }
 
-  /** Continues an `Outgrowth` scenario. Adds a member if the cluster is not yet large enough. */
+  /** Runs the next step of an `Outgrowth` scenario: adds a member, or finishes once the cluster has enough voters. */
   private async continueScenario(scenario: Outgrowth, voters: readonly GroupMember[]): Promise<void> {
     if (voters.length < scenario.voters) return this.add(true);
     await scenario.end(this.client);

@@ -3,9 +3,9 @@ import type { ConsensusCluster } from './consensus-cluster';
 import type { Machine } from './machine';
 import type { MemberClient } from './member-client';
 
-/** Number of members to add. Adding two raises the quorum size by one, so a quorum of the old configuration is too small for the new one. */
+/** Number of members to add. Two more members raise the quorum size by one, so a bare majority of the old members no longer suffices. */
 const JOINING = 2;
-/** Time after which members without a leader have certainly started an election, as a multiple of the election timeout. */
+/** Number of election timeouts to wait for leaderless members to start an election. */
 const GIVEN_UP_TIMEOUTS = 2.25;
 /** Maximum time to wait for a configuration update, as a multiple of the election timeout. */
 const WOKEN_TIMEOUTS = 4;
@@ -16,18 +16,18 @@ const PATIENCE_US = 5_000_000;
 const AWAY_US = 3_000_000;
 
 /**
- * Scenario: a quorum of an old configuration must not elect a leader (rule 4 of decision 0010).
+ * Scenario that checks that an outdated configuration cannot elect a leader (rule 4 of decision 0010).
  *
- * 1. The old member `sleeper` is cut off while new members join.
- * 2. More old members are cut off. Together with `sleeper`, they are a quorum of the old configuration.
- * 3. This quorum tries to elect a leader, and must fail.
- * 4. The leader loses power, and the network works again.
+ * 1. One original member, `sleeper`, is partitioned off while new members join.
+ * 2. More original members join its partition, forming a quorum of the old configuration.
+ * 3. They try to elect a leader, and must fail.
+ * 4. The real leader loses power, and the partition heals.
  */
 export class Outgrowth {
   /** Number of voters after the new members have joined. */
   readonly voters: number;
   private readonly sleeper: Machine;
-  /** Original members that are partitioned away in step 2 of the scenario, after the member `sleeper`. */
+  /** Original members to partition from the leader in step 2 of the scenario. */
   private readonly side: readonly Machine[];
   private readonly cuts: (readonly Direction[])[] = [];
   private readonly growsUntil: number;
@@ -50,10 +50,7 @@ export class Outgrowth {
     this.growsUntil = world.now + PATIENCE_US;
   }
 
-  /**
-   * Starts the scenario by isolating one member. Returns undefined unless all voters are running and there are enough idle machines for the
-   * new members.
-   */
+  /** Starts the scenario by isolating one member. Returns undefined unless all voters are running and enough spare machines exist. */
   static begin(
     world: World,
     cluster: ConsensusCluster,
@@ -80,7 +77,10 @@ export class Outgrowth {
     return this.world.now > this.growsUntil;
   }
 
-  /** Cuts off some old members, so that they try to elect a leader. */
+  /**
+   * Finishes the scenario (steps 2 to 4): isolates a quorum of the old configuration, lets that quorum hold an election, and crashes the
+   * leader.
+   */
   async end(client: MemberClient): Promise<void> {
     const { cluster, leader, sleeper, side, world } = this;
     const { electionTimeoutUs } = cluster.shape.times;

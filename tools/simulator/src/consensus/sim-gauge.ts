@@ -3,7 +3,7 @@ import type { StorageGauge } from '../../../../apps/consensus/src/health/quota';
 /** Free space on the simulated file system of one machine. */
 export class SimGauge implements StorageGauge {
   private free = Infinity;
-  /** Virtual time at which the free space fell below the reserve; absent while there is room. */
+  /** Virtual time at which the disk ran low on space; undefined while it has enough. */
   fullSince: number | undefined;
 
   usage(): { readonly fileBytes: number; readonly inUseBytes: number } {

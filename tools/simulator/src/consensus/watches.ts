@@ -23,10 +23,10 @@ export interface Shown {
   readonly events: readonly WatchedEvent[];
 }
 
-/** Test client that watches all keys on one cluster member after another. */
+/** Test client that watches all keys. It moves its watch from member to member. */
 interface Observer {
   readonly name: string;
-  /** Watch events received for the register keys, in delivery order. */
+  /** Events that a watch received for the register workload's keys, in delivery order. */
   readonly seen: Shown[];
   /** Revision from which the next watch must start. */
   next: bigint;
@@ -198,7 +198,7 @@ export class Watches implements Workload<MemberClient> {
     });
   }
 
-  /** Compares the serializable reads with the history, in the order of their revisions. */
+  /** Checks that each serializable read matches the history at that read's revision. */
   private strangeLooks(): Anomaly[] {
     const { history } = this;
     const state = new Map<string, string>();

@@ -12,10 +12,7 @@ const KEYS = ['reg/a', 'reg/b', 'reg/c'];
 /** Number of operations after which the workload switches to new keys. A long history on one key would be slow to check. */
 const OPERATIONS_PER_GENERATION = 120;
 
-/**
- * Workload that reads, writes and deletes some keys of the coordination store. The workload also contains compare-and-set operations. The
- * answers of the store must be linearizable.
- */
+/** Workload of reads, writes, deletes and compare-and-set operations on the coordination store. The history must be linearizable. */
 export class CoordinationRegisters implements Workload<CoordinationClient> {
   readonly name = 'coordination registers';
   readonly clients = 3;

@@ -13,7 +13,7 @@ const KEYS = ['kv/a', 'kv/b', 'kv/c'];
 const OPERATIONS_PER_GENERATION = 90;
 const TIMEOUT_US = 25_000_000;
 
-/** Value that an operation has read, and the timestamp at which the operation took effect. */
+/** Result of an operation: the value read and the operation's timestamp. */
 interface Answer {
   readonly value: Buffer | undefined;
   readonly ts: bigint;

@@ -2,9 +2,9 @@ import type { Transaction } from '@synod/client';
 import { checkListAppend, History, type ListStep } from '@synod/simulation';
 import { type ClientHost, inBurst, pause, recordFailure, type Workload, type WorkloadContext } from './workload';
 
-/** Number of lists in use. The first is written by blind puts only, one at a time. */
+/** Number of lists in use. The first list is only ever overwritten with plain puts, which never run concurrently. */
 const LIVE_KEYS = 5;
-/** Maximum length of a list. After this number of appends, a new key replaces the old one. */
+/** Maximum length of a list. When a list is full, the workload starts a new list under a new key. */
 const APPENDS_PER_KEY = 40;
 const STEPS_MAX = 4;
 /** Maximum pause between two reads of a slow snapshot. */
@@ -14,8 +14,8 @@ type Append = ListStep & { readonly f: 'append' };
 type DrawnStep = Append | { readonly f: 'read'; readonly key: string };
 
 /**
- * Appends to lists on different shards and reads them, with transactions, slow snapshot reads and single-key operations. All of them form
- * one history, which must be strictly serializable. The checker follows Elle (Kingsbury & Alvaro, VLDB 2020).
+ * Workload that reads and appends to lists on different shards. It mixes transactions, slow snapshot reads and single-key operations. The
+ * combined history must be strictly serializable. The checker follows Elle (Kingsbury & Alvaro, VLDB 2020).
  */
 export class ListAppend implements Workload {
   readonly name = 'list append';
@@ -79,7 +79,7 @@ export class ListAppend implements Workload {
     ]);
   }
 
-  /** Extends a list by overwriting it. Nobody else writes this list, so its content is known without a read. */
+  /** Appends to a list with a blind put of the whole value. No read is needed, because the list has no other writer. */
   private async put({ client }: ClientHost): Promise<void> {
     if (this.putting) return;
     this.putting = true;

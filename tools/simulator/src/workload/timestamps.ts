@@ -1,7 +1,7 @@
 import type { Verdict } from '@synod/simulation';
 import { endOfFailure, type CoordinationClient, type Workload, type WorkloadContext } from './workload';
 
-/** Requests timestamps from the oracle. A new request must get a higher timestamp than all finished requests. */
+/** Workload that requests timestamps from the oracle. Each timestamp must exceed all those that were returned before its request began. */
 export class Timestamps implements Workload<CoordinationClient> {
   readonly name = 'timestamps';
   readonly clients = 1;

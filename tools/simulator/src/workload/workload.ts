@@ -3,7 +3,7 @@ import type { Coordination } from '@synod/metadata';
 import { type Random, SynodError, type Timers } from '@synod/runtime';
 import type { Pending, Verdict, World } from '@synod/simulation';
 
-/** Resources of a simulated client that uses only the consensus service. */
+/** Dependencies of a simulated client of the consensus service. */
 export interface CoordinationClient {
   readonly coordination: Pick<Coordination, 'range' | 'transaction'>;
   readonly timestamps: { next(): Promise<bigint> };
@@ -24,7 +24,7 @@ export interface Tally {
   failed: number;
 }
 
-/** Operations that clients repeat during a run, and checks of the results. The checks use only data that clients saw. */
+/** Workload: the operations that clients repeat during a run, and the checks on their results. The checks use only client-visible data. */
 export interface Workload<H = ClientHost> {
   readonly name: string;
   /** Number of client processes that run the workload at the same time. */
@@ -39,16 +39,13 @@ export interface Workload<H = ClientHost> {
   check(): readonly { readonly name: string; readonly verdict: Verdict }[];
 }
 
-/**
- * Converts the error of an operation into the outcome for the checkers: `fail` if the operation certainly had no effect, `info` if it may
- * have had an effect.
- */
+/** Classifies an operation's error for the checkers: `fail` (definitely no effect) or `info` (outcome unknown). */
 export function endOfFailure(error: unknown): 'fail' | 'info' {
   if (!(error instanceof SynodError)) throw error;
   return error.kind === 'outcome-unknown' ? 'info' : 'fail';
 }
 
-/** Names for client processes. After an operation with an unknown outcome, the client continues under a new name. */
+/** Assigns each client a process name for the history. A client gets a new name after an operation with an unknown outcome. */
 export class Processes {
   private readonly lives = new Map<number, number>();
 
@@ -67,8 +64,8 @@ export interface WorkloadContext {
 }
 
 /**
- * Records a failed operation in its history and in the tally.
- * @param wanted changes that the operation tried to make
+ * Records a failed operation in the history and counts it.
+ * @param wanted changes that the operation attempted
  */
 export function recordFailure<O>({ tally }: WorkloadContext, pending: Pending<O>, error: unknown, wanted?: O): void {
   const end = endOfFailure(error);

@@ -18,7 +18,7 @@
 export const HEAD_BYTES = 16;
 export const ELEMENT_BYTES = 16;
 export const PAGE_KIND = { branch: 1, leaf: 2, meta: 4 } as const;
-/** Flag of an element that contains a bucket. */
+/** Flag that marks an element of a bbolt page as a bucket. */
 export const IS_BUCKET = 1;
 /** Size of a bbolt bucket header in bytes, excluding any inline page. */
 export const BUCKET_BYTES = 16;

@@ -18,10 +18,10 @@ export interface DatabaseFile {
   read(offset: number, size: number): Buffer;
 }
 
-/** Offsets at which the second meta page can begin. They depend on the page size of the machine that made the file. */
+/** Possible offsets of bbolt's second meta page, one for each supported page size. */
 const SECOND_META_AT = [512, 1_024, 2_048, 4_096, 8_192, 16_384, 32_768, 65_536];
 const META_READ_BYTES = 128;
-/** Largest depth of a tree. Without this limit, reading a corrupt tree could take forever. */
+/** Maximum B-tree depth. Guards against cycles in a corrupt file. */
 const DEPTH_MAX = 32;
 
 interface Element extends Entry {

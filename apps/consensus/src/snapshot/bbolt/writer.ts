@@ -12,10 +12,7 @@ import {
 
 const PAGE_BYTES = 4_096;
 const META_PAGES = 2;
-/**
- * Size at which a B+tree node counts as full. A record cannot span nodes, so each node ends with unused space; multi-page nodes reduce this
- * waste.
- */
+/** Target size of a B+tree node. Records cannot span nodes, so multi-page nodes waste less space. */
 const NODE_BYTES = 8 * PAGE_BYTES;
 
 export interface Bucket {
@@ -24,7 +21,10 @@ export interface Bucket {
   readonly records: () => AsyncIterable<readonly Entry[]>;
 }
 
-/** Returns the first pages of a database file. `bodyBytes` is the size of all other pages, which `databaseBody` yields. */
+/**
+ * Returns the meta pages that start a bbolt file.
+ * @param bodyBytes total size of the pages from `databaseBody`
+ */
 export function databaseStart(bodyBytes: number): Buffer {
   const pageCount = META_PAGES + bodyBytes / PAGE_BYTES;
   const meta = { pageBytes: PAGE_BYTES, root: pageCount - 1, pageCount };
@@ -95,7 +95,7 @@ class TreeWriter {
     node.size += size;
   }
 
-  /** Writes out the B+tree node that is being filled at `level`, and adds the node to its parent. */
+  /** Writes the current B+tree node at `level` and links it into its parent. */
   private close(level: number): void {
     const key = this.levels[level]?.elements[0]?.key ?? NOTHING;
     this.addTo(level + 1, { key, value: NOTHING, number: this.write(level) });

@@ -26,7 +26,7 @@ const KINDS = new Map<number, AuthCommand['kind']>(
   Object.entries(AUTH_KIND).map(([kind, byte]) => [byte, kind as AuthCommand['kind']]),
 );
 
-/** Returns the kind of auth command that a byte encodes. */
+/** Decodes the type byte of an auth command. */
 export function authKindOf(byte: number): AuthCommand['kind'] | undefined {
   return KINDS.get(byte);
 }

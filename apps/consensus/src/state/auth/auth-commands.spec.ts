@@ -11,8 +11,8 @@ const permission = (key: string, rangeEnd = '', access: Permission['access'] = '
 
 class Bench extends StateBench {
   /**
-   * Applies commands one after the other.
-   * @returns one text for each command: its error, or `done`
+   * Applies commands in order.
+   * @returns each command's error, or `done` if it succeeded
    */
   do(...commands: AuthCommand[]): string[] {
     return commands.map((command) => {

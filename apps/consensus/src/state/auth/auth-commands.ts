@@ -5,7 +5,7 @@ import { KEY_BYTES_MAX } from '../key-space';
 import { spanOf } from '../span';
 import type { AuthMeta, AuthRevision, AuthSpace, Permission, Role, User } from './auth-space';
 
-/** Name of the role that permits everything. Authentication can only be enabled if a user `root` with this role exists. */
+/** Name of the superuser role. Enabling authentication requires a `root` user with this role. */
 export const ROOT = 'root';
 
 /** Commands that change users and roles. Passwords are already hashed. */
@@ -51,8 +51,7 @@ export function checkAuthCommand(command: AuthCommand): void {
 const UNCHANGED: AuthOutcome = { kind: 'done' };
 
 /**
- * Applies a change to users and roles. The caller's permission is already checked. This function tests the same conditions as etcd, in the
- * same order. The errors are therefore the same as in etcd.
+ * Applies an already authorized change to users or roles. Validates it in the same order as etcd, so the errors match.
  * Source: etcd, server/auth/store.go.
  */
 export function applyAuth(space: AuthSpace, transaction: StoreTransaction, command: AuthCommand): AuthOutcome {

@@ -5,7 +5,7 @@ export type AuthRevision = bigint;
 
 export type Access = 'read' | 'write' | 'readwrite';
 
-/** Permission to use the keys from `key` to `rangeEnd`. It belongs to a role. See `spanOf` for the three forms of a range. */
+/** A role's permission on a key range. See `spanOf` for the meaning of `key` and `rangeEnd`. */
 export interface Permission {
   readonly access: Access;
   readonly key: Buffer;
@@ -56,7 +56,7 @@ export class AuthSpace {
     this.prefix = Buffer.concat([groupPrefix, AUTH]);
   }
 
-  /** Returns a copy that keeps the current key prefix. */
+  /** Returns a copy that is pinned to the current key prefix. */
   copy(): AuthSpace {
     return new AuthSpace(this.groupPrefix);
   }

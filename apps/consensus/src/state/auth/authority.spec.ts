@@ -41,8 +41,8 @@ class Bench extends StateBench {
   }
 
   /**
-   * Checks whether `authority` may run a read.
-   * @returns the error, or `done`
+   * Checks the permissions of `authority` for a read.
+   * @returns the error name, or `done` if the read is allowed
    */
   check(authority: Authority, request: OperationRequest): string {
     return this.machine.authorities.refuseOperation(this.store, authority, request) ?? 'done';

@@ -12,11 +12,11 @@ import { Grants, type Use } from './grants';
 export type Authority =
   /** Anonymous caller. While authentication is disabled, every client is anonymous. */
   | { readonly kind: 'nobody' }
-  /** Internal task of a member, such as lease expiry. It has all permissions. */
+  /** The member itself, acting for an internal task such as lease expiry. This caller has all permissions. */
   | { readonly kind: 'member' }
   /**
-   * User with a token or a certificate. If users, roles or permissions have changed since `revision`, the permission check for keys returns
-   * `auth-old-revision`.
+   * User authenticated by a token or certificate at auth revision `revision`. After any change to users, roles or permissions, key access
+   * fails with `auth-old-revision`.
    */
   | { readonly kind: 'user'; readonly name: string; readonly revision: AuthRevision };
 
@@ -134,7 +134,7 @@ export class Authorities {
     return this.meta(reader).enabled && authority.kind === 'nobody' ? 'user-empty' : undefined;
   }
 
-  /** Returns an error if the lease has an attached key for which the caller lacks permission. */
+  /** Returns an error unless the caller has permission for every key attached to the lease. */
   refuseLease(reader: StoreReader, authority: Authority, lease: LeaseId, use: Use): EtcdErrorName | undefined {
     return this.refuseKeys(reader, authority, use, this.keySpaces.attachedKeys(reader, lease));
   }
@@ -178,7 +178,7 @@ export class Authorities {
     return undefined;
   }
 
-  /** Returns the permissions that a user has through all of its roles, or undefined if the user does not exist. */
+  /** Returns the combined permissions of a user's roles, or undefined for an unknown user. */
   private grantsOf(reader: StoreReader, name: string): Grants | undefined {
     const remembered = this.grants.get(name);
     if (remembered !== undefined) return remembered;

@@ -31,7 +31,7 @@ function isEmpty({ start, end }: Span): boolean {
   return end !== undefined && Buffer.compare(start, end) >= 0;
 }
 
-/** Returns the key ranges for which the given permissions allow one kind of access. Sorts the ranges, and merges adjacent and overlapping ones. */
+/** Returns the readable or writable key ranges for a set of permissions, sorted and merged. */
 function granted(permissions: readonly Permission[], use: Use): Span[] {
   const spans = permissions
     .filter(({ access }) => access === use || access === 'readwrite')

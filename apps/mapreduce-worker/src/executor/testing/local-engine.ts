@@ -13,9 +13,9 @@ export interface LocalJob {
   readonly documents: Readonly<Record<string, Uint8Array | string>>;
   readonly splitBytes: number;
   readonly partitions: number;
-  /** Size of the sort buffer. If the buffer is small, map tasks write pairs to disk early, so that tests cover this case. */
+  /** Size of the sort buffer. Tests use a small buffer to make map tasks spill to disk. */
   readonly sortBufferBytes?: number;
-  /** Replaces the interface through which reducers fetch map outputs, so that a test can inject faults. */
+  /** Override for the reducers' shuffle client, so that tests can inject faults. */
   readonly shuffle?: (real: ShuffleClient) => ShuffleClient;
 }
 

@@ -4,7 +4,7 @@ import { forEachWord, WORD_SEPARATORS } from '../separators';
 import type { SimulatedTime } from './simulated-time';
 import { planSplits, type Split } from '../splits';
 
-/** Word counts in the output of one map task. Each partition has one `Map`. */
+/** Output of one map task: a table of word counts for each partition. */
 export type PartitionCounts = readonly ReadonlyMap<string, number>[];
 
 const ALPHABET = ['a', 'b', 'B', 'é', '€', 'x-y', '0', 'ß', '\u0000', 'a', 'b'];

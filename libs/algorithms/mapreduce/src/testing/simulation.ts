@@ -12,7 +12,7 @@ export interface SimulatedJob {
   readonly steps: number;
   /** Hash of all events and effects in their order. Two runs with the same seed give the same hash. */
   readonly digest: number;
-  /** Number of times that the simulation reached each rare state. The keys of the map are the names of the states. */
+  /** Hit count of each rare state, by name. */
   readonly reached: ReadonlyMap<string, number>;
 }
 
@@ -131,10 +131,7 @@ class JobSimulation {
 
   // Behaviour of the master.
 
-  /**
-   * Passes an event to the scheduler, and carries out the instructions that the scheduler returns. Then offers the free slots of the
-   * workers to the scheduler.
-   */
+  /** Passes an event to the scheduler and executes the resulting instructions. Then offers it the free worker slots. */
   private deliver(event: SchedulerEvent): void {
     this.trace(event);
     for (const effect of this.scheduler.step(event)) this.obey(effect);
@@ -181,7 +178,7 @@ class JobSimulation {
     this.toWorker(session, run);
   }
 
-  /** Checks that a reduce task gets all map outputs with data for its partition. */
+  /** Checks that a reduce task receives every non-empty map output for its partition. */
   private checkSources(effect: SchedulerEffect & { kind: 'assign-reduce' }): void {
     invariant(!this.doneReduces.has(effect.partition), 'completed-reduces-stay', () => `${effect.partition}`);
     const splits = new Set(
@@ -295,7 +292,7 @@ class JobSimulation {
     this.report(session, { kind: 'attempt-finished', worker: session, attempt: task.attempt, result });
   }
 
-  /** Decides at random whether an attempt at a task fails. At most three attempts at a task fail, so that the job can succeed. */
+  /** Randomly decides whether to fail a task attempt. Each task fails at most three times, so the job can still succeed. */
   private fails(task: string): boolean {
     const before = this.failures.get(task) ?? 0;
     if (this.time.now > HEAL_US || before === 3 || !this.time.chance(this.faults.failAttempt)) return false;
@@ -335,10 +332,7 @@ class JobSimulation {
     });
   }
 
-  /**
-   * Ends the session of a worker whose process is still alive. The worker continues to run tasks and to serve outputs until it notices the
-   * end of its session.
-   */
+  /** Ends a worker's session without killing its process. The worker keeps running tasks and serving outputs until it notices. */
   private breakSession(worker: Worker, session: WorkerId): void {
     this.reach('zombie');
     this.time.after(this.time.below(5_000), () => this.loseSession(session));

@@ -5,7 +5,7 @@ import { isFenced, fencingBallotOf } from '../fencing';
 import type { Envelope, Message, ReleasedLeases, Value } from '../messages';
 import type { ReplicaRecord } from '../records';
 
-/** Formats a value for a trace, such as `put+delete@4.2` for two commands from ballot 4.2. */
+/** Formats a Paxos value for a trace. For example, `put+delete@4.2` means two commands proposed in ballot 4.2. */
 export function formatValue(value: Value): string {
   const change = changeIn(value);
   if (change !== undefined) return formatConfiguration(change);

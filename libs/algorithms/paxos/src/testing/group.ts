@@ -63,8 +63,8 @@ export class Group {
   }
 
   /**
-   * Starts one more replica. The new replica gets the configuration of an existing replica.
-   * @param from id of the existing replica
+   * Starts a new replica with a copy of another replica's configuration.
+   * @param from id of the replica to copy from
    */
   join(from: ReplicaId): void {
     const self = this.replicas.length + 1;

@@ -9,7 +9,7 @@ import type { LeaseTerms } from '../options';
 interface ConfirmedLease {
   readonly ballot: Ballot;
   readonly round: number;
-  /** Time until which the acceptor must reject other candidates. Measured on the simulation's clock, not the acceptor's. */
+  /** Expiry time of the lease, in true simulation time. Until then, the acceptor must reject other candidates. */
   readonly untilUs: number;
 }
 
@@ -20,8 +20,8 @@ export class LeaseSafety {
   private readonly promises = new Map<string, { readonly ballot: Ballot; readonly by: Set<ReplicaId> }>();
   private readonly confirmed = new Map<ReplicaId, ConfirmedLease[]>();
   /**
-   * Round of the newest lease that each leader has released, keyed by the leader's ballot as a string. Releasing a lease also releases all
-   * older ones.
+   * Latest released lease for each leader ballot. A lease is identified by its read-index round. Releasing a lease also releases all older
+   * ones.
    */
   private readonly released = new Map<string, number>();
 

@@ -31,21 +31,21 @@ export class Safety {
   readonly reached = new Map<string, number>();
   private ackedThrough: Instance = 0;
   private readonly pending = new Map<number, PendingRequest>();
-  /** Values of proposals that a replica has rejected. None of them may ever take effect. */
+  /** Values of rejected proposals. They must never take effect. */
   private readonly rejected: Value[] = [];
-  /** First delivery of each instance. All other replicas must deliver the same. */
+  /** First value that any replica delivered for each instance. All other replicas must deliver the same value. */
   private readonly delivered = new Map<Instance, Delivery>();
   private readonly deliveredThrough = new Map<ReplicaId, Instance>();
   /** Highest instance that each replica has ever delivered. A restart does not reset this number. */
   private readonly everDelivered = new Map<ReplicaId, Instance>();
   private readonly everInstalled = new Map<ReplicaId, Instance>();
-  /** Votes on disk, by instance and formatted ballot. Each entry has the value and the replicas that voted for it. */
+  /** Durable votes, keyed by instance and ballot. Each entry holds the value and its voters. */
   private readonly votes = new Map<Instance, Map<string, { value: Value; by: Set<ReplicaId> }>>();
   private readonly chosen = new Map<Instance, Value>();
   private readonly leaders = new Map<number, ReplicaId>();
-  /** All leaders that have served clients, and the last instance before each began to serve. */
+  /** History of the leaders that have served clients. Each started serving after log instance `above`. */
   private readonly served: { readonly ballot: Ballot; readonly above: Instance }[] = [];
-  /** Highest ballot that each replica has promised in a message to another replica. */
+  /** Highest ballot promised by each replica, according to its outgoing messages. */
   private readonly promisedInMessages = new Map<ReplicaId, Ballot>();
 
   /** All configurations so far, each with the first instance to which it applies. */
@@ -69,7 +69,7 @@ export class Safety {
     this.pending.set(token, { node, value, ackedThrough: this.ackedThrough });
   }
 
-  /** Counts a vote that is now on a replica's disk. Checks that a quorum never chooses two values for one instance. */
+  /** Records a durable vote and checks that at most one value is chosen per instance. */
   durable(node: ReplicaId, record: ReplicaRecord): void {
     if (record.kind !== 'voted') return;
     const { instance, ballot, value } = record;
@@ -106,7 +106,7 @@ export class Safety {
     this.checkDisasterRecovery(node);
   }
 
-  /** Forgets the open requests of clients at a crashed replica. They never get an answer. */
+  /** Discards the client requests pending on a crashed replica, which will never answer them. */
   crashed(node: SimNode): void {
     for (const [token, { node: asked }] of this.pending) if (asked === node.id) this.pending.delete(token);
   }
@@ -141,7 +141,7 @@ export class Safety {
     for (const value of this.rejected) invariant(!values.has(value.join()), 'refused-has-no-effect');
   }
 
-  /** Reports whether these replicas form a quorum at an instance, according to the configuration that applies to the instance. */
+  /** Reports whether the replicas form a quorum in the configuration of the given instance. */
   private isQuorum(instance: Instance, by: ReadonlySet<ReplicaId>): boolean {
     const known =
       this.configurations.filter(({ first }) => first <= instance).at(-1)?.configuration ?? this.configuration;
@@ -272,7 +272,7 @@ export class Safety {
   }
 }
 
-/** Returns the effect of a delivered entry: its commands, or the configuration change. */
+/** Returns the effective content of a delivered log entry: either its commands or a configuration change. */
 function effectOf({ value, commands }: Delivery): Value {
   return changeIn(value) === undefined ? commands : value;
 }

@@ -16,8 +16,8 @@ export interface SimOptions {
   /** Function that creates each replica. A test can pass its own function to plant a bug. */
   readonly makeReplica?: (options: ReplicaOptions) => Replica;
   /**
-   * Time for which acceptors reject other candidates after they grant a lease, in microseconds. By default, half of the runs use leases,
-   * with a random duration.
+   * Leader lease duration enforced by acceptors, in microseconds. By default, half of the runs use a random duration and the rest use no
+   * leases.
    */
   readonly holdUs?: number;
 }
@@ -28,7 +28,7 @@ interface Flying {
   readonly input: Input;
 }
 
-/** Probabilities of faults, drawn at random for each run. Many different mixes find more bugs than one average mix. */
+/** Fault probabilities, randomized per run. Varying the mix finds more bugs than using fixed rates. */
 interface FaultRates {
   readonly loss: number;
   readonly duplication: number;
@@ -70,7 +70,7 @@ export class SimCluster implements NodeWorld {
   private readonly leased: boolean;
   private readonly faults: FaultRates;
   private flying: Flying[] = [];
-  /** Messages that are delayed so long that much newer messages overtake them. */
+  /** Messages held back for late, out-of-order delivery. */
   private readonly late: Flying[] = [];
   private readonly cut = new Set<string>();
   /** Snapshot transfers in progress. The key is the receiver, and the value is the sender. */
@@ -79,7 +79,7 @@ export class SimCluster implements NodeWorld {
   private nextToken = 1;
   private nowUs = 0;
   private readonly clocks: readonly { readonly bootUs: number; readonly rate: number }[];
-  /** Paused replicas. The value is the number of events until the replica continues. */
+  /** Number of simulation events until each paused replica resumes. */
   private readonly paused = new Map<ReplicaId, number>();
 
   constructor({ seed, replicas, makeReplica = (options) => new Replica(options), holdUs }: SimOptions) {
@@ -305,7 +305,7 @@ export class SimCluster implements NodeWorld {
     }
   }
 
-  /** Reports to all nodes that this replica is the leader. Some reports arrive late. */
+  /** Announces this replica's leadership to all other nodes. Announcements may be delayed. */
   private reportLeader({ id, replica }: SimNode): void {
     if (replica?.leads !== true) return;
     const { promised: ballot, chosenThrough } = replica;
@@ -321,8 +321,8 @@ export class SimCluster implements NodeWorld {
   }
 
   /**
-   * Isolates a leader from the other nodes, sometimes in one direction only. The other nodes notice this, but clients still send requests
-   * to the isolated leader.
+   * Partitions a leader from its peers, sometimes in only one direction. The peers detect the failure, but clients keep using the old
+   * leader.
    */
   private isolate(node: SimNode): void {
     const { id } = node;

@@ -7,7 +7,7 @@ import type { ReplicaRecord } from '../records';
 import type { Replica } from '../replica';
 import type { SimRandom } from './random';
 
-/** Incomplete disk write: the records of one step, and the messages that wait until these records are on disk. */
+/** Pending disk write: one step's log records, and the messages to send once the records are durable. */
 interface Unsynced {
   /** Whether this write replaces all earlier records of the log. */
   readonly cuts?: true;
@@ -25,7 +25,7 @@ interface Boundary {
   readonly configuration: Configuration | undefined;
 }
 
-/** Interface of a simulated node to its surroundings: the network, the clock and the checker. */
+/** Environment of a simulated node: network, clock and safety checker. */
 export interface NodeWorld {
   send(from: ReplicaId, envelope: Envelope): void;
   durable(node: ReplicaId, record: ReplicaRecord): void;
@@ -42,7 +42,7 @@ export class SimNode {
   /** Whether this replica was removed from the group. It never starts again. */
   destroyed = false;
   log: ReplicaRecord[] = [];
-  /** States of the store since its last flush, oldest first. After a crash, the store may have any of these states. */
+  /** States of the simulated store since its last flush, oldest first. A crash may roll the store back to any of them. */
   private boundaries: Boundary[] = [{ applied: 0, snapshotThrough: 0, term: NO_BALLOT, configuration: undefined }];
   private unsynced: Unsynced[] = [];
 
@@ -83,7 +83,7 @@ export class SimNode {
     return this.store.applied;
   }
 
-  /** Fencing ballot that the store has saved with the last applied instance. */
+  /** Fencing ballot saved in the store, as of the last applied instance. */
   get term(): Ballot {
     return this.store.term;
   }
@@ -118,7 +118,10 @@ export class SimNode {
     this.world.effects(this, effects);
   }
 
-  /** Completes the `steps` oldest disk writes, and then sends the messages that waited for them. */
+  /**
+   * Completes the oldest pending disk writes, and then sends the messages that waited for them.
+   * @param steps number of writes to complete
+   */
   sync(steps: number): void {
     for (const unsynced of this.unsynced.splice(0, steps)) {
       this.write(unsynced);
@@ -147,7 +150,7 @@ export class SimNode {
     this.step({ kind: 'snapshot-installed', through, term, configuration });
   }
 
-  /** Simulates a power failure. Some pending writes still reach the disk, but the messages that waited for them are lost. */
+  /** Simulates a power failure. Some unsynced writes survive. All messages waiting for a sync are lost. */
   crash(random: SimRandom): void {
     this.replica = undefined;
     for (const unsynced of this.unsynced.slice(0, random.below(this.unsynced.length + 1))) this.write(unsynced);

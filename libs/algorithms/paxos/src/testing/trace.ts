@@ -11,11 +11,11 @@ import { ballot, value } from './values';
 interface Node {
   replica: Replica | undefined;
   applied: Instance;
-  /** Last instance that the store received in a snapshot. */
+  /** Last instance that the latest installed snapshot covers. */
   snapshotThrough: Instance;
   term: Ballot;
   log: ReplicaRecord[];
-  /** Steps whose records are not on disk yet. Always empty unless the script has made the disk slow. */
+  /** Effects waiting for a disk sync. Empty unless the trace script simulates a slow disk. */
   unsynced: Effects[];
   slowDisk: boolean;
   /** Time of the node's monotonic clock in microseconds, used for leases. */
@@ -90,7 +90,7 @@ export class Trace {
   private readonly tokens: string[] = [];
   private output: string[] = [];
 
-  /** Runs a golden-trace script, and returns a copy in which the expected effects are replaced by the actual ones. */
+  /** Runs a golden-trace script. Returns the script with the actual effects in place of the expected ones. */
   static rewrite(script: string): string {
     const trace = new Trace();
     const blocks = script.trimEnd().split(/\n\n+/);
@@ -210,8 +210,8 @@ export class Trace {
   }
 
   /**
-   * Simulates the installation of a snapshot on replica `id`.
-   * @param from name of the replica that provides the snapshot's term and configuration; by default, replica `id` keeps its own
+   * Simulates installing a snapshot on replica `id`.
+   * @param from name of the sender, which supplies the term and configuration; if undefined, both stay unchanged
    */
   private install(id: ReplicaId, node: Node, from: string | undefined): void {
     const sender = from === undefined ? node : this.nodes.get(Number(from.slice(1)));
@@ -317,7 +317,7 @@ function emptyNode(): Node {
   };
 }
 
-/** Parses a list of members such as `(1,2,4?)` as the configuration that follows `current`. A `?` marks a learner. */
+/** Builds the next configuration from a list of member ids, such as `(1,2,4?)`. A `?` marks a learner. */
 function successor(current: Configuration | undefined, text: string): Configuration {
   const members = text
     .replace(/[()]/g, '')

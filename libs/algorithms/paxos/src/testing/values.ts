@@ -1,7 +1,7 @@
 import type { Ballot } from '../ballot';
 import type { Value } from '../messages';
 
-/** Returns a value that contains one command with this text. */
+/** Returns a Paxos value whose only command is the given text. */
 export function value(text: string): Value {
   return [Buffer.from(text)];
 }

@@ -5,7 +5,7 @@ import { verdict } from './verdict';
 
 export interface Exploration {
   readonly states: number;
-  /** Violations that the search has found. Maps the name of each violation to a shortest sequence of steps that reproduces it. */
+  /** Shortest counterexample trace for each violation found, by violation name. */
   readonly violations: ReadonlyMap<string, readonly string[]>;
 }
 

@@ -9,7 +9,7 @@ export interface MemoryVersion<V> {
   readonly value: V;
 }
 
-/** Shard in memory, for tests. Its state changes only by the rules of two-phase commit. `V` is the type of the values. */
+/** In-memory shard for tests, implementing only two-phase commit. `V` is the value type. */
 export class MemoryShard<V> implements ShardView {
   private readonly participations = new Map<string, ParticipantState>();
   private readonly decisions = new Map<string, Decision>();
@@ -95,7 +95,7 @@ export class MemoryShard<V> implements ShardView {
     return copy;
   }
 
-  /** Returns a string that is the same for equal states. Timestamps appear in the form `@17`. */
+  /** Returns a fingerprint of the shard's state. Equal states give equal strings. Timestamps appear in the form `@17`. */
   fingerprint(): string {
     const part = (map: ReadonlyMap<string, unknown>): string =>
       JSON.stringify(

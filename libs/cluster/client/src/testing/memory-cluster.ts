@@ -30,7 +30,7 @@ const INFLIGHT_MAX = 1_000;
 export const ORACLE_NODES = ['consensus-1:2379', 'consensus-2:2389', 'consensus-3:2399'] as const;
 export const STORAGE_NODES = ['storage-shard-1', 'storage-shard-2', 'storage-shard-3'] as const;
 
-/** Returns the address of a storage node of a `MemoryCluster`. */
+/** Returns a storage node's address in a `MemoryCluster`. */
 export function storageAddress(node: string): string {
   return `${node}:2500`;
 }

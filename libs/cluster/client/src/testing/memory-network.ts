@@ -118,8 +118,8 @@ class Link {
   }
 
   /**
-   * Closes the connection, and notifies the other end.
-   * @param direction `up` if the client closes the connection, `down` if the server closes it
+   * Closes the connection and notifies the other end.
+   * @param direction `up` if closed by the client, `down` if by the server
    */
   close(direction: 'up' | 'down'): void {
     if (!this.open) return;

@@ -60,7 +60,7 @@ export class ShardDouble {
     }
   }
 
-  /** Runs puts, without sessions or locks. Tests of anything more use real shards. */
+  /** Executes a batch of puts. This test double supports no other mutations, no sessions and no locks. */
   private put({ mutations }: Asked<'mutate'>): StorageResponse {
     const firstTs = this.nextTs() + 1n;
     const results = mutations.map((mutation) => {

@@ -5,7 +5,7 @@ interface Alarm {
   readonly run: () => void;
 }
 
-/** Clock and timers for tests. The time advances only when the test says so. Timers for the same time run in the order in which they were set. */
+/** Manually advanced clock and timers for tests. Timers with equal deadlines fire in creation order. */
 export class ManualTime implements Clock, Timers {
   private nowUs = 0;
   private alarms: Alarm[] = [];

@@ -9,14 +9,14 @@ import type {
   WatchHandler,
 } from '../port';
 
-/** Simulated network outcome of a call to `MemoryCoordination`. Tests use it to drop requests or replies. */
+/** Simulated network behaviour for one call. Tests use it to drop the request or the reply. */
 export type CallFate =
   | 'answered'
   /** The call has no effect, and the caller receives `unavailable`. */
   | 'lost-request'
   /**
-   * The call takes effect, but the answer is lost. The methods `range` and `keepLeaseAlive` then fail with `unavailable`. The other methods
-   * fail with `outcome-unknown`.
+   * The call takes effect, but its reply is lost. The caller sees `outcome-unknown`, except that `range` and `keepLeaseAlive` report
+   * `unavailable`.
    */
   | 'lost-reply';
 

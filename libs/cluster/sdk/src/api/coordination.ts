@@ -16,7 +16,7 @@ export interface CoordinationKey {
 /** Change of a key, as reported by `Coordination.watch`. */
 export interface CoordinationChange {
   readonly type: 'put' | 'delete';
-  /** Changed key. After a deletion, the value is empty. */
+  /** The key and its new value. After a deletion, the value is empty. */
   readonly entry: CoordinationKey;
   readonly revision: bigint;
 }
@@ -24,7 +24,7 @@ export interface CoordinationChange {
 /** Lease that this process keeps alive. When the lease ends, the keys attached to it are deleted. */
 export interface Lease extends AsyncDisposable {
   readonly id: bigint;
-  /** Signal that is aborted when the lease has ended, or may have ended because the cluster was not reachable. */
+  /** Abort signal that fires when the lease ends. It also fires if the cluster is unreachable long enough for the lease to expire. */
   readonly signal: AbortSignal;
   /** Ends the lease and deletes its keys. */
   revoke(): Promise<void>;
@@ -32,7 +32,7 @@ export interface Lease extends AsyncDisposable {
 
 /** Options for a lease. Also used for locks and elections, which are backed by a lease. */
 export interface LeaseOptions extends CallOptions {
-  /** Time after which the lease ends if this process dies, in milliseconds; 10,000 by default, at least 2,000. */
+  /** Time to live of the lease, in milliseconds; 10,000 by default, at least 2,000. If this process dies, the lease expires after this time. */
   readonly ttlMs?: number;
 }
 
@@ -49,10 +49,7 @@ export interface Leadership extends AsyncDisposable {
 /** Options of `Coordination.put`. */
 export interface PutOptions extends CallOptions {
   readonly lease?: Lease;
-  /**
-   * Condition for the write: the key must still have this `modRevision`. 0n means that the key must not exist. Without this option, the
-   * write has no condition.
-   */
+  /** Expected `modRevision` of the key; 0n means that the key must not exist. If absent, the write is unconditional. */
   readonly ifRevision?: bigint;
 }
 
@@ -100,6 +97,6 @@ export interface Coordination {
   watch(prefix: Bytes, options?: WatchOptions): Promise<AsyncIterable<CoordinationChange>>;
   /** Creates a lease and renews it until it is revoked. */
   lease(options?: LeaseOptions): Promise<Lease>;
-  /** Waits until this process wins an election, or the time limit is over. Without `timeoutMs`, waits for ever. */
+  /** Campaigns in an election and waits to become the leader. Waits indefinitely unless `timeoutMs` is set. */
   elect(election: string, value?: Bytes, options?: LeaseOptions): Promise<Leadership>;
 }

@@ -41,7 +41,7 @@ export interface Job {
   cancel(options?: CallOptions): Promise<boolean>;
 }
 
-/** Job and its state when it was queried. */
+/** Job and its state at the time of the query. */
 export interface ListedJob extends Job {
   /** Name of the program. */
   readonly program: string;
@@ -66,6 +66,6 @@ export interface Jobs {
    * @param program `wordcount`, `index`, or the path of a TypeScript file whose default export has `map` and `reduce`
    */
   run(program: string, options: JobOptions): Promise<Job>;
-  /** Returns all running jobs and the most recent finished ones, oldest first, whoever started them. */
+  /** Lists the running and recently finished jobs of all clients, oldest first. */
   list(options?: CallOptions): Promise<readonly ListedJob[]>;
 }

@@ -12,11 +12,11 @@ export interface KeyValue {
 
 /** Range of keys, in byte order. */
 export interface KeyRange {
-  /** Prefix that all keys of the range have. Cannot be combined with `start` or `end`. */
+  /** Key prefix to match. Cannot be combined with `start` or `end`. */
   readonly prefix?: Bytes;
   /** First key of the range. */
   readonly start?: Bytes;
-  /** Key at which the range ends. This key is not part of the range. */
+  /** Exclusive end of the key range. */
   readonly end?: Bytes;
 }
 
@@ -68,9 +68,9 @@ export interface KeyValues {
    */
   insert(key: Bytes, value: Bytes, options?: CallOptions): Promise<boolean>;
   /**
-   * Replaces a value only if it equals `expected`.
-   * @param expected undefined if the key must not exist
-   * @param value undefined to delete the key
+   * Replaces a key's value only if it equals `expected`.
+   * @param expected required current value, or undefined if the key must not exist
+   * @param value new value, or undefined to delete the key
    * @returns whether the value was replaced
    */
   compareAndSet(
@@ -90,6 +90,6 @@ export interface KeyValues {
    * @throws {SynodError} `failed-precondition` if the value would exceed 1 MiB
    */
   append(key: Bytes, value: Bytes, options?: CallOptions): Promise<number>;
-  /** Yields all keys of a range in byte order, with their values. All values are from the moment at which the loop began. */
+  /** Yields the key-value pairs in a range, in byte order. Reads from a snapshot taken at the start of the iteration. */
   entries(range?: KeyRange, options?: CallOptions): AsyncIterable<KeyValue>;
 }

@@ -7,6 +7,6 @@ export interface CallOptions {
    * Signal that ends the call early. The call then rejects with the reason of the signal. A write may still take effect.
    */
   readonly signal?: AbortSignal;
-  /** Time limit in milliseconds. After this time, the call fails with a `SynodError` of kind `unavailable` or `outcome-unknown`. */
+  /** Timeout in milliseconds. On timeout, the call fails with a `SynodError` of kind `unavailable` or `outcome-unknown`. */
   readonly timeoutMs?: number;
 }

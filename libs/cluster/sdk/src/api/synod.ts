@@ -15,8 +15,8 @@ import type {
 /** Options of `connect`. */
 export interface ConnectOptions extends CallOptions {
   /**
-   * Addresses of consensus members, such as `127.0.0.1:2379`. By default, the environment variable SYNOD_ENDPOINTS, or a cluster on this
-   * machine that `synod up` has started.
+   * Addresses of consensus members, such as `127.0.0.1:2379`. The default comes from the environment variable SYNOD_ENDPOINTS. Without that
+   * variable, the client uses the local cluster of `synod up`.
    */
   readonly endpoints?: readonly string[];
   /** User name and password. Required if the cluster has authentication enabled. */
@@ -52,7 +52,7 @@ export interface ClusterStatus {
   readonly nodes: readonly NodeStatus[];
   /** Number of shards of the store. */
   readonly shards: number;
-  /** Number of shards that have a leader. Only these shards answer. */
+  /** Number of shards that have a leader and can therefore serve requests. */
   readonly shardsWithLeader: number;
 }
 

@@ -27,7 +27,7 @@ export interface Transaction extends Snapshot {
 
 /** Options of `Synod.transaction`. */
 export interface TransactionOptions extends CallOptions {
-  /** Maximum number of times that the function runs; 100 by default. */
+  /** Maximum number of transaction attempts; 100 by default. */
   readonly attemptsMax?: number;
 }
 

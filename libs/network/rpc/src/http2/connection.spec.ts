@@ -63,7 +63,7 @@ class Session {
   }
   private opened = 0;
 
-  /** Error with which the server has ended the connection; undefined if it is open. */
+  /** Error code that the server sent on closing the connection; undefined while the connection is open. */
   private code: ErrorCode | undefined;
 
   /** Returns everything that the server has sent since the last call. */
@@ -266,7 +266,7 @@ describe('an HTTP/2 connection', () => {
 });
 
 describe('the connection of a client', () => {
-  /** Opens the streams 1 and 3, and receives frames of a server. */
+  /** Opens streams 1 and 3 on a new client connection, then feeds it server frames. Returns the resulting connection and stream states. */
   function clientAfter(...frames: readonly Buffer[]) {
     const peer = { address: 'server', commonName: undefined, encrypted: false };
     const connection = new Http2Connection({ output: () => undefined, peer });

@@ -38,13 +38,13 @@ const OUTPUT_MAX = 128 * 1024;
  */
 const REPLIES_MAX = 10_000;
 /**
- * Limit that protects against HTTP/2 "rapid reset" attacks (CVE-2023-44487). The count rises for each stream that is reset by the client or
- * because of a client error. It falls for each stream that ends normally, and restarts at each outgoing ping.
+ * Limit on stream resets, to stop HTTP/2 "rapid reset" attacks (CVE-2023-44487). A counter tracks the resets sent or caused by the client.
+ * Each completed stream decrements the counter, and each outgoing ping clears it.
  */
 const CANCELLED_MAX = 10_000;
 /**
- * Maximum number of consecutive frames that carry neither a request nor data, such as SETTINGS and WINDOW_UPDATE. The count also resets
- * when this end sends data or a ping. Incoming pings are limited by `REPLIES_MAX` instead.
+ * Maximum number of consecutive control frames accepted from the peer, to stop floods. The count resets on incoming requests or data, and
+ * on outgoing data or pings. `REPLIES_MAX` limits incoming pings separately.
  */
 const IDLE_MAX = 10_000;
 
@@ -54,7 +54,7 @@ export interface ConnectionPorts {
   readonly opened?: (stream: Http2Stream) => void;
   /** Optional limit on a client's concurrent streams. It cannot raise the limit above `STREAMS_MAX`. */
   readonly streamsMax?: number;
-  /** Called when there is new output. Call `takeOutput` soon. */
+  /** Called when the connection has new bytes to send. The owner should then fetch them with `takeOutput`. */
   readonly output: () => void;
   readonly peer: Peer;
 }
@@ -98,11 +98,11 @@ export class Http2Connection implements StreamConnection {
   /** Incomplete header block that is waiting for a CONTINUATION frame. */
   private block:
     { readonly stream: number; readonly flags: number; readonly parts: Buffer[]; bytes: number } | undefined;
-  /** Highest stream id that the client has opened. The next field holds the highest id that the server has accepted. */
+  /** Highest stream id that the client has opened, whether or not the server accepted the stream. */
   private openedStream = -1;
   private lastStream = 0;
   private streamWindow = INITIAL_WINDOW;
-  /** Received bytes for which flow-control credit has not yet been returned to the client. */
+  /** Number of bytes received since the connection's last WINDOW_UPDATE frame. */
   private uncredited = 0;
   private readonly blocked = new Set<Http2Stream>();
   private socketIsFull = false;
@@ -145,7 +145,7 @@ export class Http2Connection implements StreamConnection {
   }
 
   /**
-   * Opens a stream to the server. The caller must start to receive before it returns to the event loop.
+   * Opens a stream to the server. The caller must attach its receiver in the same event-loop turn.
    * @param headers header block of the request
    */
   open(headers: Buffer): Http2Stream {
@@ -181,14 +181,14 @@ export class Http2Connection implements StreamConnection {
     }
   }
 
-  /** Returns the bytes to send. Call `sent` when the socket has taken them. */
+  /** Drains the output buffer. Call `sent` after writing the returned bytes to the socket. */
   takeOutput(): Output {
     return this.writer.take();
   }
 
   /**
-   * Reports the state of the socket after a write.
-   * @param isFull whether the socket still holds many unsent bytes
+   * Updates the backpressure state after a socket write.
+   * @param isFull whether the socket's send buffer is full
    */
   sent(isFull: boolean): void {
     this.socketIsFull = isFull;
@@ -197,7 +197,7 @@ export class Http2Connection implements StreamConnection {
     this.unblock();
   }
 
-  /** Sends a PING frame (RFC 9113 §6.7). Calls `answered` when anything next arrives from the peer. */
+  /** Sends a PING frame (RFC 9113 §6.7). Any incoming data counts as the reply and triggers `answered`. */
   ping(answered: () => void): void {
     this.pong = answered;
     this.cancelled = 0;
@@ -205,7 +205,7 @@ export class Http2Connection implements StreamConnection {
     this.writer.frame(Frame.ping, Flag.none, 0, new Uint8Array(8));
   }
 
-  /** Treats activity from the peer as the reply to a pending ping, because the real reply can be late on a slow connection. */
+  /** Counts any peer activity as a ping reply, because the real reply may be delayed on a slow connection. */
   heard(): void {
     this.pong?.();
     this.pong = undefined;
@@ -452,7 +452,7 @@ export class Http2Connection implements StreamConnection {
     if (flags & Flag.endStream) stream.remoteEnded();
   }
 
-  /** Handles a header block that does not open a stream (§8.1). */
+  /** Handles response headers or trailers on an existing stream (RFC 9113 §8.1). */
   private responseOrTrailers(headers: Headers, flags: number, id: number): void {
     this.active(id);
     const stream = this.streams.get(id);

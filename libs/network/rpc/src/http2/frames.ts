@@ -68,14 +68,14 @@ export class FrameWriter {
   /** Buffer for outgoing frames. It has length zero while the connection is idle. */
   private buffer = Buffer.alloc(0);
   private at = 0;
-  /** Buffers that are already full and wait to be sent. */
+  /** Full buffers waiting to be sent. */
   private full: Buffer[] = [];
   private fullBytes = 0;
   private left: (() => void)[] = [];
 
   /**
-   * Creates a writer with an empty output buffer.
-   * @param begun called whenever a frame is written to the empty buffer
+   * Creates a frame writer.
+   * @param begun called each time the output buffer becomes non-empty
    */
   constructor(private readonly begun: () => void) {}
 
@@ -115,7 +115,7 @@ export class FrameWriter {
     this.frame(type, Flag.none, stream, Uint8Array.of(value >> 24, value >> 16, value >> 8, value));
   }
 
-  /** Calls the `left` callback once all data written so far has been sent, or when the connection closes. */
+  /** Registers a callback that runs when the buffered data has been sent or the connection closes. */
   onLeft(left: () => void): void {
     this.left.push(left);
   }

@@ -38,7 +38,7 @@ export class Headers {
     return areTrailers(this.fields);
   }
 
-  /** Returns the first value of a field. The name must be in lower case. */
+  /** Returns the first value of a header field. `name` must be in lower case. */
   get(name: string): string | undefined {
     for (const field of this.fields) if (field[0] === name) return field[1];
     return undefined;

@@ -5,10 +5,7 @@ import { HUFFMAN_BITS } from './hpack-tables';
  * negative entry `~b` is a leaf for the byte `b`, and 0 marks an invalid code.
  */
 const TREE = buildTree();
-/**
- * Limits for the cache of decoded strings: number of entries, and bytes per entry. Caching helps because clients repeat a few header
- * values.
- */
+/** Limits for the cache of decoded header strings: entry count and bytes per entry. Clients tend to repeat the same few values. */
 const KNOWN_MAX = 1_024;
 const KNOWN_BYTES_MAX = 64;
 const known = new Map<string, string>();
@@ -46,7 +43,7 @@ export function huffmanDecoded(bytes: Buffer, start: number, end: number): strin
   if (scratch.length < 2 * (end - start)) scratch = Buffer.alloc(2 * (end - start)); // The shortest code has 5 bits.
   let length = 0;
   let node = 0;
-  /** Number of bits read since the last complete Huffman code. The next variable tracks whether they were all ones, as padding must be. */
+  /** Number of bits read since the last complete Huffman code. At the end of the input, these bits are padding and must all be ones. */
   let rest = 0;
   let ones = true;
   for (let at = start; at < end; at++) {

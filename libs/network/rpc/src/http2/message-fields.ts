@@ -31,12 +31,15 @@ export function isRequest(fields: readonly Field[]): boolean {
   );
 }
 
-/** Reports whether the fields are those of a well-formed response (RFC 9113 §8.3.2). HTTP/2 has no status 101 (§8.6). */
+/** Reports whether response headers are well-formed (RFC 9113 §8.3.2). Rejects status 101, which HTTP/2 forbids (§8.6). */
 export function isResponse([first, ...others]: readonly Field[]): boolean {
   return first?.[0] === ':status' && /^\d{3}$/.test(first[1]) && first[1] !== '101' && areTrailers(others);
 }
 
-/** Reports whether the fields may follow the data of a request or response, or its pseudo-header fields. */
+/**
+ * Reports whether all fields are valid regular HTTP/2 fields, as trailers must be. Pseudo-header fields and connection-specific fields fail
+ * this check.
+ */
 export function areTrailers(fields: readonly Field[]): boolean {
   return fields.every(
     ([name, value]) =>

@@ -8,8 +8,8 @@ import type { Http2Stream, Peer } from './stream';
 /** Grace period for the peer to read the remaining data of a closing connection, before the socket is destroyed. */
 const FAREWELL_MS = 10_000;
 /**
- * Maximum number of bytes buffered for a peer that is not reading; above it, the socket is destroyed. Backpressure pauses streams long
- * before this limit.
+ * Hard limit on output buffered for a stalled peer, in bytes. Exceeding it destroys the socket. Backpressure pauses streams well below this
+ * limit.
  */
 const UNREAD_BYTES_MAX = 128 * 1024 * 1024;
 

@@ -22,7 +22,7 @@ export interface StreamConnection {
   readonly writer: FrameWriter;
   /** Remaining flow-control window for sending on the connection, in bytes. */
   sendWindow: number;
-  /** Adjusts the connection's count of received bytes that are buffered for slow stream handlers. */
+  /** Adds to the connection's count of bytes received but not yet consumed by stream handlers. */
   hold(bytes: number): void;
   /** Total number of bytes that the streams have queued but not yet written to the connection's output. */
   unsentBytes: number;
@@ -32,7 +32,7 @@ export interface StreamConnection {
   readonly outputIsFull: boolean;
   /** Registers a blocked stream, to be resumed when the connection's flow-control window or output buffer has room again. */
   wait(stream: Http2Stream): void;
-  /** Returns flow-control credit to the peer for bytes received on a stream. */
+  /** Replenishes a stream's flow-control window, so that the peer can send more data. */
   credit(stream: number, bytes: number): void;
   /** Sends a RST_STREAM frame with the given error code. */
   reset(stream: number, code: ErrorCode): void;
@@ -68,9 +68,9 @@ export class Http2Stream {
   private remoteIsDone = false;
   private localIsDone = false;
   private isClosed = false;
-  /** Whether this is a client's stream whose response headers have not arrived yet. */
+  /** Whether the stream is still waiting for response headers. Client side only. */
   awaitsResponse = false;
-  /** Error with which the stream was broken off, if there was one. */
+  /** HTTP/2 error code if the stream was aborted. */
   errorCode: ErrorCode | undefined;
   /** Remaining flow-control window for receiving on this stream, in bytes. */
   private receiveWindow = STREAM_WINDOW;
@@ -135,7 +135,10 @@ export class Http2Stream {
     if (!this.isOver) this.headerFrames(block, Flag.none);
   }
 
-  /** Sends data. Calls the callback `left` once the data has been sent, or has been dropped because the stream ended. */
+  /**
+   * Sends data on the stream.
+   * @param left called once the data is sent or discarded
+   */
   write(bytes: Buffer, left?: () => void): void {
     if (this.isOver) return left?.();
     this.pieces.push({ bytes, at: 0, left });

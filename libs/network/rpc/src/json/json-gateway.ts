@@ -27,7 +27,10 @@ export class JsonGateway {
     this.methods.set(url, () => (found ??= [route, jsonMethod(method, route, options)]));
   }
 
-  /** Serves a request. @returns false if no method has the URL of the request */
+  /**
+   * Serves a request.
+   * @returns false if its URL matches no gRPC method
+   */
   serve(exchange: HttpExchange): boolean {
     const [url = ''] = exchange.url.split('?', 1);
     const find = this.methods.get(url);

@@ -40,7 +40,7 @@ export interface JsonMethod {
   readonly response: JsonCodec;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
-  /** Whether the call stays open after the HTTP request body ends. If false, the end of the body closes the client's side of the stream. */
+  /** Whether the request stream stays open after the HTTP request body ends. If false, the call is half-closed at that point. */
   readonly outlivesRequest: boolean;
   /** Maximum size of an encoded request. */
   readonly messageBytesMax: number;
@@ -82,7 +82,7 @@ export class JsonIncomingCall implements IncomingCall {
     return this.exchange.peer.commonName;
   }
 
-  /** Returns a metadata value. The client sends it in a header with the prefix `Grpc-Metadata-`, except for `Authorization`. */
+  /** Reads a gRPC metadata value from the HTTP header `Grpc-Metadata-<key>`. The `Authorization` header needs no prefix. */
   metadata(key: string): string | undefined {
     return (
       this.exchange.header(`grpc-metadata-${key}`) ?? (key === 'authorization' ? this.exchange.header(key) : undefined)

@@ -13,7 +13,10 @@ export class JsonSplitter {
     return this.bytes;
   }
 
-  /** Processes a chunk of the stream. @param take receives each complete object or list */
+  /**
+   * Parses the next chunk of a JSON stream.
+   * @param take called with each complete top-level object or array
+   */
   push(chunk: Buffer, take: (json: string) => void): void {
     let start = 0;
     for (let at = 0; at < chunk.length; at++) {

@@ -31,7 +31,7 @@ function range({ channels, address }: TestServer, options = {}) {
   return channels.callUnary(address, Range, { key }, { deadlineMs: DEADLINE_MS, ...options });
 }
 
-/** Contract tests of the gRPC engines. The spec of each engine calls them. */
+/** Declares the contract tests that every gRPC engine must pass. */
 export function describeEngine(engine: GrpcEngine): void {
   const withServer = (...[limits, prepare, scenario]: Parameters<typeof withTestServer>): Promise<void> =>
     withTestServer(limits, prepare, scenario, engine);

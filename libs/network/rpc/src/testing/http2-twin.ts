@@ -5,29 +5,29 @@ import { Frame, FRAME_HEADER_BYTES, headerBlock, PREFACE } from '../http2/frames
 import type { Http2Stream } from '../http2/stream';
 import { frameBytes, type RandomFrame, USUAL_STREAMS } from './random-frames';
 
-/** Everything that a receiver, client or server, understands from the frames of the other end. */
+/** Result of feeding frames to an HTTP/2 client or server: the messages that it decoded, and whether it rejected anything. */
 export interface Understood {
   /** Whether the receiver has ended the connection because of an error. */
   readonly error: boolean;
-  /** Whether the receiver has rejected anything: the connection or a stream. */
+  /** Whether the receiver rejected the connection or any stream. */
   readonly rejects: boolean;
-  /** Requests or responses by the number of their stream, without the streams that were reset. */
+  /** Requests or responses, by stream id. Excludes streams that were reset. */
   readonly messages: Record<number, Message>;
 }
 
 /** Request or response. */
 interface Message {
-  /** Fields of the headers and trailers, one on each line. */
+  /** Header and trailer fields, one per line. */
   headers: string;
   data: string;
   ended: boolean;
 }
 
-/** Payload of the last frame, a ping. The answer shows that the receiver has read all frames before it. */
+/** Payload of the final ping frame. The reply to this ping proves that the receiver has read all earlier frames. */
 const LAST_PING = Buffer.from('the end.');
 const LAST_FRAME: RandomFrame = { type: Frame.ping, flags: 0, stream: 0, payload: LAST_PING };
 
-/** Collects what the receiver answers: resets and the end of the connection. */
+/** Parses the output of the HTTP/2 implementation under test, and records stream resets and connection errors. */
 class Output {
   readonly resets = new Set<number>();
   error = false;
@@ -64,7 +64,7 @@ function headersText(fields: readonly (readonly [string, string])[]): string {
   return fields.map(([name, value]) => `${name}: ${value}\n`).join('');
 }
 
-/** Formats headers of node:http2, which lists names and values in turns. */
+/** Formats headers from node:http2. The input is a flat list of alternating names and values. */
 function rawHeadersText(raw: readonly string[]): string {
   return headersText(raw.flatMap((name, at) => (at % 2 === 0 ? [[name, raw[at + 1] ?? ''] as const] : [])));
 }
@@ -72,7 +72,7 @@ function rawHeadersText(raw: readonly string[]): string {
 const OWN_PORTS = { output: () => undefined, peer: { address: 'twin', commonName: undefined, encrypted: false } };
 const REQUEST = { ':method': 'POST', ':scheme': 'http', ':authority': 'twin', ':path': '/a.B/C' };
 
-/** Sends frames to a server of our own HTTP/2 layer. */
+/** Feeds frames to Synod's own HTTP/2 server implementation. */
 export function ownServer(frames: readonly RandomFrame[]): Understood {
   const messages = new Map<number, Message>();
   const connection = new Http2Connection({ ...OWN_PORTS, opened: (stream) => recordOwn(stream, messages) });
@@ -80,7 +80,7 @@ export function ownServer(frames: readonly RandomFrame[]): Understood {
   return feedOwn(connection, frames, messages);
 }
 
-/** Sends frames to a client of our own HTTP/2 layer, after the client has opened `USUAL_STREAMS`. */
+/** Feeds frames to Synod's own HTTP/2 client after opening the standard test streams. Returns the client's interpretation of the frames. */
 export function ownClient(frames: readonly RandomFrame[]): Understood {
   const messages = new Map<number, Message>();
   const connection = new Http2Connection(OWN_PORTS);
@@ -123,7 +123,7 @@ export function nodeServer(frames: readonly RandomFrame[]): Promise<Understood> 
   });
 }
 
-/** Sends frames to a client of node:http2, after the client has opened `USUAL_STREAMS`. */
+/** Creates a node:http2 client, opens the streams in `USUAL_STREAMS`, and feeds the frames to the client. */
 export function nodeClient(frames: readonly RandomFrame[]): Promise<Understood> {
   return feedNode(frames, (wire, messages) => {
     const session = connect('http://twin', { createConnection: () => wire, settings: { enablePush: false } });
@@ -145,7 +145,10 @@ function recordNode(stream: NodeStream, first: readonly string[], messages: Map<
   stream.on('close', () => messages.delete(id));
 }
 
-/** Sends frames to node:http2 over a connection in memory. `attach` must start a client or a server on this connection. */
+/**
+ * Feeds frames to node:http2 over an in-memory connection.
+ * @param attach starts a client or a server on the connection
+ */
 async function feedNode(
   frames: readonly RandomFrame[],
   attach: (wire: Duplex, messages: Map<number, Message>) => void,

@@ -56,7 +56,7 @@ function string(value: string, isCoded: boolean): Buffer {
 
 /** HPACK representation of a header field (RFC 7541 §6). */
 interface Form {
-  /** First byte of an HPACK literal field. It selects incremental indexing, no indexing, or "never indexed". */
+  /** First byte of an HPACK literal field, which selects the indexing mode (incremental, none or never). */
   readonly literal: number;
   readonly usesTable: boolean;
   readonly isCoded: boolean;
@@ -78,7 +78,7 @@ function encoded([name, value]: Field, { literal, usesTable, isCoded }: Form): B
   return Buffer.concat([start, known === 0 ? string(name, isCoded) : Buffer.alloc(0), string(value, isCoded)]);
 }
 
-/** Generates a value in one of `cases` cases, and null in the others. */
+/** Generates a value with probability 1/`cases`, and null otherwise. */
 function sometimes<T>(value: fc.Arbitrary<T>, cases: number): fc.Arbitrary<T | null> {
   return fc.oneof({ weight: cases - 1, arbitrary: fc.constant(null) }, value);
 }
@@ -100,7 +100,7 @@ const otherValue = fc.oneof(
   fc.stringMatching(/^([!-~]([ -~]{0,20}[!-~])?)?$/),
   fc.constantFrom('0', 'trailers', '\xe4'),
 );
-/** Fields of a request. Sometimes there is one too many, one too few, or one in the wrong place. */
+/** Random header fields of a request. Sometimes a field is extra, missing or misplaced. */
 const requestFields = fc
   .tuple(
     sometimes(fc.array(fc.tuple(fc.nat(8), fc.tuple(otherName, otherValue)), { maxLength: 2 }), 2),
@@ -116,7 +116,7 @@ const status = fc.oneof(
   fc.constantFrom('100', '101', '103', '404', '502', '099', '20', '2000', 'abc', ''),
 );
 const otherField = sometimes(fc.tuple(fc.nat(3), fc.tuple(otherName, otherValue)), 5);
-/** Sometimes adds a random field at a random place. */
+/** Wraps a header-list generator to occasionally insert an extra field at a random position. */
 const withOtherField = (fields: fc.Arbitrary<Field[]>): fc.Arbitrary<Field[]> =>
   fc
     .tuple(fields, otherField)
@@ -128,7 +128,7 @@ const responseFields = withOtherField(
   ]),
 );
 const trailerFields = withOtherField(fc.constant<Field[]>([['grpc-status', '0']]));
-/** Last byte of some blocks: a size update in the wrong place, an entry of the dynamic table, or an entry that does not exist. */
+/** Optional trailing byte for a fuzzed HPACK header block: a misplaced table size update, a dynamic table index or an invalid index. */
 const lastByte = sometimes(fc.constantFrom(0x20, 0x3f, 0xbe, 0xbf, 0x80), 10);
 const headerBlock = (fields: fc.Arbitrary<Field[]>): fc.Arbitrary<Buffer> =>
   fc
@@ -140,7 +140,7 @@ const headerBlock = (fields: fc.Arbitrary<Field[]>): fc.Arbitrary<Buffer> =>
       ]),
     );
 
-/** Streams that most frames belong to. */
+/** Stream ids that most generated frames use. */
 export const USUAL_STREAMS = [1, 3, 5, 7];
 const stream = fc.oneof(
   { weight: 6, arbitrary: fc.constantFrom(...USUAL_STREAMS) },
@@ -157,7 +157,7 @@ function padded(frame: RandomFrame, bytes: number | null): RandomFrame {
 }
 
 const endFlag = fc.constantFrom(Flag.none, Flag.endStream);
-/** A header block in one frame, or cut into two. */
+/** Generates a header block as one HEADERS frame, or as a HEADERS frame and a CONTINUATION frame. */
 const headers = (blocks: fc.Arbitrary<Buffer>, end: fc.Arbitrary<Flag> = endFlag): fc.Arbitrary<RandomFrame[]> =>
   fc.tuple(stream, blocks, end, padding, sometimes(fc.nat(30), 4)).map(([id, block, ends, pad, cut]) => {
     const first = { type: Frame.headers, stream: id, payload: block.subarray(0, cut ?? block.length) };
@@ -198,7 +198,7 @@ const controls = fc.oneof(
 
 const comparable = (steps: RandomFrame[][]): RandomFrame[] => steps.flat().filter((frame) => !differs(frame));
 
-/** Random frames of a client: requests, data, and frames that control the connection. Most of them are valid. */
+/** Generator of random, mostly valid HTTP/2 client frames: requests, data and control frames. */
 export const clientFrames: fc.Arbitrary<RandomFrame[]> = fc
   .array(
     fc.oneof(
@@ -210,7 +210,7 @@ export const clientFrames: fc.Arbitrary<RandomFrame[]> = fc
   )
   .map(comparable);
 
-/** Headers, data and trailers in the right order on one stream. */
+/** Generator of complete responses: headers, data and trailers, in this order on one stream. */
 const wholeResponse = fc
   .tuple(
     fc.constantFrom(...USUAL_STREAMS),
@@ -223,7 +223,7 @@ const wholeResponse = fc
     return [...first, ...middle, ...last].map((frame) => ({ ...frame, stream: id }));
   });
 
-/** Random frames of a server: whole responses, parts of responses, and frames that control the connection. */
+/** Generator of random HTTP/2 server frames: complete responses, partial responses and control frames. */
 export const serverFrames: fc.Arbitrary<RandomFrame[]> = fc
   .array(
     fc.oneof(

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-/** Returns the growth in the process's memory use during `work`, excluding collectable garbage. */
+/** Returns the process's memory growth during `work`, excluding garbage. */
 export function retainedBytes(work: () => void): number {
   const before = usedBytes();
   work();

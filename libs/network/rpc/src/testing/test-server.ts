@@ -5,10 +5,7 @@ import { GrpcServer } from '../grpc-server';
 import type { RpcLimits } from '../limits';
 import type { GrpcEngine } from '../server-engine';
 
-/**
- * A gRPC server for tests. A test connects to the server through `channels`. The server adds its log messages to `logged`, and its
- * invariant violations to `faults`.
- */
+/** Test gRPC server with client channels. Collects log messages in `logged` and invariant violations in `faults`. */
 export interface TestServer {
   readonly server: GrpcServer;
   readonly channels: GrpcChannels;

@@ -35,7 +35,7 @@ interface TestHost {
 export class OneGroup {
   readonly world: World;
   readonly nodes: readonly SimNode<TestHost>[];
-  /** Configuration that each machine received when it joined the group. It survives restarts, like the file in which a real node stores it. */
+  /** Group configuration that each machine received on joining. It survives restarts, because a real node stores it on disk. */
   readonly joined = new Map<string, GroupConfiguration>();
   readonly removed = new Set<string>();
   readonly startErrors = new Map<string, string>();
@@ -148,7 +148,7 @@ export class OneGroup {
     return result?.kind === 'changed';
   }
 
-  /** Adds a machine to the group as a member, and starts the member with the new configuration. */
+  /** Adds a machine to the group and starts its replica with the new configuration. */
   async add(name: string, learner: boolean): Promise<boolean> {
     const added = await this.change(({ members, highestId }) => [
       ...members,

@@ -138,7 +138,7 @@ export class WordCluster {
     return new Set(hosts.map((host) => host?.machines[index]?.dump(host.store))).size === 1;
   }
 
-  /** Tries to start a replica of the first group on a new machine with an empty log. Returns the error message, or `none`. */
+  /** Tries to start a replica of group 0 on a blank machine. Returns the startup error message, or `none`. */
   async startError(
     self: { nodeId: string; incarnation: string },
     prepare?: (ports: NodePorts) => void,
@@ -177,10 +177,7 @@ export class WordCluster {
     return promise;
   }
 
-  /**
-   * Writes a word through the current leader and retries until the word is applied. A retry may append the same word twice, so the caller
-   * must accept duplicates.
-   */
+  /** Appends a word through the current leader, retrying until it is applied. Retries may append duplicates. */
   async write(index: number, word: string): Promise<number> {
     for (;;) {
       let outcome: Awaited<ReturnType<Group<number>['propose']>> | undefined;

@@ -2,10 +2,10 @@ import { compareBytes, type Entry, type KeyRange } from '@synod/runtime';
 import type { BaseSnapshot, StoreBase } from '../lmdb-base';
 import type { Memtable } from '../memtable';
 
-/** In-memory test double for the store to which memtables are flushed. The test decides when a write completes or fails. */
+/** In-memory fake of the backing store for memtable flushes. The test completes or fails each write manually. */
 export class SlowBase implements StoreBase {
   readonly entries = new Map<string, Buffer>();
-  /** One entry per write so far: the number of memtables that the write contained. */
+  /** Number of memtables in each write so far. */
   readonly writes: number[] = [];
   private held: { readonly finish: () => void; readonly fail: (error: Error) => void }[] = [];
 

@@ -1,8 +1,8 @@
 import type { Disk, DiskFile, OpenOptions } from '@synod/runtime';
 
 /**
- * Decides for each piece of unsynced data whether it survives a power cut.
- * @param piece number of the piece
+ * Reports whether a piece of unsynced data survives a simulated power cut.
+ * @param piece index of the piece
  */
 export type Survival = (piece: number) => boolean;
 
@@ -13,12 +13,12 @@ interface Contents {
   dirty: { readonly start: number; readonly end: number }[];
 }
 
-/** Size of the smallest piece of a write that a power cut can destroy, in bytes. */
+/** Granularity of simulated torn writes, in bytes. */
 const PIECE_BYTES = 16;
 
 /**
- * Test double for a disk, in memory. The test can cut the power after any written byte, and make single calls fail. After a power cut,
- * unsynced writes may be incomplete, and unsynced file names may be lost. Folders exist only as parts of file names.
+ * In-memory disk for tests. A test can fail individual calls, or cut the power after any byte. A power cut may tear unsynced writes and
+ * lose unsynced directory entries. Folders are implicit in file paths.
  */
 export class FaultyDisk implements Disk {
   private live = new Map<string, Contents>();
@@ -27,12 +27,12 @@ export class FaultyDisk implements Disk {
   bytesWritten = 0;
   writes = 0;
   syncs = 0;
-  /** Number of written bytes after which the power fails. The rest of the current write and all later calls have no effect. */
+  /** Number of bytes to write before the simulated power failure. Later bytes and later calls are ignored. */
   powerFailsAtByte = Infinity;
   calls = 0;
-  /** Number of calls to the disk after which the power fails. Writes that were not synced by then may be partly lost. */
+  /** Number of disk calls until the simulated power cut. The power cut may lose parts of unsynced writes. */
   powerFailsAtCall = Infinity;
-  /** Kind of call that fails from now on, with its error code. Undefined if no call fails. */
+  /** Injected fault: the disk operation to fail and the error code to report. Undefined while the disk is healthy. */
   failing: { readonly call: 'write' | 'sync' | 'syncDirectory'; readonly code: string } | undefined;
 
   /**

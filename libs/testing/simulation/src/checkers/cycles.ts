@@ -4,7 +4,10 @@ import type { Anomaly } from './verdict';
 
 const { ww, wr, rw, process, realtime } = EDGE;
 
-/** Kinds of cycles, from worst to mildest. Adya and Elle use the same names. `one` means: exactly one anti-dependency (`rw`). */
+/**
+ * Kinds of dependency cycle, most severe first, with the names used by Adya and Elle. If the `one` flag is set, the cycle has exactly one
+ * anti-dependency (`rw`) edge.
+ */
 const KINDS = [
   { name: 'G0', mask: ww, one: false },
   { name: 'G1c', mask: ww | wr, one: false },
@@ -12,7 +15,7 @@ const KINDS = [
   { name: 'G2', mask: ww | wr | rw, one: false },
 ] as const;
 
-/** Ordering edges that `findCycles` includes in each of its three passes: none, process order, then both process and real-time order. */
+/** Extra edge kinds for each pass of `findCycles`: none, then process order, then both process and real-time order. */
 const TIMES = [
   { suffix: '', mask: 0 },
   { suffix: '-process', mask: process },

@@ -1,6 +1,6 @@
-/** Reasons why one transaction must come before another (Adya, "Weak Consistency", 1999). Each reason is one bit. */
+/** Bit flags for the kinds of dependency edge between transactions (Adya, "Weak Consistency", 1999). */
 export const EDGE = {
-  /** A transaction replaces a value that an earlier transaction wrote. */
+  /** Write-write dependency: a transaction overwrites the value of an earlier transaction. */
   ww: 1,
   /** Write-read dependency: a transaction reads a value that an earlier transaction wrote. */
   wr: 2,
@@ -95,7 +95,11 @@ export class DependencyGraph {
     return found;
   }
 
-  /** Finds a shortest path. `inside` contains the allowed nodes. `mask` contains the allowed kinds of edges. */
+  /**
+   * Finds a shortest path between two nodes.
+   * @param inside nodes that the path may visit
+   * @param mask bit mask of the edge kinds to follow
+   */
   path(from: number, to: number, inside: ReadonlySet<number>, mask: number): Step[] | undefined {
     const cameBy = new Map<number, Step>();
     let frontier = [from];

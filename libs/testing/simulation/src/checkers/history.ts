@@ -3,8 +3,8 @@ export type Outcome<O> =
   /** The operation succeeded. `position` is the revision or commit timestamp in the answer. */
   | { readonly type: 'ok'; readonly at: number; readonly output: O; readonly position?: bigint }
   /**
-   * The operation was rejected and certainly has no effect. `output` describes the rejected change, so that the checker can notice if it
-   * takes effect anyway.
+   * Definite failure: the operation must have no effect. `output` holds the attempted change, so the checker can verify that it never
+   * appears.
    */
   | { readonly type: 'fail'; readonly at: number; readonly output?: O }
   /** Unknown outcome. The operation may take effect at any time after its start, or never. */
@@ -20,7 +20,7 @@ export interface Operation<I, O> {
   readonly outcome: Outcome<O>;
 }
 
-/** Returns the time at which an operation had certainly ended; infinity if its outcome is unknown. */
+/** Returns an operation's end time, or `Infinity` if its outcome is unknown. */
 export function endOf(operation: Operation<unknown, unknown>): number {
   return operation.outcome.type === 'info' ? Infinity : operation.outcome.at;
 }

@@ -13,7 +13,7 @@ export interface Model<I, O> {
   readOnly(input: I, output: O | undefined): boolean;
 }
 
-/** Maximum number of model steps in one search. This number of steps takes about one second. */
+/** Step limit for one linearizability search, about one second of work. */
 export const STEPS_MAX = 2_000_000;
 
 /**
@@ -54,8 +54,8 @@ interface Moment<I, O> {
 }
 
 /**
- * Returns the beginning and the end of each operation, ordered by time. At equal times, a beginning comes before an end, because the two
- * operations are then concurrent.
+ * Returns the start and end events of the operations, sorted by time. On a tie, start events come first, so that the operations count as
+ * concurrent.
  */
 function timeline<I, O>(operations: readonly Operation<I, O>[]): Moment<I, O>[] {
   const moments: Moment<I, O>[] = [];
@@ -74,7 +74,7 @@ class Search<I, O> {
   private configurations: Configuration[];
   /** Operations that have not returned yet. Operations with an unknown outcome never leave this list. */
   private readonly open: (Operation<I, O> | undefined)[] = [];
-  /** Bit mask of the open operations with an unknown outcome. */
+  /** Bit mask of the pending operations whose outcome is unknown. */
   private unknown = 0n;
   private readonly sameAs = new Map<string, number[]>();
   private steps = 0;
@@ -96,7 +96,7 @@ class Search<I, O> {
     this.sameAs.set(input, [...(this.sameAs.get(input) ?? []), slot]);
   }
 
-  /** Handles the end of an operation. Returns false if no order of the operations explains their results, or if the search takes too many steps. */
+  /** Processes an operation's response. Returns false if the history is no longer linearizable or the search exceeds its step limit. */
   return(operation: Operation<I, O>): boolean {
     const slot = this.open.indexOf(operation);
     const kept = new Frontier(this.unknown);
@@ -133,7 +133,7 @@ class Search<I, O> {
     return { verdict: 'illegal', anomalies: [{ name: 'not-linearizable', detail, operations: [operation, ...open] }] };
   }
 
-  /** Returns all ways to continue an execution with one more operation. */
+  /** Returns every valid extension of a partial linearization by one operation. */
   private followers({ state, taken }: Configuration): Configuration[] {
     const ways: Configuration[] = [];
     for (const [slot, operation] of this.open.entries()) {
@@ -153,8 +153,8 @@ class Search<I, O> {
   }
 
   /**
-   * Reports whether the search can skip an operation with an unknown outcome. If several of these operations have the same input, the
-   * search tries only the first one, because the others would give the same result.
+   * Reports whether the search can skip an operation as redundant. Operations with equal inputs and unknown outcomes are interchangeable,
+   * so only the first is tried.
    */
   private isInterchangeable(slot: number, taken: bigint): boolean {
     if ((this.unknown & bitOf(slot)) === 0n) return false;
@@ -164,8 +164,8 @@ class Search<I, O> {
 }
 
 /**
- * Candidate executions in the linearizability search. An execution is pruned if another one reaches the same state using only a subset of
- * its unknown-outcome operations.
+ * Frontier of the linearizability search: the partial linearizations still to explore. Of two otherwise equal candidates, A subsumes B if A
+ * needs only a subset of B's indeterminate operations.
  */
 class Frontier {
   private readonly cheapest = new Map<
@@ -175,7 +175,7 @@ class Frontier {
 
   constructor(private readonly unknown: bigint) {}
 
-  /** Adds an execution, unless the search can skip it. */
+  /** Adds a partial linearization to the search, unless an existing one subsumes it. */
   add({ state, taken }: Configuration): boolean {
     const known = taken & ~this.unknown;
     const price = taken & this.unknown;

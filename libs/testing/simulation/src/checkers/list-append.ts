@@ -6,9 +6,9 @@ import { addTimeEdges } from './time-edges';
 import { verdictOf, type Verdict } from './verdict';
 
 /**
- * Checks whether transactions that append to lists and read lists are strictly serializable (Kingsbury & Alvaro, "Elle:
- * Inferring Isolation Anomalies from Experimental Observations", VLDB 2020). The lists that were read show which
- * transactions must come before others. A cycle in this order proves that no serial order exists.
+ * Checks a history of list appends and list reads for strict serializability (Kingsbury & Alvaro, "Elle: Inferring Isolation Anomalies from
+ * Experimental Observations", VLDB 2020). The read results reveal dependencies between the transactions. A dependency cycle proves that no
+ * serial order exists.
  */
 export function checkListAppend(operations: readonly ListOperation[]): Verdict {
   const appends = appendsOf(operations);

@@ -6,10 +6,13 @@ export type ListStep =
   /** Read of a list. `list` includes the transaction's own appends. */
   | { readonly f: 'read'; readonly key: string; readonly list: readonly number[] };
 
-/** Transaction over lists. Its output contains the steps. If the transaction failed or its outcome is unknown, the checker uses only the appends. */
+/**
+ * List-append transaction, with its reads and appends in `output`. The checker trusts the reads only if the transaction definitely
+ * committed.
+ */
 export type ListOperation = Operation<unknown, readonly ListStep[]>;
 
-/** Returns the lists that a transaction read, without the transaction's own earlier appends. */
+/** Returns a transaction's read results, with its own appends removed. */
 export function externalReads(
   steps: readonly ListStep[],
 ): { readonly key: string; readonly list: readonly number[] }[] {

@@ -7,7 +7,7 @@ export interface Append {
   readonly key: string;
   readonly value: number;
   readonly operation: ListOperation;
-  /** Last value that the transaction appended to the key before this append; undefined for the first append. */
+  /** Value of the transaction's previous append to the same key, if any. */
   readonly previous: number | undefined;
   /** Whether this is the transaction's last append to this key. */
   readonly last: boolean;
@@ -71,7 +71,7 @@ export function directAnomalies(
   return { anomalies, lists };
 }
 
-/** Checks that the reads of a transaction agree with its earlier steps. */
+/** Checks that each read in a transaction is consistent with that transaction's earlier reads and appends. */
 function internal(operation: ListOperation): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const known = new Map<string, { readonly whole: boolean; readonly list: readonly number[] }>();

@@ -124,7 +124,7 @@ it('checkRegisters returns undecided when its step limit is reached', () => {
   expect(checkRegisters(history)).toEqual({ verdict: 'legal' });
 });
 
-/** Returns a small random history on one key. Half of the answers are made up. */
+/** Returns a small random history on one key. Half of the answers are random, so they may be wrong. */
 function smallHistory(draws: Draws): RegisterOperation[] {
   const count = draws.between(2, 6);
   return Array.from({ length: count }, (_, index): RegisterOperation => {

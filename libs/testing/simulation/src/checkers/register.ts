@@ -7,13 +7,13 @@ export type RegisterInput =
   | { readonly f: 'read'; readonly key: string }
   | { readonly f: 'write'; readonly key: string; readonly value: string }
   | { readonly f: 'delete'; readonly key: string }
-  /**
-   * Compare-and-set. The operation writes `value` if the key has the value `expected`. Without `expected`, the key must not exist. Without
-   * `value`, the operation deletes the key.
-   */
+  /** Compare-and-set operation. An absent `expected` requires a missing key. An absent `value` deletes the key. */
   | { readonly f: 'cas'; readonly key: string; readonly expected?: string; readonly value?: string };
 
-/** Answer of a register. A read returns the `value` of the key, if the key exists. `swapped` is true if a compare-and-set succeeded. */
+/**
+ * Result of a register operation. `value` is the result of a read, absent for a missing key. `swapped` tells whether a compare-and-set
+ * succeeded.
+ */
 export interface RegisterOutput {
   readonly value?: string;
   readonly swapped?: boolean;
@@ -49,8 +49,8 @@ export const registerModel: Model<RegisterInput, RegisterOutput> = {
 };
 
 /**
- * Checks that each key is linearizable on its own. Then all keys together are linearizable, too (locality, Herlihy &
- * Wing §3.3).
+ * Checks each key's history for linearizability. This is sufficient for the whole history, because linearizability is local (Herlihy & Wing
+ * §3.3).
  */
 export function checkRegisters(operations: readonly RegisterOperation[], stepsMax: number = STEPS_MAX): Verdict {
   const keys = new Map<string, RegisterOperation[]>();
@@ -64,8 +64,8 @@ export function checkRegisters(operations: readonly RegisterOperation[], stepsMa
 }
 
 /**
- * Makes the search for a valid order faster. Removes a write with an unknown outcome if no operation can have seen its value. If some
- * operations saw the value, the write gets the earliest end time of these operations.
+ * Prunes writes with an unknown outcome, to speed up the linearizability search. A write is dropped if no operation can have observed it.
+ * An observed write takes the earliest end time of its observers.
  */
 export function pruned(operations: readonly RegisterOperation[]): RegisterOperation[] {
   const writes = new Map<string, number>();

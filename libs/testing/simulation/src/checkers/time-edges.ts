@@ -2,8 +2,8 @@ import { EDGE, type DependencyGraph } from './dependency-graph';
 import { endOf, type Operation } from './history';
 
 /**
- * Adds real-time ordering edges to the graph. A path leads from operation A to operation B if A ended before B began, or if one client
- * called A before B. Extra graph nodes (barriers) keep the number of edges linear.
+ * Adds real-time ordering edges to the graph. Operation A precedes operation B if A ended before B began, or if the same client issued A
+ * first. Helper nodes (barriers) keep the number of edges linear.
  * @param nodes operations, indexed by graph node
  */
 export function addTimeEdges(graph: DependencyGraph, nodes: readonly Operation<unknown, unknown>[]): void {

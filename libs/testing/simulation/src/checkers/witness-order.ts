@@ -10,7 +10,7 @@ export type Sight =
       /** Version number of the value, if the operation returned one. */
       readonly version?: bigint;
     }
-  /** Failed compare-and-set of a key. `otherThan` is the expected value; undefined if the operation expected no value. */
+  /** Failed compare-and-set. `otherThan` is the value that the operation expected; undefined stands for a missing key. */
   | { readonly key: string; readonly otherThan: string | undefined };
 
 /** Write to a key. An absent value deletes the key. No two operations write the same value to the same key. */
@@ -26,7 +26,7 @@ export interface Atomic {
   readonly writes: readonly Put[];
 }
 
-/** Atomic operation. If it succeeded, `position` must be set. If its outcome is unknown, `output` contains the requested writes. */
+/** Atomic operation in a history. Successful operations must have a `position`. Indeterminate ones list their attempted writes in `output`. */
 export type AtomicOperation = Operation<unknown, Atomic>;
 
 /** Operation with its revision or timestamp. */
@@ -44,11 +44,11 @@ interface Cell {
 const EMPTY: Cell = { value: undefined, version: undefined };
 
 /**
- * Checks linearizability in O(n log n). Each answer contains a position, such as a revision or a commit timestamp. The check sorts the
- * operations by position and replays them on a map. The history is linearizable (for transactions, strictly serializable) if all answers
- * match the replay and the order agrees with real time.
+ * Checks linearizability in O(n log n), using the order reported by the server. Each response carries a position, such as a revision or
+ * commit timestamp. The checker replays the operations on a map in position order. The history passes if all responses match the replay and
+ * the order respects real time. For transactions, this proves strict serializability.
  *
- * At each position, at most one operation writes, and it comes first.
+ * Each position has at most one write, which precedes the reads at that position.
  */
 export function checkWitnessOrder(operations: readonly AtomicOperation[]): Verdict {
   const replay = new Replay(operations);
@@ -63,11 +63,11 @@ export function checkWitnessOrder(operations: readonly AtomicOperation[]): Verdi
 class Replay {
   /** All operations that took effect, in the order of their positions. Complete after `run`. */
   readonly order: AtomicOperation[] = [];
-  /** Whether the replay had to guess when an operation with an unknown outcome took effect. */
+  /** Whether the checker had to guess when an indeterminate operation took effect. */
   guessed = false;
   private readonly cells = new Map<string, Cell>();
   private readonly known: Placed[];
-  /** Write operations that may or may not have taken effect, by key. An operation with several keys is stored several times. */
+  /** Index of the writes with an unknown outcome, by key. A write of several keys appears under each of them. */
   private readonly unknown = new Map<string, AtomicOperation[]>();
 
   constructor(operations: readonly AtomicOperation[]) {
@@ -104,8 +104,8 @@ class Replay {
   }
 
   /**
-   * Places writes whose outcome is unknown in the write order. Such a write can be placed only if another operation read its value and
-   * version. The remaining ones are collected in `unknown`.
+   * Places writes with an unknown outcome in the write order, using the versions that reads observed. Writes that cannot be placed are
+   * collected in `unknown`.
    */
   private placeUnknown(operations: readonly AtomicOperation[]): void {
     const versions = new Map<string, bigint>();
@@ -155,7 +155,7 @@ class Replay {
     return anomalies;
   }
 
-  /** Finds a write with an unknown outcome that explains a read. Places this write just before the read. */
+  /** Looks for an in-doubt write that explains a read's result, and orders that write just before the read. */
   private adopt(sight: Sight, observer: AtomicOperation): void {
     const waiting = this.unknown.get(sight.key) ?? [];
     const explains = (operation: AtomicOperation): boolean => {
@@ -184,7 +184,7 @@ class Replay {
   }
 }
 
-/** Finds operations whose order contradicts real time: A comes before B in `order`, but B ended before A began. */
+/** Finds violations of real-time order: A precedes B in `order`, although B ended before A began. */
 function timeTravel(order: readonly AtomicOperation[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   let latest: AtomicOperation | undefined;

@@ -18,8 +18,8 @@ const HOPS_MAX = 40;
 const NAMES = ['a', 'b', 'c'];
 
 /**
- * Runs a small cluster that uses every simulated interface, under a random fault plan, for two virtual seconds. Returns
- * the digest of its trace.
+ * Simulates a small cluster under random faults for two virtual seconds. The cluster uses every simulated interface. Returns the digest of
+ * the run's trace.
  */
 export async function chatter(
   seed: number,

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 
 /**
- * Starts a new process that calls `main(argument)` of a module. Returns the result of this call.
+ * Runs a module's `main(argument)` in a child process and returns the result.
  * @param module name of a file in this folder, without `.ts`
  */
 export function inOtherProcess(module: string, argument: string): string {

@@ -2,8 +2,8 @@ import { SeedFailure } from '../failure';
 import { World } from '../world';
 
 /**
- * Simulates a node that does not handle a rejected promise. Returns the error of the simulation as text. Do not call this function inside
- * Jest, because Jest would catch the rejection.
+ * Simulates a node with an unhandled promise rejection, and returns the resulting error as text. Must run outside Jest, because Jest would
+ * catch the rejection.
  */
 export async function main(): Promise<string> {
   const world = new World({ seed: 1 });

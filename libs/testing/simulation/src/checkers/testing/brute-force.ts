@@ -1,10 +1,9 @@
 import { endOf, type Operation } from '../history';
 
 /**
- * Reports whether a legal order of the operations exists, by trying all orders. A legal order respects real time, and
- * may leave out operations with an unknown outcome. This slow and obvious search is the reference for the faster
- * checkers.
- * @param step returns the state after an operation, or undefined if the operation is impossible in this state
+ * Searches by brute force for a legal order of the operations, and reports whether one exists. A legal order respects real time, and may
+ * omit operations with an unknown outcome. This is the reference implementation for the faster checkers.
+ * @param step returns the state after an operation, or undefined if the operation is impossible
  */
 export function someOrderReplays<O extends Operation<unknown, unknown>, S>(
   operations: readonly O[],

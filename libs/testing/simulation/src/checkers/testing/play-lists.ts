@@ -5,7 +5,7 @@ import type { ListOperation, ListStep } from '../list-history';
 export type ListDefect =
   /** Planted bug: a transaction reads a stale snapshot that misses the last few transactions. */
   | 'stale-snapshot'
-  /** One read of a transaction returns a list without the last element. All other reads of this transaction return complete lists. */
+  /** Planted bug: one read in a transaction misses the last element of its list. The transaction's other reads are correct. */
   | 'fractured-read'
   /** The writes of an acknowledged transaction are lost. */
   | 'dropped-append'
@@ -20,7 +20,7 @@ export interface PlayListOptions {
   readonly seed: number;
   readonly clients: number;
   readonly operations: number;
-  /** Defect to plant once, in the second half of the history; absent for a correct history. */
+  /** Defect to plant once in the second half of the history. Omit it for a correct history. */
   readonly defect?: ListDefect;
 }
 
@@ -109,7 +109,11 @@ function stepsWanted(draws: Draws, index: number, all: boolean): ListStep[] {
   });
 }
 
-/** Executes a transaction, which reads from `seen` and appends to a copy of `now`. In a correct history, `seen` and `now` are the same lists. */
+/**
+ * Executes a list-append transaction.
+ * @param seen snapshot for reads; it differs from `now` only in a faulty history
+ * @param now current state; appends go to a copy of it
+ */
 function execute(wanted: readonly ListStep[], seen: Lists, now: Lists): { steps: ListStep[]; lists: Lists } {
   const lists = new Map(now);
   const own = new Map<string, number[]>();
@@ -123,7 +127,7 @@ function execute(wanted: readonly ListStep[], seen: Lists, now: Lists): { steps:
   return { steps, lists };
 }
 
-/** Returns a copy of the steps. In the copy, one read returns the last two elements of its list in the wrong order. */
+/** Returns a copy of the steps with a planted anomaly: the last two elements of one read result are swapped. */
 function swapped(steps: readonly ListStep[]): ListStep[] | undefined {
   const victim = steps.findIndex((step) => step.f === 'read' && step.list.length >= 2);
   return victim === -1
@@ -134,7 +138,7 @@ function swapped(steps: readonly ListStep[]): ListStep[] | undefined {
       });
 }
 
-/** Returns a copy of a transaction. In the copy, one read returns a list without its last element. */
+/** Returns a copy of a transaction with a fractured read: one read misses the last element of its list. */
 function fractured(steps: readonly ListStep[]): ListStep[] | undefined {
   const lastOf = (step: ListStep): number => (step.f === 'read' ? (step.list.at(-1) ?? -1) : -1);
   const victim = steps.findIndex((step) => {
@@ -149,7 +153,7 @@ function fractured(steps: readonly ListStep[]): ListStep[] | undefined {
   );
 }
 
-/** Reads every list after the last append. Without these reads, a lost append at the end of a list would stay unnoticed. */
+/** Performs a final read of every list, so that even the loss of the last append is detected. */
 function finalReads(lists: Lists, index: number, after: number): ListOperation[] {
   const output = KEYS.map((key): ListStep => ({ f: 'read', key, list: lists.get(key) ?? [] }));
   return [

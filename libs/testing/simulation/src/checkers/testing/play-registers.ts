@@ -3,7 +3,7 @@ import type { Outcome } from '../history';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from '../register';
 
 export type RegisterDefect =
-  /** Stale read: a read that began after a write was acknowledged returns the old value. */
+  /** Stale read: a read misses a previously acknowledged write. */
   | 'stale-read'
   /** Planted bug: an acknowledged write never takes effect. */
   | 'lost-write'
@@ -15,7 +15,7 @@ export interface PlayOptions {
   readonly clients: number;
   readonly operations: number;
   readonly unknownPercent: number;
-  /** Defect that the generated history contains. Without this field, the history is correct. */
+  /** Defect to plant in the generated history. If omitted, the history is correct. */
   readonly defect?: RegisterDefect;
 }
 
@@ -28,7 +28,7 @@ export function playRegisters({ seed, clients, operations, unknownPercent, defec
   const history: RegisterOperation[] = [];
   const held = new Map<string, string>();
   const before = new Map<string, string>();
-  /** Keys whose value is known for certain, because their last write did not overlap any other operation on the same key. */
+  /** Keys with an unambiguous value: their last write had no concurrent operation on the same key. */
   const certain = new Set<string>();
   let revision = 0n;
   let planted = defect === undefined;
@@ -117,7 +117,7 @@ function apart(a: Plan, b: Plan): boolean {
   return end(a) < b.callAt || end(b) < a.callAt;
 }
 
-/** Reports whether the next operation on the key is a read that is certain to detect a lost `write`. */
+/** Reports whether the next operation on the key is a read that must see `write`. */
 function nextIsRead(plans: readonly Plan[], write: Plan): boolean {
   const later = plans.filter((plan) => plan.input.key === write.input.key && plan.effectAt > write.effectAt);
   const [next] = later.sort((a, b) => a.effectAt - b.effectAt);
