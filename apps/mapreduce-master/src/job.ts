@@ -12,7 +12,7 @@ const OUTPUTS_LOST_MAX = 5;
 type Stage =
   | { readonly kind: 'planning' }
   | { readonly kind: 'scheduled'; readonly plan: InputPlan; readonly scheduler: JobScheduler }
-  /** The job ended before its input was planned. */
+  /** The job ended before its input was divided into splits. */
   | { readonly kind: 'unplanned' };
 
 /** A job on this master. The master keeps some ended jobs, so that clients can ask for their results. */

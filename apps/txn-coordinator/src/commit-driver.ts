@@ -10,6 +10,7 @@ import {
   type TxnAttempt,
   type Vote,
 } from '@synod/two-phase-commit';
+import type { Lockstep } from './lockstep';
 import type { CoordinatorOptions } from './options';
 
 /** Interface of the coordinator to the shards. In production, the `ShardRouter` of @synod/client implements it. */
@@ -27,6 +28,7 @@ interface DriverPorts {
   readonly timers: Timers;
   readonly probes: Probes;
   readonly shards: Shards;
+  readonly lockstep: Lockstep;
 }
 
 /**
@@ -114,7 +116,7 @@ export class CommitDriver {
     // The anchor shard is asked last, so it holds no locks while another shard votes.
     const alone = [...work.keys()].every((other) => other === shard || other === attempt.txn.anchor);
     const request: StorageRequest = { attempt, alone, ...effect, ...(work.get(shard) ?? NO_WORK) };
-    this.feed({ kind: 'voted', shard, vote: await this.vote(shard, request) });
+    this.feed({ kind: 'voted', shard, vote: await this.ports.lockstep.join(this.vote(shard, request)) });
   }
 
   private async vote(shard: ShardId, request: StorageRequest): Promise<Vote> {

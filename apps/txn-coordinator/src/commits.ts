@@ -11,6 +11,7 @@ import {
 } from '@synod/two-phase-commit';
 import { checkCommit, checkOutcomeRequest } from './commit-check';
 import { CommitDriver, type Shards } from './commit-driver';
+import type { Lockstep } from './lockstep';
 import type { CoordinatorOptions } from './options';
 
 /** Runs the commits of this coordinator, and answers queries for the outcomes of transactions. */
@@ -23,6 +24,7 @@ export class Commits {
       readonly timers: Timers;
       readonly probes: Probes;
       readonly shards: Shards;
+      readonly lockstep: Lockstep;
       readonly routing: Routing;
     },
     private readonly options: CoordinatorOptions,

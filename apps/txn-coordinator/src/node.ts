@@ -11,6 +11,7 @@ import {
   type Transport,
 } from '@synod/runtime';
 import { Commits } from './commits';
+import { Lockstep } from './lockstep';
 import { COORDINATOR_DEFAULTS, type CoordinatorOptions } from './options';
 import { ThinTransactions } from './thin-transactions';
 
@@ -61,7 +62,10 @@ export class CoordinatorNode {
     this.routing = new Routing(ports);
     this.router = new ShardRouter(ports, this.routing);
     this.timestamps = new TimestampClient(ports, () => oracle);
-    this.commits = new Commits({ ...ports, shards: this.router, routing: this.routing }, this.options);
+    this.commits = new Commits(
+      { ...ports, shards: this.router, routing: this.routing, lockstep: new Lockstep(ports) },
+      this.options,
+    );
     const reader = new SnapshotReader(this.routing, this.router);
     const { routing, router, timestamps, commits } = this;
     this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer: commits });

@@ -41,7 +41,7 @@ export class LockTable {
     return this.intents.get(key);
   }
 
-  /** Returns the locks of all transactions that have read the key or have scanned a range around the key. */
+  /** Returns the locks of all transactions that have read the key or have scanned a range that contains the key. */
   sharedLocks(key: Key): readonly Lock[] {
     let locks = this.readersOf(key);
     for (const { lock, ranges } of this.scanners) {

@@ -1,6 +1,6 @@
 import { Group } from './testing/group';
 
-/** Returns a group whose leader has just delivered a value. */
+/** Creates a group, and runs it until its leader has delivered a value. */
 function afterOneValue(): Group {
   const group = new Group(3, { messaging: 'thrifty' }).elect(1);
   group.propose(1, 'a');

@@ -44,7 +44,7 @@ export interface ShardView {
   newestVersion(key: Key): Timestamp;
   intent(key: Key): Lock | undefined;
   keysWithIntents(): Iterable<Key>;
-  /** Returns the locks of all attempts that have read the key or have scanned a range around the key. */
+  /** Returns the locks of all attempts that have read the key or have scanned a range that contains the key. */
   sharedLocks(key: Key): readonly Lock[];
 }
 

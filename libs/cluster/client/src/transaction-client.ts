@@ -132,7 +132,10 @@ export class TransactionClient {
       }
       const leftUs = deadlineUs - clock.monotonicUs();
       if (attempt >= maxAttempts || leftUs <= 0) throw aborted(ended, attempt);
+      // Paused transactions do not make the client busy. Waves would only slow down the few that hold a contended key.
+      this.running--;
       await backoff.pause(leftUs);
+      this.running++;
     }
   }
 

@@ -8,7 +8,7 @@ import { wireInt64 } from './wire-int64';
 const DEPTH_MAX = 2;
 const CONVERSION = { longs: String, enums: String, defaults: true, oneofs: true };
 
-/** Returns 64-bit integers of all lengths, as strings, numbers and `Long` objects. */
+/** Returns small and large 64-bit integers, as strings, numbers and `Long` objects. */
 function anyInt64(min: bigint): fc.Arbitrary<unknown> {
   const value = fc
     .tuple(fc.bigInt(min, min + 2n ** 64n - 1n), fc.bigInt(0n, 64n))

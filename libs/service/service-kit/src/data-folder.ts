@@ -29,7 +29,7 @@ export interface Version {
 
 /** Node that wants to open a data folder. */
 interface Owner extends Pick<Version, 'service' | 'nodeId' | 'format'> {
-  /** Oldest format that the node can migrate. Default: `format`. */
+  /** Oldest format that the node can migrate from. By default, only the current format is accepted. */
   readonly oldestFormat?: number;
 }
 

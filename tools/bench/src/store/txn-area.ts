@@ -9,7 +9,8 @@ import { startSynod } from './synod-cluster';
 
 const ACCOUNTS = 100_000;
 const CLIENTS = [1, 32, 128];
-const WARM_UP_SECONDS = 10;
+/** Duration of the warm-up. V8 needs this long to optimize eight processes on two cores. */
+const WARM_UP_SECONDS = 30;
 
 /**
  * Benchmarks Synod (three replicas) against unreplicated PostgreSQL. Each transaction reads and updates two accounts. PostgreSQL runs on

@@ -1,0 +1,25 @@
+import { ManualTime } from '@synod/metadata/testing';
+import { Lockstep } from './lockstep';
+
+/** Sends requests with the given latencies in one turn, and returns the times at which their answers are delivered. */
+function deliveryTimes(latenciesUs: readonly number[]): Promise<number[]> {
+  const time = new ManualTime();
+  const lockstep = new Lockstep({ clock: time, timers: time });
+  const startUs = time.monotonicUs();
+  const send = async (latencyUs: number): Promise<number> => {
+    await lockstep.join(new Promise<void>((resolve) => time.after(latencyUs, resolve)));
+    return time.monotonicUs() - startUs;
+  };
+  return time.until(Promise.all(latenciesUs.map(send)));
+}
+
+describe('Lockstep', () => {
+  it.each([
+    ['a lone request is not delayed', [3_000], [3_000]],
+    ['the requests of one turn are answered together', [3_000, 4_000], [4_000, 4_000]],
+    ['a blocked request at most doubles the latency of another', [3_000, 7_000, 900_000], [6_000, 7_000, 900_000]],
+    ['no answer is held for more than 20 ms', [100_000, 900_000], [120_000, 900_000]],
+  ])('%s', async (_, latenciesUs, expected) => {
+    expect(await deliveryTimes(latenciesUs)).toEqual(expected);
+  });
+});
