@@ -30,6 +30,7 @@ import {
 } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardHostOptions } from './host/options';
+import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
 import { LocalFirstRouter } from './local-first-router';
@@ -104,6 +105,7 @@ export class StorageNode {
   private readonly hosts = new Map<ShardId, ShardHost>();
   private readonly local: LocalFirstRouter;
   private readonly flow = new WriteFlow({ congestion: () => this.opened().backlog.congestion() });
+  private readonly readBudget: ReadBudget;
   private replicas: ReplicaHost | undefined;
   private cancels: Cancel[] = [];
   private hosting = false;
@@ -117,6 +119,7 @@ export class StorageNode {
     this.router = new ShardRouter(ports, this.routing);
     this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
+    this.readBudget = new ReadBudget(ports.timers);
     this.local = new LocalFirstRouter(this.hosts, this.router);
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
@@ -271,9 +274,11 @@ export class StorageNode {
     const { ports, shardOptions } = this.options;
     const host = new ShardHost({
       shard,
+      shardCount: placements.length,
       ports,
       timestamps: this.timestamps,
       flow: this.flow,
+      readBudget: this.readBudget,
       router: this.local,
       owns: (key) => this.routing.shardOf(key) === shard,
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,

@@ -29,6 +29,8 @@ interface Session {
   sealed: Footprint | undefined;
   /** Promise of the commit's result. Repeated commit requests receive the same result. */
   commit: Promise<ThinCommit> | undefined;
+  /** Error of an earlier commit request that may have taken effect. */
+  unknown?: SynodError;
 }
 
 const READ_TIMEOUT_US = 10_000_000;
@@ -129,12 +131,20 @@ export class ThinTransactions {
     this.sessions.clear();
   }
 
-  private async commitNow({ id, transaction }: Session, footprint: Footprint): Promise<ThinCommit> {
+  private async commitNow(session: Session, footprint: Footprint): Promise<ThinCommit> {
+    const { id, transaction } = session;
     const [smallest] = footprint.writes;
     if (smallest === undefined) return { commitTs: transaction.readTs, txn: undefined };
     const txn = { id, anchor: this.anchorOf(smallest) };
     const attempt = { txn, attempt: 1, priority: transaction.readTs };
-    const { outcome, conflict, reason } = await this.parts.commits.commit(attempt, footprint);
+    const { outcome, conflict, reason } = await this.parts.commits
+      .commit(attempt, footprint)
+      .catch((error: unknown) => {
+        if (!(error instanceof SynodError)) throw error;
+        if (error.kind === 'outcome-unknown') session.unknown = error;
+        // Invariant `unknown-is-never-reported-as-aborted`: a rejected repeat says nothing about the earlier request.
+        throw session.unknown ?? error;
+      });
     if (outcome.state === 'committed') return { commitTs: outcome.commitTs, txn };
     const advice = conflict ? 'begin again' : 'nothing was written';
     throw new SynodError(conflict ? 'conflict' : 'unavailable', `${formatHandle(txn)} aborted: ${reason}; ${advice}`);

@@ -1,5 +1,6 @@
 import type { Cancel, Timers } from '@synod/runtime';
 import { type Decision, type Lock, outcomeOf, sameTxn, type TxnHandle } from '@synod/two-phase-commit';
+import type { ShardResult } from '../state/shard-state-machine';
 import type { Leadership } from './leadership';
 
 interface Pending {
@@ -21,13 +22,13 @@ export class LazyResolves {
   ) {}
 
   /** Logs the outcome of a transaction at the next `flush`, or after the maximum delay. Returns when the locks are released. */
-  async resolve(txn: TxnHandle, outcome: Decision): Promise<void> {
+  async resolve(txn: TxnHandle, outcome: Decision): Promise<ShardResult> {
     const pending = { txn, outcome };
     this.pending.add(pending);
     this.cancelTimer ??= this.timers.after(this.delayUs, () => this.flush());
     try {
       await new Promise<void>((proceed) => this.delayed.push(proceed));
-      await this.leadership.propose({ kind: 'resolve', txn, outcome });
+      return await this.leadership.propose({ kind: 'resolve', txn, outcome });
     } finally {
       this.pending.delete(pending);
     }

@@ -146,3 +146,39 @@ describe('a scanned range', () => {
     expect(await bench.ask(putOf('0/m3'))).toMatchObject({ results: [{ outcome: 'written' }] });
   });
 });
+
+it('a prepare waits for a congested disk', async () => {
+  bench.congestion = new Promise((flushed) => bench.time.after(10_000, flushed));
+  const vote = bench.send(prepareOf(0, { txn: 't', writes }));
+  await bench.time.advance(5_000);
+  expect(bench.group(0).instance).toBe(0);
+  expect(await bench.time.until(vote)).toMatchObject({ kind: 'prepared' });
+});
+
+describe('a faulty client', () => {
+  const INVALID = { kind: 'invalid-argument' };
+  const txn = handleOf('t', 1);
+
+  it.each([
+    [aborted(), committed(1n)],
+    [committed(1n), aborted()],
+  ])('cannot reverse the outcome $state, in the same log entry or later', async (first, second) => {
+    await prepare({ txn: 't', writes });
+    void bench.send(resolveOf(0, txn, first));
+    for (let copy = 0; copy < 2; copy++)
+      await expect(bench.ask(resolveOf(0, txn, second))).rejects.toMatchObject(INVALID);
+    expect(await prepare({ txn: 't', writes })).toEqual({ kind: 'record', record: first });
+  });
+
+  it('cannot commit far ahead of the oracle', async () => {
+    await prepare({ txn: 't', writes });
+    await expect(bench.ask(resolveOf(0, txn, committed(2n ** 63n - 1n)))).rejects.toMatchObject(INVALID);
+    bench.clock = 1n << 40n;
+    await bench.ask(resolveOf(0, txn, committed(bench.now())));
+    expect(await bench.ask(putOf('0/a'))).toMatchObject({ results: [{ outcome: 'written' }] });
+  });
+
+  it('cannot lock keys for an anchor that does not exist', async () => {
+    await expect(prepare({ txn: 't', anchor: 2, writes })).rejects.toMatchObject(INVALID);
+  });
+});

@@ -22,6 +22,7 @@ import type { ShardHostOptions } from './options';
 import { isUnchanged } from './range-validation';
 import type { Recovery } from './recovery';
 import { oracleBehind, type Sequencer } from './sequencer';
+import type { WriteFlow } from './write-flow';
 
 type Prepare = StorageRequest & { kind: 'prepare' | 'commit-one-phase' };
 
@@ -31,6 +32,7 @@ export class ShardPrepares {
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
     private readonly sequencer: Sequencer,
+    private readonly flow: WriteFlow,
     private readonly waits: LockWaits,
     private readonly resolves: LazyResolves,
     private readonly recovery: Recovery,
@@ -101,7 +103,10 @@ export class ShardPrepares {
 
   /** Logs the locks of an attempt. Needs neither a timestamp nor a latch, because the commit timestamp is requested after the vote. */
   private async lock(work: Work<Value>): Promise<PrepareOutcome> {
-    return outcomeIn(await this.leadership.propose({ kind: 'prepare', work }));
+    const result = await new Promise<ShardResult>((resolve, reject) => {
+      this.flow.schedule(bytesOf(work), () => this.leadership.propose({ kind: 'prepare', work }).then(resolve, reject));
+    });
+    return outcomeIn(result);
   }
 
   private async commit(work: Work<Value>, afterTs: Timestamp): Promise<PrepareOutcome> {

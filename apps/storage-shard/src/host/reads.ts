@@ -8,6 +8,7 @@ import type { Leadership } from './leadership';
 import type { LockWaits } from './lock-waits';
 import { NEVER_WRITTEN, newestValues } from './newest-values';
 import type { ShardHostOptions } from './options';
+import type { ReadBudget } from './read-budget';
 import type { Sequencer } from './sequencer';
 
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
@@ -22,6 +23,7 @@ export class ShardReads {
     private readonly leadership: Leadership,
     private readonly sequencer: Sequencer,
     private readonly waits: LockWaits,
+    private readonly budget: ReadBudget,
     private readonly options: ShardHostOptions,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {}
@@ -34,6 +36,7 @@ export class ShardReads {
     if (wait) await this.waitForIntents(names, horizon);
     const values = newestValues(
       this.state.rows,
+      this.budget,
       keys,
       (_, index) => this.intentAtOrBelow(names[index] as Key, horizon) !== undefined,
     );
@@ -42,7 +45,7 @@ export class ShardReads {
 
   /**
    * Reads several keys at one timestamp.
-   * @throws {SynodError} `not-leader`; `unavailable` if a conflicting transaction stayed undecided for too long
+   * @throws {SynodError} `not-leader`; `overloaded`; `unavailable` if a conflicting transaction stayed undecided for too long
    */
   async read({ keys, readTs }: Request<'read'>): Promise<StorageResponse> {
     const names = keys.map(keyText);
@@ -51,7 +54,14 @@ export class ShardReads {
     let bytes = 0;
     const values: Version[] = [];
     for (const key of keys) {
-      const found = (await this.state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
+      this.budget.check();
+      // Wait only for old versions. Otherwise concurrent reads would each spend a part of the budget, and none would finish.
+      let found = this.state.rows.newest(key) ?? NEVER_WRITTEN;
+      if (found.version > readTs) {
+        found = (await this.state.rows.readAt(key, readTs)) ?? NEVER_WRITTEN;
+        this.budget.check();
+      }
+      this.budget.spend(found.value);
       bytes += found.value?.length ?? 0;
       if (bytes > TRANSACTION_BYTES_MAX)
         throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
@@ -68,6 +78,8 @@ export class ShardReads {
     const stop = end.length === 0 ? undefined : end;
     for (let from = start; ;) {
       const page = await this.page(from, stop, limit, readTs);
+      this.budget.check();
+      for (const { value } of page.entries) this.budget.spend(value);
       const more = page.resume !== undefined;
       if (page.resume === undefined || page.entries.length > 0) return { kind: 'scan', rows: page.entries, more };
       from = page.resume;

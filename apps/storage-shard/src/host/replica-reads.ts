@@ -6,6 +6,7 @@ import type { ShardStateMachine } from '../state/shard-state-machine';
 import type { Leadership } from './leadership';
 import { newestValues } from './newest-values';
 import type { ShardRouter } from './ports';
+import type { ReadBudget } from './read-budget';
 
 /** Log position that covers every write finished before `askedUs`, a time on this replica's clock. */
 interface ReadIndex {
@@ -31,6 +32,7 @@ export class ReplicaReads {
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
     private readonly router: ShardRouter,
+    private readonly budget: ReadBudget,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {}
 
@@ -53,7 +55,7 @@ export class ReplicaReads {
     if (!this.leadership.leads) this.ports.probes.sometimes('follower-answered');
     const { rows, locks } = this.state;
     // An intent may belong to a transaction that committed long ago. The client then asks the leader, which waits for the decision.
-    const values = newestValues(rows, keys, (key) => locks.intent(keyText(key)) !== undefined);
+    const values = newestValues(rows, this.budget, keys, (key) => locks.intent(keyText(key)) !== undefined);
     this.counts.answered += values.length;
     return { kind: 'got-recent', values, ageUs };
   }

@@ -13,8 +13,9 @@ import {
   TRANSACTION_KEYS_MAX,
 } from '@synod/messages';
 import type { Group, NodeId } from '@synod/groups';
+import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Log, type Probes, SynodError, type Timers } from '@synod/runtime';
-import type { Decision, ShardId, TxnHandle } from '@synod/two-phase-commit';
+import { type Decision, type ShardId, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
 import { printableKey, keyText } from '../state/key-text';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
 import { InDoubt } from './in-doubt';
@@ -25,17 +26,23 @@ import { ShardMutations } from './mutations';
 import { DEFAULT_SHARD_OPTIONS, type ShardHostOptions } from './options';
 import type { ShardRouter, TimestampSource } from './ports';
 import { ShardPrepares } from './prepares';
+import type { ReadBudget } from './read-budget';
 import { ShardReads } from './reads';
 import { Recovery } from './recovery';
 import { ReplicaReads } from './replica-reads';
 import { Sequencer } from './sequencer';
 import type { WriteFlow } from './write-flow';
 
+/** Distance above the shard's highest timestamp within which a commit timestamp is accepted without asking the oracle: one second. */
+const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
+
 export interface ShardHostParts {
   readonly shard: ShardId;
+  readonly shardCount: number;
   readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log; readonly probes: Probes };
   readonly timestamps: TimestampSource;
   readonly flow: WriteFlow;
+  readonly readBudget: ReadBudget;
   readonly router: ShardRouter;
   /** Reports whether a key belongs to this shard. */
   readonly owns: (key: Buffer) => boolean;
@@ -72,10 +79,20 @@ export class ShardHost {
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     this.waits = new LockWaits(state.locks, leadership, this.recovery, this.resolves, ports.timers, options.waitersMax);
     const { sequencer, recovery, waits } = this;
-    this.reads = new ShardReads(state, leadership, sequencer, waits, options, ports);
-    this.replicaReads = new ReplicaReads(shard, state, leadership, router, ports);
+    this.reads = new ShardReads(state, leadership, sequencer, waits, parts.readBudget, options, ports);
+    this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.readBudget, ports);
     this.mutations = new ShardMutations(state, sequencer, waits, options, ports);
-    this.prepares = new ShardPrepares(state, leadership, sequencer, waits, this.resolves, recovery, options, ports);
+    this.prepares = new ShardPrepares(
+      state,
+      leadership,
+      sequencer,
+      parts.flow,
+      waits,
+      this.resolves,
+      recovery,
+      options,
+      ports,
+    );
   }
 
   get leads(): boolean {
@@ -139,6 +156,7 @@ export class ShardHost {
         request.ranges.forEach(({ start }, index) => this.checkOwn(start, 'ranges', index));
         request.writes.forEach(({ key }, index) => this.checkOwn(key, 'writes', index));
         if (request.kind === 'commit-one-phase') this.checkAnchor(request.attempt.txn.anchor);
+        else this.checkAnchorExists(request.attempt.txn.anchor);
         return this.admit(bytes, () => this.prepares.prepare(request));
       }
       case 'decide':
@@ -207,10 +225,24 @@ export class ShardHost {
     checkAttemptNumber(outcome.attempt, 'outcome.attempt');
     this.leadership.current();
     if (this.alreadyEnded(txn, outcome)) return { kind: 'resolved' };
+    if (outcome.state === 'committed') {
+      checkTimestamp(outcome.commitTs, 'outcome.commitTs');
+      if (outcome.commitTs > this.stateMachine.highestTs + TRUSTED_TS_LEAD) await this.checkIssued(outcome.commitTs);
+    }
     const resolved = this.resolves.resolve(txn, outcome);
     if (!this.waits.isEmpty) this.resolves.flush();
-    await resolved;
-    return { kind: 'resolved' };
+    if ((await resolved).kind === 'resolved') return { kind: 'resolved' };
+    throw new SynodError(
+      'invalid-argument',
+      `outcome is ${outcome.state}: transaction ${txnName(txn)} has ended differently at shard ${this.parts.shard}`,
+    );
+  }
+
+  /** Rejects a commit timestamp from the future. After such a commit, the shard would refuse all writes until the oracle caught up. */
+  private async checkIssued(commitTs: Timestamp): Promise<void> {
+    const now = await this.parts.timestamps.next(1);
+    if (commitTs > now)
+      throw new SynodError('invalid-argument', `outcome.commitTs is ${commitTs}: the oracle has only reached ${now}`);
   }
 
   /** Reports whether this shard has already recorded the given transaction outcome. If so, no new log entry is needed. */
@@ -250,6 +282,13 @@ export class ShardHost {
       checkKey(key, `keys[${index}]`);
       this.checkOwn(key, 'keys', index);
     });
+  }
+
+  /** Rejects an anchor outside the cluster. No shard could decide the transaction, so its locks would stay forever. */
+  private checkAnchorExists(anchor: ShardId): void {
+    const { shardCount } = this.parts;
+    if (anchor >= shardCount)
+      throw new SynodError('invalid-argument', `txn.anchor is ${anchor}: the cluster has ${shardCount} shards`);
   }
 
   private checkAnchor(anchor: ShardId): void {

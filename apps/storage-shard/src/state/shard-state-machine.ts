@@ -5,6 +5,7 @@ import { crc32, type PointStore, type PointTransaction } from '@synod/runtime';
 import {
   type Change,
   commitOnePhase,
+  contradicts,
   decide,
   type Decision,
   type Lock,
@@ -30,6 +31,8 @@ export type ShardResult =
   /** Result of a `decide` command: the decision that the shard has stored. */
   | { readonly kind: 'record'; readonly record: Decision }
   | { readonly kind: 'resolved' }
+  /** The `resolve` command had no effect, because the shard has already applied the opposite outcome. */
+  | { readonly kind: 'contradicted' }
   | ({ readonly kind: 'mutated' } & BatchResult)
   | { readonly kind: 'session-refused'; readonly refusal: SessionRefusal }
   /** The command had no effect, because the shard has already applied a higher timestamp. */
@@ -117,6 +120,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         return { kind: 'record', record: outcome };
       }
       case 'resolve':
+        if (contradicts(rows.participation(command.txn), command.outcome)) return { kind: 'contradicted' };
         this.change(rows, resolve<Value>(rows, command.txn, command.outcome), []);
         return { kind: 'resolved' };
     }

@@ -3,6 +3,7 @@ import type { StorageRequest, StorageResponse } from '@synod/messages';
 import { noProbes, silentLog, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { ReadBudget } from '../host/read-budget';
 import { ShardHost } from '../host/shard-host';
 import { WriteFlow } from '../host/write-flow';
 import type { ShardHostOptions } from '../host/options';
@@ -35,8 +36,13 @@ export class ShardBench {
   readonly routed: StorageRequest[] = [];
   /** Ids of shards that are unreachable from other shards. Such requests fail with `unavailable`. */
   readonly unreachable = new Set<ShardId>();
+  /** While set, writes wait for this promise as for a slow disk. */
+  congestion: Promise<void> | undefined;
 
-  constructor(shardCount: number, options: Partial<ShardHostOptions> = {}) {
+  constructor(
+    private readonly shardCount: number,
+    options: Partial<ShardHostOptions> = {},
+  ) {
     this.shards = Array.from({ length: shardCount }, (_, shard) => this.shard(shard, options));
     for (const { group } of this.shards) group.appoint('s1');
   }
@@ -92,8 +98,10 @@ export class ShardBench {
     const stores = [new MemoryStore(), new MemoryStore()] as const;
     const host = (nodeId: string, store: MemoryStore): ShardHost => {
       const made = new ShardHost({
-        flow: new WriteFlow({ congestion: () => undefined }),
+        flow: new WriteFlow({ congestion: () => this.congestion }),
+        readBudget: new ReadBudget(this.time),
         shard,
+        shardCount: this.shardCount,
         ports: {
           clock: this.time,
           timers: this.time,

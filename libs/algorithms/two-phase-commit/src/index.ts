@@ -25,6 +25,7 @@ export {
 export { WORKING, type Change, type Lock, type ParticipantState, type ShardView } from './shard-view';
 export {
   commitOnePhase,
+  contradicts,
   decide,
   isFinal,
   validate,

@@ -207,22 +207,23 @@ function assertVoted(state: ParticipantState, { attempt, commitTs }: Decision & 
  */
 export function resolve<V>(view: ShardView, txn: TxnHandle, outcome: Decision): readonly Change<V>[] {
   const state = view.participation(txn);
+  invariant(!contradicts(state, outcome), 'decision-never-changes', () => contradiction(txn, state, outcome));
   switch (state.phase) {
     case 'working':
       return [endedParticipation(txn, outcome)];
     case 'prepared':
       return resolvePrepared(state, outcome);
     case 'committed':
-      invariant(outcomeOf(state.attempt, outcome) !== 'aborted', 'decision-never-changes', () =>
-        contradiction(txn, state, outcome),
-      );
       return [];
-    case 'aborted': {
-      if (outcome.state === 'aborted') return outcome.attempt > state.attempt ? [endedParticipation(txn, outcome)] : [];
-      invariant(outcome.attempt > state.attempt, 'decision-never-changes', () => contradiction(txn, state, outcome));
-      return [endedParticipation(txn, outcome)];
-    }
+    case 'aborted':
+      return outcome.attempt > state.attempt ? [endedParticipation(txn, outcome)] : [];
   }
+}
+
+/** Reports whether an outcome contradicts the outcome that a shard has already applied. */
+export function contradicts(state: ParticipantState, outcome: Decision): boolean {
+  if (state.phase === 'committed') return outcomeOf(state.attempt, outcome) === 'aborted';
+  return state.phase === 'aborted' && outcome.state === 'committed' && outcome.attempt <= state.attempt;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { checkKey, checkValue, TRANSACTION_KEYS_MAX } from '@synod/messages';
+import { checkKey, checkValue, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { Bytes } from './limits';
 import type { Transaction } from './transaction';
@@ -42,7 +42,11 @@ export function oneShot({
     const values = await transaction.getMany(conditions.map(({ key }) => key));
     const succeeded = conditions.every((condition, index) => holds(condition, values[index]));
     const results = await Promise.all((succeeded ? then : otherwise).map((operation) => run(transaction, operation)));
-    return { succeeded, gets: results.flat() };
+    const gets = results.flat();
+    const bytes = gets.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+    if (bytes > TRANSACTION_BYTES_MAX)
+      throw invalid(`the gets return ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX}`);
+    return { succeeded, gets };
   };
 }
 

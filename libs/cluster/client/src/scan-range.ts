@@ -13,7 +13,7 @@ export interface RangeOptions {
   readonly end?: Bytes;
   /** Last key of the previous page. The scan continues after this key. */
   readonly after?: Bytes;
-  /** Maximum number of rows in this page; 1,000 by default, at most 10,000. */
+  /** Maximum number of rows in this page; 1,000 by default, at most 10,000. A page also ends at 8 MiB. */
   readonly limit?: number;
 }
 

@@ -11,6 +11,8 @@ const SHARD_ROWS_MIN = 16;
 const SHARD_ROWS_MAX = 1_000;
 /** Maximum number of shards that are read at the same time. */
 const PARALLEL_MAX = 16;
+/** Size of the keys and values at which a page ends, in bytes. */
+const PAGE_BYTES_MAX = 8 << 20;
 
 /** Progress of a scan in one shard. */
 interface Cursor {
@@ -24,7 +26,7 @@ interface Cursor {
 
 /**
  * Reads a key range at `readTs`. Asks one shard if the range lies within one hash tag, and all shards otherwise.
- * @returns the first `limit` rows; `more` is true if the range has more rows
+ * @returns the first `limit` rows, or fewer if the rows are large; `more` is true if the range has more rows
  */
 export async function scanShards(
   router: ShardRouter,
@@ -60,13 +62,16 @@ export async function scanShards(
   await inParallel(cursors, fetch);
 
   const rows: Row[] = [];
+  let bytes = 0;
   for (;;) {
     // The merge needs the next row of every shard before it can select the smallest key.
     await inParallel(cursors.filter(isDrained), fetch);
     const first = smallest(cursors);
     if (first === undefined) return { rows, more: false };
-    if (rows.length === limit) return { rows, more: true };
-    rows.push(first.rows[first.taken++] as Row);
+    if (rows.length === limit || bytes >= PAGE_BYTES_MAX) return { rows, more: true };
+    const row = first.rows[first.taken++] as Row;
+    rows.push(row);
+    bytes += row.key.length + row.value.length;
   }
 }
 

@@ -46,7 +46,7 @@ export class SnapshotReader {
     return found;
   }
 
-  /** Reads the first `limit` rows of a range. */
+  /** Reads the first `limit` rows of a range, or fewer if the rows are large. */
   async scan(
     range: ScanRange,
     limit: number,

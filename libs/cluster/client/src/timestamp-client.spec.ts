@@ -43,6 +43,15 @@ describe('TimestampClient', () => {
     await expect(cluster.time.until(timestamps.next(), 1_000_000)).resolves.toBeGreaterThan(0n);
   });
 
+  it('rejects the calls before and after it is closed', async () => {
+    const cluster = new MemoryCluster();
+    const { timestamps } = cluster.client();
+    const before = timestamps.next();
+    timestamps.close();
+    await expect(before).rejects.toThrow('closed');
+    await expect(cluster.time.until(timestamps.next())).rejects.toThrow('closed');
+  });
+
   it('reports a timestamp that never arrived as unavailable: nothing happened', async () => {
     const cluster = new MemoryCluster();
     const { timestamps } = cluster.client();

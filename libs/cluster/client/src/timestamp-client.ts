@@ -58,6 +58,7 @@ export class TimestampClient {
 
   close(): void {
     this.cancelFlush?.();
+    this.cancelFlush = undefined;
     this.failover.close();
     for (const waiter of this.waiting.splice(0)) waiter.reject(new SynodError('unavailable', 'the client is closed'));
   }

@@ -2,6 +2,7 @@ import { shardOf } from '@synod/consistent-hashing';
 import { SynodError } from '@synod/runtime';
 import { MemoryCluster } from './testing/memory-cluster';
 import { serveMemoryCoordinator } from './testing/memory-coordinator';
+import { oneShot } from './one-shot';
 import { OutcomeUnknownError } from './outcome-unknown-error';
 import type { SynodClient } from './synod-client';
 
@@ -335,4 +336,19 @@ it('a busy client commits on healthy shards while another shard has no leader', 
   for (let index = 0; index < 20; index++) client.transaction((txn) => txn.get(FAR)).catch(failed);
   await time.until(client.transaction(async (txn) => txn.put('n', (await txn.get('n')) ?? '1')));
   expect(failed).not.toHaveBeenCalled();
+});
+
+it('a one-shot transaction writes nothing if its gets exceed 8 MiB', async () => {
+  const { time, client, asked } = withoutCoordinators();
+  const then = [{ put: 'a', value: Buffer.alloc(1 << 20) }, ...Array.from({ length: 9 }, () => ({ get: 'a' }))];
+  await expect(time.until(client.transaction(oneShot({ then })))).rejects.toThrow('the gets return 9437184 bytes');
+  expect(asked).toEqual([]);
+});
+
+it('a page of a scan ends at 8 MiB', async () => {
+  const { time, client } = withoutCoordinators();
+  for (let key = 1; key <= 9; key++) await time.until(client.kv.put(`${key}`, Buffer.alloc(1 << 20)));
+  const first = await time.until(client.kv.scan({}));
+  const second = await time.until(client.kv.scan({ after: '8' }));
+  expect([first.rows.length, first.more, second.rows.length, second.more]).toEqual([8, true, 1, false]);
 });
