@@ -42,7 +42,7 @@ const LOG_LIMITS: LogLimits = {
   ...DEFAULT_LOG_LIMITS,
   tailInstances: 1_000,
   tailBytes: 2 << 20,
-  behindBytes: 16 << 20,
+  behindBytes: 64 << 20,
 };
 /** Maximum number of requests that this node handles at the same time. */
 const REQUESTS_INFLIGHT_MAX = 8_192;
@@ -228,6 +228,8 @@ export class StorageNode {
       logLimits,
       peerProtocol: peerProtocol(),
       messaging: 'thrifty',
+      // Version 3 changed commands and rows. An older node would install a snapshot and then find no values in it.
+      release: { speaks: 3, understands: 3 },
       walFolder: 'wal',
       failed,
       ...(times === undefined ? {} : { times }),

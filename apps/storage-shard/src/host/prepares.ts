@@ -115,7 +115,9 @@ export class ShardPrepares {
       timestampCount: 1,
       bytes: bytesOf(work),
       stamp: (commitTs) => {
-        if (commitTs <= afterTs) throw oracleBehind(afterTs); // Invariant `commit-ts-after-votes`.
+        // A migrated shard does not know its highest timestamp yet, so also compare with the versions that were read.
+        const seenTs = work.reads.reduce((highest, { version }) => (version > highest ? version : highest), afterTs);
+        if (commitTs <= seenTs) throw oracleBehind(seenTs); // Invariant `commit-ts-after-votes`.
         return { kind: 'commit-one-phase', work, commitTs };
       },
     });

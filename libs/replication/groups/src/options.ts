@@ -10,6 +10,7 @@ import {
 import type { Clock, Disk, Log, Probes, Random, PointStore, Timers, Transport } from '@synod/runtime';
 import type { GroupId, Member } from './api';
 import type { Identity, PeerProtocol } from './peer-link';
+import type { PeerRelease } from './peer-messages';
 
 export interface ReplicaHostPorts {
   readonly clock: Clock;
@@ -109,6 +110,8 @@ export interface ReplicaHostOptions {
   readonly leases?: LeaseOptions;
   /** Default: `eager`. Use `thrifty` if followers serve no watches. */
   readonly messaging?: Messaging;
+  /** Supported versions of the peer protocol. Incompatible nodes refuse to connect. */
+  readonly release?: PeerRelease;
   readonly observer?: ReplicationObserver;
   /** Called once on a fatal log or store error. The process must then exit, because Paxos promises and votes may have been lost. */
   readonly failed: (error: unknown) => void;

@@ -1,12 +1,12 @@
 import { type ConnectionHandler, silentLog, type Transport } from '@synod/runtime';
 import { PeerLinks, type Peer } from './peer-link';
 import { peerProtocol } from './peer-codec';
-import type { PeerMessage } from './peer-messages';
+import type { PeerMessage, PeerRelease } from './peer-messages';
 
 const HELLO = { kind: 'hello', clusterId: 'c', nodeId: 'n2', incarnation: 'd2', speaks: 1, understands: 1 } as const;
 
 /** Returns a test node that accepts connections from other nodes. */
-function servingNode(): {
+function servingNode(release?: PeerRelease): {
   deliver(message: PeerMessage): void;
   readonly links: PeerLinks;
   readonly connected: Peer[];
@@ -26,6 +26,7 @@ function servingNode(): {
       log: { ...silentLog, warn: (text) => seen.log.push(text) },
     },
     { connected: (peer) => seen.connected.push(peer), received: () => undefined, processEnded: () => undefined },
+    release,
   );
   const deliver = (message: PeerMessage): void =>
     accept({ send: () => true, close: () => seen.closed++ }).receive(message);
@@ -59,5 +60,13 @@ it.each([
   expect([node.connected, node.closed]).toEqual([[], 3]);
   expect(node.log).toEqual([expect.stringContaining(reason)]);
   node.deliver(HELLO);
+  expect(node.connected).toHaveLength(1);
+});
+
+it('a service can demand a newer protocol version than the default', () => {
+  const node = servingNode({ speaks: 3, understands: 3 });
+  node.deliver({ ...HELLO, speaks: 2 });
+  expect(node.connected).toEqual([]);
+  node.deliver({ ...HELLO, speaks: 3, understands: 3 });
   expect(node.connected).toHaveLength(1);
 });

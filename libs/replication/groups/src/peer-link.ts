@@ -26,7 +26,7 @@ export interface PeerEvents {
 }
 
 /**
- * Peer protocol versions of this release: `speaks` is the current version, and `understands` is the oldest one supported. Increase `speaks`
+ * Default peer protocol versions: `speaks` is the current version, and `understands` is the oldest one supported. Increase `speaks`
  * whenever the previous release could not read the new messages, log entries or snapshots. Version 2 added the `separate` command to the
  * coordination service's log.
  */
@@ -94,6 +94,7 @@ export class PeerLinks {
       readonly log: Log;
     },
     private readonly events: PeerEvents,
+    private readonly release: PeerRelease = RELEASE,
   ) {
     ports.transport.serve(protocol, (connection) => this.accept(connection));
   }
@@ -287,16 +288,16 @@ export class PeerLinks {
     if (hello.clusterId !== this.self.clusterId || hello.nodeId !== expected || expected === this.self.nodeId) {
       return 'rejecting a peer with another cluster id or node name; check its address and data folder';
     }
-    if (hello.speaks < RELEASE.understands) {
+    if (hello.speaks < this.release.understands) {
       return 'not talking to a member of an older release, which this release does not understand; start that member with this release';
     }
-    if (RELEASE.speaks < hello.understands) {
+    if (this.release.speaks < hello.understands) {
       return 'not talking to a member of a newer release, which does not understand this one; start this member with that release';
     }
     return undefined;
   }
 
   private hello(): PeerMessage {
-    return { kind: 'hello', ...this.self, ...RELEASE };
+    return { kind: 'hello', ...this.self, ...this.release };
   }
 }

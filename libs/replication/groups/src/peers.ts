@@ -4,7 +4,7 @@ import type { GroupId, NodeId } from './api';
 import { FailureDetector } from './failure-detector';
 import type { HostedGroup } from './hosted-group';
 import type { ReplicaHostOptions, ReplicaHostPorts } from './options';
-import { PeerLinks, type Peer } from './peer-link';
+import { PeerLinks, type Peer, type PeerEvents } from './peer-link';
 import type { LedGroup, PeerMessage } from './peer-messages';
 
 /** Parts of a node that `Peers` uses. */
@@ -30,16 +30,17 @@ export class Peers {
   private stopped = false;
 
   constructor(
-    { identity, peerProtocol, ports }: Pick<ReplicaHostOptions, 'identity' | 'peerProtocol' | 'ports'>,
+    { identity, peerProtocol, ports, release }: ReplicaHostOptions,
     electionTimeoutUs: number,
     private readonly node: Node,
   ) {
     this.ports = ports;
-    this.links = new PeerLinks(identity, peerProtocol, ports, {
+    const events: PeerEvents = {
       connected: (peer) => this.connected(peer),
       received: (peer, message) => this.received(peer, message),
       processEnded: (nodeId) => this.peerEnded(nodeId),
-    });
+    };
+    this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
     this.failures = new FailureDetector(identity.nodeId, electionTimeoutUs, ports);
   }
 

@@ -57,7 +57,7 @@ describe('A store with slow writes', () => {
     await base.release();
     expect([...base.entries.keys()]).toEqual(['large']);
     expect(store.get(bytes('large'))).toHaveLength(2 << 20);
-    expect(store.pendingBytes).toBeLessThan(1_000);
+    expect(store.pendingBytes).toBeLessThan(33 << 10); // Only the small write remains, in a block of 32 KiB.
   });
 
   it('a flush writes nothing twice, and waits for the current write', async () => {

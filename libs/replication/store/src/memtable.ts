@@ -64,7 +64,7 @@ export class Memtable {
     this.newestByHash.set(hash, change);
     this.changes.push(change);
     this.bytes += change.bytes - (replaced?.bytes ?? 0);
-    this.memoryBytes += change.bytes;
+    this.memoryBytes += change.bytes - size; // `reserve` has counted the whole block.
     this.version += 1;
   }
 
@@ -103,6 +103,7 @@ export class Memtable {
     if (this.blockUsedBytes + size > this.block.length) {
       this.block = Buffer.allocUnsafeSlow(Math.max(size, BLOCK_BYTES));
       this.blockUsedBytes = 0;
+      this.memoryBytes += this.block.length;
     }
     this.blockUsedBytes += size;
     return this.blockUsedBytes - size;
