@@ -141,7 +141,7 @@ describe('checkStorePages', () => {
     ['the count of nodes', () => pages.leaf[5]! * PAGE_BYTES + 20],
     ['how many pages an overflow takes', () => pages.overflow[0]! * PAGE_BYTES + 20],
     ['the transaction of a page', () => pages.leaf[5]! * PAGE_BYTES + 12],
-    ['the list of free pages', () => nodeAt(pages.free[0]!, 0) + 16 + 9],
+    ['the list of free pages', () => nodeAt(pages.free.at(-1)!, 0) + 16 + 9],
   ])('are found when a bit has changed in %s', async (_, place) => {
     await flip(place(), 0x02);
     await isNamed();
