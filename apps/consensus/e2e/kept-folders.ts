@@ -99,7 +99,7 @@ export class Keeper {
    * @param revision revision to read; the present one by default
    */
   async contents(revision?: string): Promise<Contents> {
-    const authEnabled = (await this.call(AUTH.AuthStatus, {}).catch(() => undefined))?.enabled ?? true;
+    const { enabled: authEnabled } = await this.call(AUTH.AuthStatus, {});
     if (authEnabled) await this.authenticate();
     const now = revision ?? (await this.call(KV.Range, { key: bytes('a') })).header?.revision ?? '0';
     const before = String(BigInt(now) - 30n);

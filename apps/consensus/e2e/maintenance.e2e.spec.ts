@@ -289,7 +289,9 @@ it('a cluster at its quota rejects puts, accepts deletions, and recovers by itse
   });
   const status = await call(second, MAINTENANCE.Status, {});
   expect(status.dbSizeQuota).toBe(String(QUOTA));
-  expect(Number(status.dbSizeInUse)).toBeGreaterThan(QUOTA / 2);
+  const inUse = async (): Promise<number> => Number((await call(second, MAINTENANCE.Status, {})).dbSizeInUse);
+  // Another member may have raised the alarm before this member has measured its own store.
+  await eventually('the second member to report its size', async () => (await inUse()) > QUOTA / 2);
   await call(first, KV.Range, ALL);
   const removed = await call(first, KV.DeleteRange, { key: bytes('big-'), rangeEnd: bytes('big.') });
   await call(first, KV.Compact, { revision: removed.header?.revision ?? '0', physical: true });
@@ -297,7 +299,6 @@ it('a cluster at its quota rejects puts, accepts deletions, and recovers by itse
   const alarmsOf = async (): Promise<number> =>
     (await call(second, MAINTENANCE.Alarm, { action: 'GET' })).alarms.length;
   await eventually('the alarm to end', async () => (await alarmsOf()) === 0);
-  const inUse = async (): Promise<number> => Number((await call(second, MAINTENANCE.Status, {})).dbSizeInUse);
   await eventually('the space to be given back', async () => (await inUse()) < QUOTA / 2);
 });
 

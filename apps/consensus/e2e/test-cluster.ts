@@ -123,9 +123,9 @@ export class TestCluster {
     return new TestCluster(folder, members);
   }
 
-  static async start(size: number): Promise<TestCluster> {
+  static async start(size: number, flags: readonly string[] = []): Promise<TestCluster> {
     const cluster = await TestCluster.plan(size);
-    for (const member of cluster.members) member.start();
+    for (const member of cluster.members) member.start(flags);
     try {
       await cluster.ready();
     } catch (error) {

@@ -28,7 +28,8 @@ let cluster: TestCluster;
 const bytes = (text: string): Buffer => Buffer.from(text);
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(3);
+  // These tests never repeat a put. On a busy machine, the default timeout would allow an election that makes a put fail.
+  cluster = await TestCluster.start(3, ['--election-timeout', '20000']);
 });
 
 afterAll(async () => {
