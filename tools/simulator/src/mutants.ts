@@ -192,7 +192,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: ', ...scanned]',
     replace: ']',
     killedBy: ['no-phantoms'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'refusal-not-recorded',
@@ -202,7 +202,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
     killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 1,
+    seed: 7,
   },
   {
     name: 'read-only-shard-left-out',
@@ -222,7 +222,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'names.some((key) => latched.has(key))',
     replace: 'false',
     killedBy: HISTORIES,
-    seed: 15,
+    seed: 2,
   },
   {
     name: 'get-skips-a-latch',
@@ -242,7 +242,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'answer.instance, askedUs }',
     replace: 'answer.instance, askedUs: this.ports.clock.monotonicUs() }',
     killedBy: ['age-within-the-bound'],
-    seed: 24,
+    seed: 32,
   },
   {
     name: 'read-index-not-reached',
@@ -272,7 +272,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '0 : answer.ageUs',
     replace: '0 : 0',
     killedBy: ['age-within-the-bound'],
-    seed: 24,
+    seed: 160,
   },
   {
     name: 'get-skips-an-intent',
@@ -281,8 +281,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'apps/storage-shard/src/host/reads.ts',
     find: 'const horizon = this.newestIntentTs(names);',
     replace: 'const horizon = 0n;',
-    killedBy: HISTORIES,
-    seed: 1,
+    killedBy: ['age-within-the-bound', ...HISTORIES],
+    seed: 5,
   },
   {
     name: 'timestamps-prefetched',
@@ -302,7 +302,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'this.acquireLatch(batch);',
     replace: 'this.acquireLatch(batch); this.ports.timers.after(5_000, this.held.release);',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'batch-shares-a-timestamp',
@@ -322,7 +322,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'this.leadership.assertStill(term);',
     replace: '',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 20,
   },
   {
     name: 'low-timestamp-accepted',
@@ -332,7 +332,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (firstTs <= this.highest) return false;',
     replace: 'if (firstTs <= this.highest) return true;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 1,
+    seed: 4,
   },
   {
     name: 'put-ignores-a-shared-lock',
@@ -359,9 +359,10 @@ export const MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'Locks change inside apply, before the next command.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
-    find: 'this.locks.add(state);',
-    replace: 'void Promise.resolve().then(() => this.locks.add(state));',
-    killedBy: ['commit-needs-every-vote', 'prepared-keeps-its-intents', 'replicas-agree', ...HISTORIES],
+    find: 'mutate(rows, this.locks,',
+    replace:
+      'mutate(rows, { blocksWrite: (key) => [this.locks.blocksWrite(key)].find((lock) => this.events.every((event) => event.lock !== lock)) },',
+    killedBy: ['replicas-agree', ...HISTORIES],
     seed: 1,
   },
   {
@@ -372,7 +373,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'for (const prepared of all) this.add(prepared);',
     replace: '',
     killedBy: ['commit-needs-every-vote', 'prepared-keeps-its-intents', 'replicas-agree', ...HISTORIES],
-    seed: 1,
+    seed: 11,
   },
   {
     name: 'collected-session-taken-for-new',
@@ -382,7 +383,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "if (known === undefined && id < this.floor_) return 'expired';",
     replace: '',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'late-copy-applied-again',
@@ -392,7 +393,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "return 'superseded';",
     replace: "return this.remove(known), 'new';",
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 5,
   },
   {
     name: 'refusal-not-stored',
@@ -402,7 +403,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'this.sessions.record(session);',
     replace: "if (session.results.some(({ outcome }) => outcome === 'written')) this.sessions.record(session);",
     killedBy: ['replicas-agree', ...HISTORIES],
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'expired-repeat-sent-again',
@@ -412,7 +413,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'throw lost ?? error;',
     replace: 'throw error;',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'unknown-reported-as-aborted',
@@ -423,7 +424,7 @@ export const MUTANTS: readonly Mutant[] = [
     replace:
       "if (!(error instanceof SynodError)) throw error;\n      if (error.kind === 'outcome-unknown') throw new SynodError('unavailable', error.message);",
     killedBy: HISTORIES,
-    seed: 9,
+    seed: 17,
   },
   {
     name: 'lost-write-sent-again',
@@ -433,7 +434,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return request.idempotent;',
     replace: 'return request.idempotent || true;',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 33,
   },
   {
     name: 'oracle-starts-at-the-wall-clock',
@@ -443,7 +444,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'const base = oldBound > wall ? oldBound : wall;',
     replace: 'const base = wall;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 6,
+    seed: 1,
   },
   {
     name: 'snapshot-of-another-index',
@@ -538,7 +539,7 @@ export const MUTANTS: readonly Mutant[] = [
       'replicas-agree',
       ...HISTORIES,
     ],
-    seed: 4,
+    seed: 5,
   },
   {
     name: 'old-quorum-only',
@@ -548,7 +549,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "    this.outbox.reached('paxos.prepared-again');\n    if (current.kind === 'pre-vote') this.startPreVote();",
     replace: "    if (current.kind === 'preparing') return;\n    if (current.kind === 'pre-vote') this.startPreVote();",
     killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 2,
+    seed: 17,
   },
   {
     name: 'ballot-reused-after-restart',
@@ -568,7 +569,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'for (const { resolve } of group) resolve();',
     replace: 'for (const { resolve } of [...group, ...this.waiting.splice(0)]) resolve();',
     killedBy: HISTORIES,
-    seed: 19,
+    seed: 12,
   },
   {
     name: 'lease-not-checked-after-pause',
@@ -600,7 +601,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'for (const watcher of this.watchers) if (watcher.next <= this.now) watcher.live = false;',
     replace: '',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 4,
   },
   {
     name: 'oracle-trusts-a-lease',
@@ -631,7 +632,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return ballot !== undefined && compareBallots(ballot, term) < 0;',
     replace: 'return ballot !== undefined && compareBallots(ballot, term) < 0 && term.round < 0;',
     killedBy: ['deposed-values-change-nothing', ...HISTORIES],
-    seed: 72,
+    seed: 73,
   },
   {
     name: 'deposed-leader-expires-leases',
@@ -643,7 +644,7 @@ export const MUTANTS: readonly Mutant[] = [
     replace:
       "      { applied: (effects) => lessor.applied(effects), lead: () => lessor.lead(), resign: () => void Object.assign(leaseCommands, { revoke: (id: bigint) => proposals.propose({ kind: 'lease-revoke', id }, 'service').catch(() => undefined) }) },\n      digests,\n",
     killedBy: HISTORIES,
-    seed: 9,
+    seed: 3,
   },
   {
     name: 'lock-granted-by-the-next-ahead',
@@ -653,7 +654,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '      seen = await this.requireOwn(place);\n',
     replace: '      seen = await this.requireOwn(place);\n      break;\n',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 4,
   },
   {
     name: 'metadata-among-the-keys-of-clients',
@@ -673,7 +674,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (version.place.revision > meta.compacted) break;',
     replace: '',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'compacted-is-served',

@@ -53,11 +53,20 @@ export function clusterScenario(seed: number): Scenario {
   };
 }
 
-/** Returns a short run on two shards. Every eighth seed tests the age limit of gets, with quick writes and a lagging replica. */
+/** Returns a short run on two shards. The seed selects one of three kinds of load. */
 export function storeScenario(seed: number): Scenario {
-  const racing = racingScenario(seed);
-  if (seed % 8 !== 0) return racing;
-  return { ...racing, turbulent: false, lagging: true, workloads: (context) => [new RecentCounters(context, 4)] };
+  if (seed % 8 === 4) return overtakingScenario(seed);
+  return seed % 8 === 0 ? laggingScenario(seed) : racingScenario(seed);
+}
+
+/** Returns a run with quick writes and a lagging replica, to test the age limit of gets. */
+function laggingScenario(seed: number): Scenario {
+  return {
+    ...racingScenario(seed),
+    turbulent: false,
+    lagging: true,
+    workloads: (context) => [new RecentCounters(context, 4)],
+  };
 }
 
 /** Returns a short run with heavy load on two shards. Such runs find races between reads, writes and transactions. */
@@ -84,4 +93,9 @@ function racingScenario(seed: number): Scenario {
       new RecentCounters(context, 2),
     ],
   };
+}
+
+/** Returns a run with many blind writes. Transactions and new leaders then overtake puts that still wait for their timestamps. */
+function overtakingScenario(seed: number): Scenario {
+  return { ...racingScenario(seed), workloads: (context) => [new KeyValueRegisters(context, 8, 'two-keys')] };
 }

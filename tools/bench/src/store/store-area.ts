@@ -11,7 +11,8 @@ const MANY_KEYS = 3_000_000;
 const INFLIGHT = [1, 64, 256, 1_024];
 const VALUE_BYTES = 100;
 const LARGE_VALUE_BYTES = 10 << 10;
-const WARM_UP_SECONDS = 8;
+/** Duration of the warm-up. V8 needs this long to optimize eight processes on two cores. */
+const WARM_UP_SECONDS = 30;
 const STARTING = 'put after a start, 256 in flight';
 const GROWN = 'put, 256 in flight, 3 million keys';
 

@@ -30,6 +30,8 @@ export class KeyValueRegisters implements Workload {
   constructor(
     private readonly context: WorkloadContext,
     readonly clients: number,
+    /** With `two-keys`, a writing transaction also writes an unrelated key, so it often spans two shards. */
+    private readonly transactions: 'one-key' | 'two-keys' = 'one-key',
   ) {
     this.history = new History(() => context.world.now);
   }
@@ -56,7 +58,8 @@ export class KeyValueRegisters implements Workload {
     try {
       // Deletions use transactions, which can always find out their outcome. The checker cannot place a deletion of unknown outcome.
       const direct = input.f !== 'delete' && random.below(3) > 0;
-      const { value, ts } = await (direct ? this.directly(client, input) : inTransaction(client, input));
+      const otherKey = this.transactions === 'two-keys' ? `anchor/${number}` : undefined;
+      const { value, ts } = await (direct ? this.directly(client, input) : inTransaction(client, input, otherKey));
       pending.ok(value === undefined ? {} : { value: value.toString() }, ts);
       if (ts > this.finishedTs) this.finishedTs = ts;
       this.context.tally.acknowledged++;
@@ -78,9 +81,10 @@ export class KeyValueRegisters implements Workload {
   }
 }
 
-function inTransaction(client: SynodClient, input: RegisterInput): Promise<Answer> {
+function inTransaction(client: SynodClient, input: RegisterInput, otherKey: string | undefined): Promise<Answer> {
   return client.execute(async (transaction) => {
     if (input.f === 'read') return transaction.get(input.key);
+    if (otherKey !== undefined) transaction.put(otherKey, '');
     if (input.f === 'write') transaction.put(input.key, input.value);
     else transaction.delete(input.key);
     return undefined;
