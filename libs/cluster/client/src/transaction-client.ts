@@ -13,7 +13,7 @@ import type { ShardRouter } from './shard-router';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from './timestamp-client';
 import { BufferedTransaction, type Transaction } from './transaction';
-import { Waves } from './waves';
+import { type Cost, Waves } from './waves';
 
 export interface TransactionOptions {
   /** Maximum number of attempts; 100 by default. */
@@ -125,7 +125,7 @@ export class TransactionClient {
       const named = await this.name(lineage, attempt, writes);
       checkTransaction({ attempt: named, ...footprint });
       const commitUs = Math.max(0, deadlineUs - clock.monotonicUs());
-      const ended = await this.paced(() => this.commit(lineage, named, footprint, { commitUs, settleUs }));
+      const ended = await this.paced(() => this.commit(lineage, named, footprint, { commitUs, settleUs }), 'costly');
       if (ended.outcome.state === 'committed') {
         invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${lineage.id}: ${attempt}`);
         return { value, ts: ended.outcome.commitTs, attempts: attempt, settled: lineage.settled, txn: named.txn };
@@ -177,8 +177,8 @@ export class TransactionClient {
   }
 
   /** Sends a request at once, or with the next wave if this client is busy. */
-  private paced<T>(send: () => Promise<T>): Promise<T> {
-    return this.running >= BUSY_TRANSACTIONS ? this.waves.join(send) : send();
+  private paced<T>(send: () => Promise<T>, cost?: Cost): Promise<T> {
+    return this.running >= BUSY_TRANSACTIONS ? this.waves.join(send, cost) : send();
   }
 
   private staysAtAnchor({ anchor }: TxnHandle, { reads, ranges, writes }: Footprint): boolean {

@@ -1,0 +1,24 @@
+import { ManualTime } from '@synod/metadata/testing';
+import { Waves } from './waves';
+
+/** Sends one costly request beside a chain of normal requests, and returns the number of the wave that takes the costly one. */
+async function waveOfCostlyRequest(chainLength: number): Promise<number> {
+  const time = new ManualTime();
+  const waves = new Waves(time);
+  const startUs = time.monotonicUs();
+  const send = (): Promise<void> => new Promise((resolve) => time.after(1_000, resolve));
+  const chain = async (): Promise<void> => {
+    for (let step = 0; step < chainLength; step++) await waves.join(send);
+  };
+  const answered = waves.join(send, 'costly').then(() => time.monotonicUs());
+  const [answeredUs] = await time.until(Promise.all([answered, chain()]));
+  return (answeredUs - startUs) / 1_000;
+}
+
+it.each([
+  ['leaves at once if it is alone', 0, 1],
+  ['lets a normal request go first', 1, 2],
+  ['skips at most two waves', 10, 3],
+])('a costly request %s', async (_, chainLength, wave) => {
+  expect(await waveOfCostlyRequest(chainLength)).toBe(wave);
+});
