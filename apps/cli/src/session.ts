@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { connect, type SynodClient } from '@synod/client';
-import { type EtcdCredentials, readCredentials } from '@synod/metadata';
+import { type PasswordCredentials, readCredentials } from '@synod/metadata';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { listening, parseAddress, type TlsFiles } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
@@ -83,7 +83,7 @@ function namedEndpoints({ endpoints }: EndpointOptions): { addresses: readonly s
 }
 
 /** Reads the user and password from the credentials file. Returns undefined if no file is specified. */
-export function credentialsOf({ credentials }: EndpointOptions): EtcdCredentials | undefined {
+export function credentialsOf({ credentials }: EndpointOptions): PasswordCredentials | undefined {
   const file = credentials ?? process.env['SYNOD_CREDENTIALS'];
   if (file === undefined || file === '') return undefined;
   try {

@@ -27,7 +27,7 @@ export interface EtcdOptions {
   readonly endpoints: readonly string[];
   /** Caller kind. Only services may write cluster metadata keys. */
   readonly identity: 'service' | 'client';
-  /** User name and password. Required if the store has authentication enabled. */
+  /** Password or token. Required if the store has authentication enabled and no certificate identifies the caller. */
   readonly credentials?: EtcdCredentials | undefined;
 }
 
@@ -57,6 +57,7 @@ export class EtcdCoordination implements Coordination {
   private current: number;
   private readonly session: EtcdSession;
   private readonly watches = new Set<EtcdWatch>();
+  private login: Promise<void> | undefined;
   private readonly silence: SilenceDetector;
 
   constructor(
@@ -67,6 +68,26 @@ export class EtcdCoordination implements Coordination {
     this.silence = new SilenceDetector(ports);
     const identity: Record<string, string> = options.identity === 'service' ? { 'synod-identity': 'service' } : {};
     this.session = new EtcdSession(ports.channels, { hasleader: 'true', ...identity }, options.credentials);
+  }
+
+  /** Current access token, which the other services of a secure cluster accept too. Undefined before the first login. */
+  get token(): string | undefined {
+    return this.session.token;
+  }
+
+  /**
+   * Logs in, unless the rejected token was already replaced. Concurrent callers share one login.
+   * @param rejected token that a service has rejected; undefined to get the first token
+   * @returns the current token, which stays the same for a client without a password
+   */
+  async renewToken(rejected?: string): Promise<string | undefined> {
+    if (this.session.renewable && this.token === rejected) {
+      this.login ??= this.attempts(IDEMPOTENT, (address, deadlineMs) =>
+        this.session.renew(address, deadlineMs),
+      ).finally(() => (this.login = undefined));
+      await this.login;
+    }
+    return this.token;
   }
 
   async range(key: Buffer, rangeEnd?: Buffer): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }> {
@@ -100,6 +121,14 @@ export class EtcdCoordination implements Coordination {
 
   async revokeLease(lease: bigint): Promise<void> {
     await this.call(LEASE.LeaseRevoke, { ID: lease.toString() }, ONCE);
+  }
+
+  /** Calls a unary gRPC method that changes nothing, such as `Access/Resolve`. Tries the next member if a member does not answer. */
+  read<Request extends MessageShape, Response extends MessageShape>(
+    method: MethodDefinition<Request, Response>,
+    request: Request['input'],
+  ): Promise<Response['output']> {
+    return this.call(method, request, IDEMPOTENT);
   }
 
   /**

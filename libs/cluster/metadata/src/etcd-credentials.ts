@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
-import type { EtcdCredentials } from './etcd-session';
+import type { PasswordCredentials } from './etcd-session';
 
 /** User and password for the coordination store, with the path of the file that contains them. */
-export interface FileCredentials extends EtcdCredentials {
+export interface FileCredentials extends PasswordCredentials {
   readonly file: string;
 }
 

@@ -3,10 +3,13 @@ import { statusOf } from '@synod/rpc';
 import type { Channels } from '@synod/runtime';
 
 /** User and password for the coordination store. */
-export interface EtcdCredentials {
+export interface PasswordCredentials {
   readonly user: string;
   readonly password: string;
 }
+
+/** Password, or a token that was issued earlier. A client cannot renew a token without the password. */
+export type EtcdCredentials = PasswordCredentials | { readonly token: string };
 
 const AUTH = serviceDefinition('etcdserverpb.Auth');
 const NOT_CHECKED = 'etcdserver: authentication is not enabled';
@@ -17,29 +20,42 @@ const NEEDS_TOKEN = [
   'etcdserver: user name is empty',
 ];
 
-/** Access token of this client for the coordination store. Calls are sent without a token until a member requires one. */
+/** Access token of this client for the coordination store. A client with a password logs in only when a member requires a token. */
 export class EtcdSession {
-  private token: string | undefined;
+  private current: string | undefined;
+  private readonly credentials: PasswordCredentials | undefined;
 
   constructor(
     private readonly channels: Channels,
     private readonly fixed: Readonly<Record<string, string>>,
-    private readonly credentials: EtcdCredentials | undefined,
-  ) {}
+    credentials: EtcdCredentials | undefined,
+  ) {
+    if (credentials !== undefined && 'token' in credentials) this.current = credentials.token;
+    else this.credentials = credentials;
+  }
+
+  get token(): string | undefined {
+    return this.current;
+  }
+
+  /** Whether the session has a password with which to request new tokens. */
+  get renewable(): boolean {
+    return this.credentials !== undefined;
+  }
 
   /** Metadata for every call, including the access token if there is one. */
   get metadata(): Readonly<Record<string, string>> {
     return this.token === undefined ? this.fixed : { ...this.fixed, token: this.token };
   }
 
-  /** Reports whether a failed call may succeed with a new access token. Always false without credentials. */
+  /** Reports whether a failed call may succeed with a new access token. Always false without a password. */
   mayRenewAfter(error: unknown): boolean {
     return this.mayRenewOver(statusOf(error)?.details ?? '');
   }
 
   /** Reports whether a failed watch may succeed with a new access token. */
   mayRenewOver(reason: string): boolean {
-    return this.credentials !== undefined && NEEDS_TOKEN.some((text) => reason.endsWith(text));
+    return this.renewable && NEEDS_TOKEN.some((text) => reason.endsWith(text));
   }
 
   /**
@@ -51,10 +67,10 @@ export class EtcdSession {
     const { user: name, password } = this.credentials;
     try {
       const options = { deadlineMs, idempotent: true, metadata: this.fixed };
-      this.token = (await this.channels.callUnary(address, AUTH.Authenticate, { name, password }, options)).token;
+      this.current = (await this.channels.callUnary(address, AUTH.Authenticate, { name, password }, options)).token;
     } catch (error) {
       if (statusOf(error)?.details !== NOT_CHECKED) throw error;
-      this.token = undefined;
+      this.current = undefined;
     }
   }
 }

@@ -13,16 +13,20 @@ export type {
 export {
   clusterCodec,
   clusterKey,
+  jobTokenCodec,
+  jobTokensPrefix,
   nodeCodec,
   nodeKey,
   nodesPrefix,
   oracleKey,
   placementCodec,
   placementKey,
+  placementPrefix,
   prefixRange,
   RESERVED_PREFIX,
   SERVICES,
   type ClusterRecord,
+  type JobTokenRecord,
   type MetadataCodec,
   type NodeRegistration,
   type OracleRecord,
@@ -30,6 +34,7 @@ export {
   type Service,
   type ShardPlacement,
 } from './metadata';
+export { createJobToken, isJobToken, jobTokenKey } from './job-token';
 export { RangeMirror } from './range-mirror';
 export { NodeDirectory, Registration } from './registry';
 export { PlacementView, type FoundedCluster } from './placement';
@@ -38,6 +43,6 @@ export { LOGICAL_BITS, TimestampOracle, type OracleOptions, type TimestampRange 
 
 // Client for the etcd v3 API, which Synod's consensus members and etcd serve.
 export { EtcdCoordination, type EtcdOptions, type EtcdPorts } from './etcd-client';
-export type { EtcdCredentials } from './etcd-session';
+export type { EtcdCredentials, PasswordCredentials } from './etcd-session';
 export { credentialsSetting, readCredentials } from './etcd-credentials';
 export { consensusTls } from './consensus-tls';

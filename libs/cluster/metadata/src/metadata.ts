@@ -12,6 +12,7 @@ import type { CoordinationEntry } from './port';
  * | `\0synod/nodes/<service>/<nodeId>` | `NodeRegistration` | the node, under its lease |
  * | `\0synod/placement/<shard, 5 digits>` | `ShardPlacement` | the planner, once, with the cluster record |
  * | `\0synod/oracle` | `OracleRecord` | the holder of the timestamp oracle |
+ * | `\0synod/job-tokens/<SHA-256 of the token>` | `JobTokenRecord` | the job's master, under its lease |
  *
  * A `ShardPlacement` contains only the initial members of a shard. The current members are in the shard's log.
  */
@@ -79,12 +80,23 @@ export interface OracleRecord {
   readonly bound: bigint;
 }
 
+/** Meaning of a job's token in a secure cluster. */
+export interface JobTokenRecord {
+  /** Name of the user who submitted the job. */
+  readonly user: string;
+  readonly job: string;
+}
+
 export function clusterKey(): Buffer {
   return reserved('cluster');
 }
 
 export function oracleKey(): Buffer {
   return reserved('oracle');
+}
+
+export function jobTokensPrefix(): Buffer {
+  return reserved('job-tokens/');
 }
 
 /** Returns the key prefix for the nodes of one service, or for all nodes if `service` is undefined. */
@@ -148,6 +160,10 @@ export const placementCodec: MetadataCodec<ShardPlacement> = codec(
     version: z.int().min(1),
     members: z.array(z.object({ replicaId: z.int().min(1), nodeId: name, incarnation: name })).min(1),
   }),
+);
+
+export const jobTokenCodec: MetadataCodec<JobTokenRecord> = codec(
+  z.object({ user: z.string().min(1), job: z.string().min(1) }),
 );
 
 /** Codec for the timestamp oracle's record. It encodes the timestamp bound as a string, because JSON numbers lose precision above 2^53. */

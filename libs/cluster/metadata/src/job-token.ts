@@ -1,0 +1,22 @@
+import { createHash } from 'node:crypto';
+import type { Random } from '@synod/runtime';
+import { jobTokensPrefix } from './metadata';
+
+/** Start of every job token. Tokens from a login never contain a colon. */
+const MARK = 'job:';
+const SECRET_BYTES = 24;
+
+/** Creates the secret with which the tasks of one job act as the job's submitter. The token is valid while its `jobTokenKey` exists. */
+export function createJobToken(random: Random): string {
+  return MARK + random.bytes(SECRET_BYTES).toString('base64url');
+}
+
+/** Reports whether a token has the form of a job token. The token may still be invalid. */
+export function isJobToken(token: string): boolean {
+  return token.startsWith(MARK);
+}
+
+/** Returns the metadata key of a token's `JobTokenRecord`. The key contains only a hash, so a backup does not reveal the token. */
+export function jobTokenKey(token: string): Buffer {
+  return Buffer.concat([jobTokensPrefix(), Buffer.from(createHash('sha256').update(token).digest('hex'))]);
+}
