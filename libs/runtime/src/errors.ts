@@ -5,6 +5,7 @@
  * | kind | did the request take effect? | what the caller should do |
  * | --- | --- | --- |
  * | `invalid-argument`, `not-found`, `already-exists`, `failed-precondition` | no | correct the request |
+ * | `unauthenticated` | no | sign in again, or present valid credentials |
  * | `permission-denied` | no | use another identity or another listener |
  * | `conflict` | no | run the whole transaction again |
  * | `not-leader`, `wrong-shard` | no | look for the responsible node again, or send the request to `hint` |
@@ -19,6 +20,7 @@ export type ErrorKind =
   | 'not-found'
   | 'already-exists'
   | 'failed-precondition'
+  | 'unauthenticated'
   | 'permission-denied'
   | 'conflict'
   | 'not-leader'

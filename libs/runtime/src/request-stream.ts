@@ -1,3 +1,4 @@
+import type { Caller, TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
 import type { Random } from './random';
@@ -93,6 +94,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       readonly clock: Clock;
       readonly timers: Timers;
       readonly random: Random;
+      readonly tokens?: TokenSource | undefined;
     },
     private readonly protocol: RequestProtocol<Req, Res>,
     readonly address: string,
@@ -147,10 +149,15 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private connected(): Connection<Numbered<Req>> | undefined {
     if (this.connection !== undefined) return this.connection;
     if (this.ports.clock.monotonicUs() < this.brokenUntilUs) return undefined;
-    this.connection = this.ports.transport.connect(this.protocol, this.address, {
-      receive: (response) => this.settle(response),
-      closed: (reason) => this.disconnect(reason),
-    });
+    this.connection = this.ports.transport.connect(
+      this.protocol,
+      this.address,
+      {
+        receive: (response) => this.settle(response),
+        closed: (reason) => this.disconnect(reason),
+      },
+      this.ports.tokens?.token,
+    );
     return this.connection;
   }
 
@@ -207,7 +214,7 @@ const SIGN_OF_LIFE = { kind: 'error', error: { kind: 'unavailable', message: '' 
 export function serveRequests<Req, Res extends { readonly kind: string }>(
   { transport, timers }: { readonly transport: Transport; readonly timers: Timers },
   protocol: RequestProtocol<Req, Res>,
-  handle: (request: Req) => Promise<Res | ErrorResponse>,
+  handle: (request: Req, caller: Caller | undefined) => Promise<Res | ErrorResponse>,
   options: { readonly inflightMax: number; readonly failed?: (error: unknown) => void },
 ): void {
   let inflight = 0;
@@ -230,7 +237,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
       if (!signing) signLater();
       let body: Res | ErrorResponse;
       try {
-        body = await handle(request.body);
+        body = await handle(request.body, connection.caller);
       } catch (error) {
         if (!(error instanceof SynodError)) options.failed?.(error);
         body = { kind: 'error', error: remoteError(error) };

@@ -21,6 +21,7 @@ export function mayResend({ kind }: SynodError, request: { readonly idempotent: 
     case 'not-found':
     case 'already-exists':
     case 'failed-precondition':
+    case 'unauthenticated':
     case 'permission-denied':
     case 'conflict':
     case 'wrong-shard':

@@ -1,3 +1,5 @@
+import type { Caller } from './caller';
+
 /**
  * Encoding for the messages that are sent in one direction. Messages that are sent in the same event-loop turn are encoded together, as one
  * batch.
@@ -37,6 +39,8 @@ export interface Connection<Out> {
   send(message: Out): boolean;
   /** Bytes sent and received so far; undefined if the transport does not count them. */
   readonly traffic?: Traffic;
+  /** Credentials of the dialling end. Set only at the accepting end; a secure service treats undefined as a stranger. */
+  readonly caller?: Caller | undefined;
   /** Closes the connection. Only the other node's `closed` callback is called. Repeated calls do nothing. */
   close(): void;
 }
@@ -56,8 +60,14 @@ export interface Transport {
   /**
    * Starts connecting to the node at `address` (`host:port`), and returns immediately. Messages wait in a bounded queue until the
    * connection is open. If the node cannot be reached, the transport calls `closed`.
+   * @param token access token to present to the other node
    */
-  connect<Up, Down>(protocol: Protocol<Up, Down>, address: string, handler: ConnectionHandler<Down>): Connection<Up>;
+  connect<Up, Down>(
+    protocol: Protocol<Up, Down>,
+    address: string,
+    handler: ConnectionHandler<Down>,
+    token?: string,
+  ): Connection<Up>;
   /**
    * Accepts connections for one protocol.
    * @param accept called for each new connection; returns its callbacks

@@ -278,6 +278,7 @@ const FAILURE_KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'invalid-argument',
   'not-found',
   'already-exists',
+  'unauthenticated',
   'permission-denied',
   'unavailable',
   'overloaded',

@@ -1,4 +1,4 @@
-import type { Clock, Log, Random, Timers, Transport } from '@synod/runtime';
+import type { Clock, Log, Random, Timers, TokenSource, Transport } from '@synod/runtime';
 
 /** Interfaces through which the client uses the clock, timers, random numbers, network and log. The simulation provides its own implementations. */
 export interface ClientPorts {
@@ -7,4 +7,6 @@ export interface ClientPorts {
   readonly random: Random;
   readonly transport: Transport;
   readonly log: Log;
+  /** Access token for a secure cluster. Not needed if a certificate identifies the client. */
+  readonly tokens?: TokenSource | undefined;
 }

@@ -82,6 +82,7 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'not-found',
   'already-exists',
   'failed-precondition',
+  'unauthenticated',
   'permission-denied',
   'conflict',
   'not-leader',

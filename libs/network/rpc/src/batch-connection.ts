@@ -1,4 +1,4 @@
-import type { Codec, Connection, ConnectionHandler } from '@synod/runtime';
+import type { Caller, Codec, Connection, ConnectionHandler } from '@synod/runtime';
 import { asBuffer } from './as-buffer';
 import type { RpcLimits } from './limits';
 import { OutgoingQueue, type ByteSink } from './outgoing-queue';
@@ -28,6 +28,7 @@ export class BatchConnection<Out, In> implements Connection<Out> {
     private readonly limits: RpcLimits,
     /** Called when a handler or codec throws an error. The error is a bug, not a network failure. */
     private readonly fault: (error: unknown) => void,
+    readonly caller?: Caller,
   ) {
     this.queue = new OutgoingQueue(stream, limits);
   }

@@ -31,6 +31,11 @@ export class CallContext {
     return this.call.commonName;
   }
 
+  /** Access token that the client sent, as etcd's metadata `token` or as a bearer token. The token is not verified. */
+  get token(): string | undefined {
+    return this.metadata('token') ?? this.metadata('authorization')?.replace(/^Bearer /i, '');
+  }
+
   /** Whether the call has ended or was aborted. */
   get aborted(): boolean {
     return this.aborted_;

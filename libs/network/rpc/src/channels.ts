@@ -169,9 +169,15 @@ export class GrpcChannels implements Channels {
    * @param path `/package.Service/Method`
    * @throws {SynodError} `invalid-argument` for a malformed address
    */
-  dial(address: string, path: string, events: CallEvents): OutgoingCall {
-    if (this.engine === 'grpc-js') return new GrpcJsOutgoingCall(this.openBytes(address, path), events);
-    return this.dialler.open(address, path, this.covers(path) ? this.tls?.material : undefined, events);
+  dial(
+    address: string,
+    path: string,
+    events: CallEvents,
+    metadata: Readonly<Record<string, string>> = {},
+  ): OutgoingCall {
+    if (this.engine === 'grpc-js')
+      return new GrpcJsOutgoingCall(this.openBytes(address, path, Metadata.fromHttp2Headers(metadata)), events);
+    return this.dialler.open(address, path, this.covers(path) ? this.tls?.material : undefined, events, metadata);
   }
 
   /**

@@ -8,6 +8,7 @@ const STATUS_OF = {
   'not-found': status.NOT_FOUND,
   'already-exists': status.ALREADY_EXISTS,
   'failed-precondition': status.FAILED_PRECONDITION,
+  unauthenticated: status.UNAUTHENTICATED,
   'permission-denied': status.PERMISSION_DENIED,
   conflict: status.ABORTED,
   'not-leader': status.FAILED_PRECONDITION,
@@ -117,8 +118,9 @@ function kindOfStatus(code: status, details: string, idempotent: boolean): Error
       return 'not-found';
     case status.ALREADY_EXISTS:
       return 'already-exists';
-    case status.PERMISSION_DENIED:
     case status.UNAUTHENTICATED:
+      return 'unauthenticated';
+    case status.PERMISSION_DENIED:
       return 'permission-denied';
     case status.FAILED_PRECONDITION:
       return 'failed-precondition';

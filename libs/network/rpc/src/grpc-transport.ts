@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import {
+  type Caller,
   type Connection,
   type ConnectionHandler,
   type Log,
@@ -13,7 +14,7 @@ import type { GrpcChannels } from './channels';
 import type { GrpcServer } from './grpc-server';
 import type { IncomingCall } from './incoming-call';
 import { noObserver, type RpcObserver } from './observer';
-import type { OutgoingCall } from './outgoing-call';
+import type { CallEvents, OutgoingCall } from './outgoing-call';
 
 export interface GrpcTransportOptions {
   /** gRPC channels for outgoing connections. Transports can share a connection only if they use the same `GrpcChannels` object. */
@@ -33,7 +34,7 @@ const CLOSED_BY_OTHER = 'the other end closed';
 export function grpcTransport(options: GrpcTransportOptions): Transport {
   const observer = options.observer ?? noObserver;
   return {
-    connect: (protocol, address, handler) => dial(options, observer, protocol, address, handler),
+    connect: (protocol, address, handler, token) => dial(options, observer, protocol, address, handler, token),
     serve: (protocol, accept) => {
       if (options.server === undefined)
         throw new Error(`${protocol.name} cannot be served: this transport has no server`);
@@ -50,6 +51,7 @@ function dial<Up, Down>(
   protocol: Protocol<Up, Down>,
   address: string,
   handler: ConnectionHandler<Down>,
+  token: string | undefined,
 ): Connection<Up> {
   const { name } = protocol;
   const stream: BatchStream = {
@@ -72,7 +74,7 @@ function dial<Up, Down>(
   }, channels.limits.dialTimeoutMs);
   let call: OutgoingCall | undefined;
   try {
-    call = channels.dial(address, name, {
+    const events: CallEvents = {
       answered: () => clearTimeout(patience),
       message: (bytes) => connection.arrived(bytes),
       ended: ({ code, details, refused }) => {
@@ -80,7 +82,8 @@ function dial<Up, Down>(
         if (code === status.OK) connection.ended(CLOSED_BY_OTHER);
         else connection.ended(`${status[code]}: ${details}`, refused);
       },
-    });
+    };
+    call = channels.dial(address, name, events, token === undefined ? {} : { token });
   } catch (error) {
     clearTimeout(patience);
     setImmediate(() => connection.ended(error instanceof Error ? error.message : String(error)));
@@ -108,7 +111,10 @@ function serve<Up, Down>(
       batchSent: (messages, bytes) => observer.batchSent?.(name, messages, bytes),
       batchReceived: (messages, bytes) => observer.batchReceived?.(name, messages, bytes),
     };
-    const connection = new BatchConnection(stream, protocol.down, protocol.up, channels.limits, fault);
+    // Read the credentials once, because every request on the stream needs them.
+    const { peer, node, commonName, token }: Caller = context;
+    const caller = { peer, node, commonName, token };
+    const connection = new BatchConnection(stream, protocol.down, protocol.up, channels.limits, fault, caller);
     // Send the response headers now, because the client waits for them before it considers the connection open.
     call.respond();
     try {

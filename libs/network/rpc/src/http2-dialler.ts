@@ -22,7 +22,13 @@ export class Http2Dialler {
    * @param tls undefined for an unencrypted connection
    * @throws {SynodError} `invalid-argument` for a malformed address
    */
-  open(address: string, path: string, tls: TlsMaterial | undefined, events: CallEvents): OutgoingCall {
+  open(
+    address: string,
+    path: string,
+    tls: TlsMaterial | undefined,
+    events: CallEvents,
+    metadata: Readonly<Record<string, string>> = {},
+  ): OutgoingCall {
     const scheme = tls === undefined ? 'http' : 'https';
     const authority = formatAddress(parseAddress(address));
     const socket = this.connectionTo(`${scheme}://${authority}`, authority, tls);
@@ -34,6 +40,7 @@ export class Http2Dialler {
         ':path': path,
         'content-type': 'application/grpc+proto',
         te: 'trailers',
+        ...metadata,
       }),
     );
     stream.onClosed(() => {

@@ -250,6 +250,7 @@ export function describeEngine(engine: GrpcEngine): void {
       'not-found': status.NOT_FOUND,
       'already-exists': status.ALREADY_EXISTS,
       'failed-precondition': status.FAILED_PRECONDITION,
+      unauthenticated: status.UNAUTHENTICATED,
       'permission-denied': status.PERMISSION_DENIED,
       conflict: status.ABORTED,
       'not-leader': status.FAILED_PRECONDITION,

@@ -1,0 +1,69 @@
+import { type Caller, type Clock, SynodError } from '@synod/runtime';
+import { Permit } from './permit';
+import { type Audience, belongsTo, type Principal } from './principal';
+import { type Credential, type ResolveUser, UserCache } from './user-cache';
+
+/** Identifies the callers of a service, and admits or refuses their requests. */
+export interface Guard {
+  /**
+   * Admits one request. Returns at once for nodes and for busy users. A long call must ask again from time to time.
+   * @param caller undefined if the transport knows nothing about the caller
+   * @param method name of the method, for logs and error messages
+   * @throws {SynodError} `unauthenticated`, `permission-denied`; `unavailable` or `overloaded` if the caller cannot be checked now
+   */
+  admit(caller: Caller | undefined, method: string, audiences: readonly Audience[]): Permit | Promise<Permit>;
+}
+
+const OPEN_PERMIT = new Permit({ kind: 'anyone' }, () => undefined);
+
+/** Guard of a cluster without users. Admits every request. */
+export const openGuard: Guard = { admit: () => OPEN_PERMIT };
+
+export interface GuardPorts {
+  readonly clock: Clock;
+  readonly resolve: ResolveUser;
+  /** Called for each refusal. The error's message contains no secrets and no keys. */
+  readonly refused: (error: SynodError, request: { readonly method: string; readonly peer: string }) => void;
+}
+
+/** Maximum length of a token. A JWT with a 4,096-bit RSA signature has about 800 characters. */
+const TOKEN_LENGTH_MAX = 4_096;
+const NO_CREDENTIAL = 'this cluster requires a user; connect with a password, a token or a user certificate';
+const INVALID_CREDENTIAL = 'the token is invalid or has expired, or the user does not exist; sign in again';
+
+/** Guard of a secure cluster. A token takes precedence over a certificate, as in etcd. */
+export class SecureGuard implements Guard {
+  private readonly users: UserCache;
+
+  constructor(private readonly ports: GuardPorts) {
+    this.users = new UserCache(ports.clock, ports.resolve);
+  }
+
+  admit(caller: Caller | undefined, method: string, audiences: readonly Audience[]): Permit | Promise<Permit> {
+    const { peer = 'unknown', node, token, commonName } = caller ?? {};
+    const refused = (error: SynodError): void => this.ports.refused(error, { method, peer });
+    const unauthenticated = (message: string): never => {
+      const error = new SynodError('unauthenticated', message);
+      refused(error);
+      throw error;
+    };
+    const permitFor = (principal: Principal): Permit => {
+      const permit = new Permit(principal, refused);
+      if (audiences.some((audience) => belongsTo(principal, audience))) return permit;
+      return permit.deny(`call ${method}`, remedyFor(audiences));
+    };
+
+    if (token === undefined && node !== undefined) return permitFor({ kind: 'node', ...node });
+    if (token !== undefined && token.length > TOKEN_LENGTH_MAX) return unauthenticated(INVALID_CREDENTIAL);
+    const credential: Credential =
+      token === undefined ? { certifiedUser: commonName ?? unauthenticated(NO_CREDENTIAL) } : { token };
+    const cached = this.users.peek(credential);
+    if (cached !== undefined) return permitFor(cached);
+    return this.users.lookUp(credential, peer).then((user) => permitFor(user ?? unauthenticated(INVALID_CREDENTIAL)));
+  }
+}
+
+function remedyFor(audiences: readonly Audience[]): string | undefined {
+  const flag = audiences.includes('submitter') ? '--jobs' : audiences.includes('operator') ? '--operate' : undefined;
+  return flag && `an administrator can grant the right with \`synod role grant ROLE ${flag}\``;
+}

@@ -1,0 +1,10 @@
+// Rights, and their form in etcd's roles.
+export { permissionOf, rightOf, Rights, type EtcdPermission, type KeyUse, type Right } from './rights';
+export type { Audience, Principal, User } from './principal';
+
+// Admission of requests.
+export { openGuard, SecureGuard, type Guard, type GuardPorts } from './guard';
+export { Permit } from './permit';
+export { guardedService, type GuardedMethods } from './guarded-service';
+export { RIGHTS_AGE_US_MAX, type Credential, type ResolveUser } from './user-cache';
+export { clusterGuard } from './cluster-guard';

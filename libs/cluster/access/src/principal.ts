@@ -1,0 +1,52 @@
+import type { Service } from '@synod/metadata';
+import type { Rights } from './rights';
+
+export interface User {
+  readonly kind: 'user';
+  readonly name: string;
+  readonly rights: Rights;
+  /** Id of the job that acts for the user; undefined if the user calls in person. */
+  readonly job?: string | undefined;
+}
+
+/** Verified identity of a caller. A cluster without users treats every caller as `anyone`, with all rights. */
+export type Principal =
+  User | { readonly kind: 'node'; readonly role: string; readonly nodeId: string } | { readonly kind: 'anyone' };
+
+/**
+ * Class of callers that a method admits:
+ * - a service name: the nodes of that service
+ * - `user`: every user who calls in person
+ * - `submitter`, `operator`: the users with the right `jobs` or `operate`
+ * - `job`: the code of a running job
+ */
+export type Audience = Service | 'user' | 'submitter' | 'operator' | 'job';
+
+export function belongsTo(principal: Principal, audience: Audience): boolean {
+  if (principal.kind === 'anyone') return true;
+  const person = principal.kind === 'user' && principal.job === undefined;
+  switch (audience) {
+    case 'user':
+      return person;
+    case 'submitter':
+      return person && principal.rights.jobs;
+    case 'operator':
+      return person && principal.rights.operate;
+    case 'job':
+      return principal.kind === 'user' && !person;
+    default:
+      return principal.kind === 'node' && principal.role === audience;
+  }
+}
+
+/** Returns the name of a principal for logs and error messages. */
+export function nameOf(principal: Principal): string {
+  switch (principal.kind) {
+    case 'anyone':
+      return 'the caller';
+    case 'node':
+      return `${principal.role} node ${principal.nodeId}`;
+    case 'user':
+      return principal.job === undefined ? `user ${principal.name}` : `job ${principal.job} of user ${principal.name}`;
+  }
+}

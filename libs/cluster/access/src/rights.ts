@@ -1,0 +1,100 @@
+import { compareBytes, prefixEnd } from '@synod/runtime';
+
+export type KeyUse = 'read' | 'write';
+
+/** Permission of a role, as etcd's API stores it. An empty `rangeEnd` means one key; a single zero byte means all keys from `key` on. */
+export interface EtcdPermission {
+  readonly permType: 'READ' | 'WRITE' | 'READWRITE';
+  readonly key: Buffer;
+  readonly rangeEnd: Buffer;
+}
+
+/** Right that a role can grant. */
+export type Right =
+  | { readonly kind: 'store'; readonly prefix: Buffer; readonly use: KeyUse | 'read-write' }
+  /** Submitting jobs, and seeing and cancelling one's own jobs. */
+  | { readonly kind: 'jobs' }
+  /** Reading the status of nodes, and seeing and cancelling all jobs. */
+  | { readonly kind: 'operate' };
+
+const STORE = Buffer.from('synod:store/');
+const KEY_OF = { jobs: Buffer.from('synod:jobs'), operate: Buffer.from('synod:operate') };
+const TYPE_OF = { read: 'READ', write: 'WRITE', 'read-write': 'READWRITE' } as const;
+const USE_OF = { READ: 'read', WRITE: 'write', READWRITE: 'read-write' } as const;
+const EMPTY = Buffer.alloc(0);
+
+/** Returns the etcd permission that stores a right. */
+export function permissionOf(right: Right): EtcdPermission {
+  if (right.kind !== 'store') return { permType: 'READWRITE', key: KEY_OF[right.kind], rangeEnd: EMPTY };
+  const key = Buffer.concat([STORE, right.prefix]);
+  return { permType: TYPE_OF[right.use], key, rangeEnd: prefixEnd(key) ?? EMPTY };
+}
+
+/**
+ * Returns the right that an etcd permission stores. Only the forms that `permissionOf` returns count, so a wide permission for coordination
+ * keys never grants a right by accident.
+ */
+export function rightOf({ permType, key, rangeEnd }: EtcdPermission): Right | undefined {
+  if (startsWith(key, STORE)) {
+    if (prefixEnd(key)?.equals(rangeEnd) !== true) return undefined;
+    return { kind: 'store', prefix: key.subarray(STORE.length), use: USE_OF[permType] };
+  }
+  if (permType !== 'READWRITE' || rangeEnd.length > 0) return undefined;
+  if (key.equals(KEY_OF.jobs)) return { kind: 'jobs' };
+  return key.equals(KEY_OF.operate) ? { kind: 'operate' } : undefined;
+}
+
+/** Union of the rights of a user's roles. */
+export class Rights {
+  /** Rights of the role root. */
+  static readonly ALL = new Rights([
+    { kind: 'store', prefix: EMPTY, use: 'read-write' },
+    { kind: 'jobs' },
+    { kind: 'operate' },
+  ]);
+
+  readonly jobs: boolean;
+  readonly operate: boolean;
+  private readonly prefixes: Record<KeyUse, Buffer[]> = { read: [], write: [] };
+
+  constructor(rights: readonly Right[]) {
+    this.jobs = rights.some(({ kind }) => kind === 'jobs');
+    this.operate = rights.some(({ kind }) => kind === 'operate');
+    for (const right of rights) {
+      if (right.kind !== 'store') continue;
+      if (right.use !== 'write') this.prefixes.read.push(right.prefix);
+      if (right.use !== 'read') this.prefixes.write.push(right.prefix);
+    }
+  }
+
+  static fromPermissions(permissions: readonly EtcdPermission[]): Rights {
+    return new Rights(permissions.flatMap((permission) => rightOf(permission) ?? []));
+  }
+
+  /** Reports whether a key of the store may be used. If so, every longer key that starts with `key` may be used too. */
+  allows(use: KeyUse, key: Uint8Array): boolean {
+    for (const prefix of this.prefixes[use]) if (startsWith(key, prefix)) return true;
+    return false;
+  }
+
+  /** Reports whether at least one key of the store may be used. */
+  allowsSome(use: KeyUse): boolean {
+    return this.prefixes[use].length > 0;
+  }
+
+  /** Reports whether the range `[start, end)` lies within one readable prefix. An empty `end` means that the range has no end. */
+  allowsScan(start: Uint8Array, end: Uint8Array): boolean {
+    return this.prefixes.read.some((prefix) => {
+      if (!startsWith(start, prefix)) return false;
+      const limit = prefixEnd(prefix);
+      return limit === undefined || (end.length > 0 && compareBytes(end, limit) <= 0);
+    });
+  }
+}
+
+/** Compares in JavaScript, because a native call costs more than a short prefix does. */
+function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
+  if (key.length < prefix.length) return false;
+  for (let index = 0; index < prefix.length; index++) if (key[index] !== prefix[index]) return false;
+  return true;
+}

@@ -1,0 +1,18 @@
+/** Credentials that arrived with a call or a connection. The transport has verified the certificate, but not the token. */
+export interface Caller {
+  /** Address of the caller. */
+  readonly peer: string;
+  /** Node that the caller's certificate names. */
+  readonly node?: { readonly role: string; readonly nodeId: string } | undefined;
+  /** User that the caller's certificate names. */
+  readonly commonName?: string | undefined;
+  readonly token?: string | undefined;
+}
+
+/** Source of a client's access token. */
+export interface TokenSource {
+  /** Current token; undefined before the first login, and for a client that has only a certificate. */
+  readonly token: string | undefined;
+  /** Replaces a token that a server has rejected. Returns the same token if the client cannot get another. */
+  renewToken(rejected?: string): Promise<string | undefined>;
+}
