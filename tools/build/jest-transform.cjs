@@ -23,6 +23,8 @@ module.exports = {
       loader: 'ts',
       format: 'cjs',
       target: 'node20',
+      // Turn `import()` into `require`, because Jest runs `import()` only with an experimental flag.
+      supported: { 'dynamic-import': false },
       sourcemap: true,
       sourcefile: filename,
       // The braces put the file into a block of its own, so that it may declare a variable with one of these names.

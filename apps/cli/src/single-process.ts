@@ -56,7 +56,7 @@ export class SingleProcess implements ForegroundCluster {
     const deadlineMs = performance.now() + timeoutMs;
     await this.starting;
     for (const plan of this.options.plan.processes) {
-      while (!(await isReady(plan))) {
+      while (!(await isReady(this.options.plan, plan))) {
         if (this.stopping || performance.now() > deadlineMs)
           throw new SynodError('unavailable', `not ready: ${plan.id}; see ${this.logOf(plan)}`);
         await new Promise((resolve) => setTimeout(resolve, READY_POLL_MS));

@@ -12,6 +12,8 @@ export interface ReadyCluster {
   readonly masters: readonly string[];
   readonly workers: readonly string[];
   readonly processes: readonly RunningProcess[];
+  /** Folder with the certificates. Only a secure cluster has the folder. */
+  readonly certsDir?: string;
 }
 
 /** Prints a "Starting …" line, because startup takes several seconds. Prints nothing in JSON mode or if stdout is not a terminal. */

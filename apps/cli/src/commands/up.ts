@@ -11,12 +11,15 @@ import {
   planCluster,
   loadOrCreatePlan,
   checkPortsAreFree,
+  isSecure,
+  securePlan,
   SINGLE_SHAPE,
   Supervisor,
 } from '@synod/launcher';
-import { lineOf } from '../failure';
+import { lineOf, UsageError } from '../failure';
 import {
   DEFAULT_FOLDER,
+  defaultJobFolders,
   type ForegroundCluster,
   PROGRAMS,
   reportEvent,
@@ -40,6 +43,8 @@ interface UpOptions {
   readonly restart: boolean;
   readonly json?: boolean;
   readonly single?: boolean;
+  readonly secure?: boolean;
+  readonly jobFolders?: string;
 }
 
 export function upCommand(): Command {
@@ -61,6 +66,11 @@ export function upCommand(): Command {
         'workers',
       ]),
     )
+    .option('--secure', 'TLS and users on every port; creates the certificates, and stays on for later starts')
+    .option(
+      '--job-folders <folders>',
+      'with --secure: folders a,b,… that jobs may use (default: the working and the temporary folder)',
+    )
     .option('--no-restart', 'do not restart processes that die')
     .option('--json', 'print the ready cluster as one JSON object, as if the output were not a terminal')
     .action((options: UpOptions, command: Command) => up(options, command));
@@ -68,10 +78,12 @@ export function upCommand(): Command {
 
 async function up(options: UpOptions, command: Command): Promise<void> {
   const folder = path.resolve(options.data);
+  const secure = options.secure === true || isSecure(folder);
+  if (!secure && options.jobFolders !== undefined) throw new UsageError('--job-folders needs --secure');
   const locks = await lockCluster(folder);
   try {
     const fresh = freshPlan(options);
-    const plan = await loadOrCreatePlan(folder, async () => {
+    let plan = await loadOrCreatePlan(folder, async () => {
       // Check the ports before writing anything. If a port is in use, the user can try another --port-base with the same folder.
       await checkPortsAreFree(fresh.processes);
       return fresh;
@@ -79,6 +91,7 @@ async function up(options: UpOptions, command: Command): Promise<void> {
     if (options.single === true) checkSingle(folder, plan);
     warnOfIgnoredFlags(folder, plan, fresh, command);
     await checkPortsAreFree(plan.processes);
+    if (secure) plan = await securePlan(plan, folder, options.jobFolders?.split(',') ?? defaultJobFolders());
     const { single = false, json = false } = options;
     if (isSingle(plan)) process.stderr.write(unreplicated(folder));
     if (!single) announceStart(plan, json);
@@ -190,6 +203,7 @@ function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan): ReadyClust
     masters: of('mapreduce-master'),
     workers: of('mapreduce-worker'),
     processes: cluster.running(),
+    ...(plan.security && { certsDir: plan.security.certsDir }),
   };
 }
 

@@ -38,6 +38,12 @@ export interface ProcessPlan {
 /** Plan of a whole cluster on one machine. */
 export interface ClusterPlan {
   readonly processes: readonly ProcessPlan[];
+  /** Settings of secure mode, from `securePlan`. Absent for a cluster without TLS and users. */
+  readonly security?: {
+    readonly certsDir: string;
+    /** Folders below which jobs may read and write files. */
+    readonly jobFolders: readonly string[];
+  };
 }
 
 /** Default client port of the first consensus node. It is the port of etcd, so that etcdctl needs no flags. */
@@ -134,6 +140,13 @@ export function flagsOf(plan: ClusterPlan, process: ProcessPlan, dataFolder: str
     flags.push(['--founding-storage-nodes', String(storageNodes)]);
   } else {
     flags.push(['--consensus', addressesOf(plan, 'consensus').join(',')]);
+  }
+  if (plan.security !== undefined) {
+    const { certsDir, jobFolders } = plan.security;
+    flags.push(['--certs-dir', certsDir]);
+    if (process.service === 'mapreduce-master' && jobFolders.length > 0) {
+      flags.push(['--job-folders', jobFolders.join(',')]);
+    }
   }
   return flags.flat();
 }

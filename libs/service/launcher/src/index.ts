@@ -17,6 +17,7 @@ export {
   type ProcessPlan,
 } from './cluster-plan';
 export { loadOrCreatePlan } from './cluster-folder';
+export { certsDirOf, isSecure, LOCAL_HOSTS, securePlan } from './secure-plan';
 export { freePorts, checkPortsAreFree } from './free-ports';
 // Functions and types for running the processes of a cluster.
 export { NODE_FLAGS } from './node-flags';

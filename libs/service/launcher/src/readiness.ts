@@ -1,16 +1,21 @@
-import { get } from 'node:http';
-import type { ProcessPlan } from './cluster-plan';
+import { readFileSync } from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
+import { CertsFolder } from '@synod/certificates';
+import type { ClusterPlan, ProcessPlan } from './cluster-plan';
 
-/** Asks a process over HTTP whether it is ready. */
-export function isReady(plan: ProcessPlan): Promise<boolean> {
+/** Asks a process over its HTTP port whether it is ready. */
+export function isReady({ security }: ClusterPlan, { ports }: ProcessPlan): Promise<boolean> {
   return new Promise((resolve) => {
-    const request = get(
-      { host: '127.0.0.1', port: plan.ports.http, path: '/readyz', timeout: 2_000, agent: false },
-      (response) => {
-        response.resume();
-        resolve(response.statusCode === 200);
-      },
-    );
+    const target = { host: '127.0.0.1', port: ports.http, path: '/readyz', timeout: 2_000, agent: false };
+    const request =
+      security === undefined
+        ? http.get(target)
+        : https.get({ ...target, ca: readFileSync(new CertsFolder(security.certsDir).authorityFiles.cert) });
+    request.on('response', (response) => {
+      response.resume();
+      resolve(response.statusCode === 200);
+    });
     request.on('timeout', () => request.destroy());
     request.on('error', () => resolve(false));
   });

@@ -128,7 +128,7 @@ export class Supervisor {
   private async allReady(deadline: number, wanted: readonly Supervised[]): Promise<void> {
     let waiting = wanted;
     for (;;) {
-      await Promise.all(waiting.map(async (one) => (one.wasReady = await isReady(one.process))));
+      await Promise.all(waiting.map(async (one) => (one.wasReady = await isReady(this.options.plan, one.process))));
       waiting = waiting.filter(({ wasReady }) => !wasReady);
       if (waiting.length === 0) return;
       const refusing = waiting.find(({ startError }) => startError !== undefined);

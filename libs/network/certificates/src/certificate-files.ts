@@ -1,0 +1,29 @@
+import { randomUUID } from 'node:crypto';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import type { KeyedCertificate } from './authority';
+
+/** Paths of a certificate and its key. */
+export interface CertificateFiles {
+  readonly cert: string;
+  readonly key: string;
+}
+
+/**
+ * Writes a certificate and its key. Only the owner may read the key. Replaces each file atomically, because running nodes watch the files.
+ * Between the two replacements the files do not match, and a node keeps its previous certificate.
+ */
+export function writeCertificate(files: CertificateFiles, { cert, key }: KeyedCertificate): void {
+  const drafts = { cert: writeDraft(files.cert, cert, 0o644), key: writeDraft(files.key, key, 0o600) };
+  // The certificate goes first. After a crash during a rotation, `ca.pem` then still has a certificate for the key in `ca.key`.
+  renameSync(drafts.cert, files.cert);
+  renameSync(drafts.key, files.key);
+}
+
+/** Writes a temporary file beside `file`, and returns the temporary path. */
+function writeDraft(file: string, text: string, mode: number): string {
+  const draft = `${file}.${randomUUID()}.tmp`;
+  mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+  writeFileSync(draft, text, { mode, flag: 'wx', flush: true });
+  return draft;
+}

@@ -1,0 +1,173 @@
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { SynodError } from '@synod/runtime';
+import { Authority, validFor, type Validity } from './authority';
+import { type CertificateFiles, writeCertificate } from './certificate-files';
+import { checkHolder, type Holder, holderOf, profileOf } from './holder';
+
+export const DAY_MS = 24 * 3_600_000;
+/** Default lifetimes of certificates. */
+export const LIFETIME_DAYS = { authority: 3_650, holder: 365 };
+/** Remaining lifetime below which a certificate counts as `expiring`. */
+const EXPIRING_MS = 30 * DAY_MS;
+const SUBFOLDERS = { node: 'nodes', user: 'users' } as const;
+
+/** Description of one certificate in a `CertsFolder`. */
+export interface ListedCertificate {
+  readonly holder: Holder | { readonly kind: 'authority'; readonly name: string };
+  readonly file: string;
+  readonly notAfter: Date;
+  /** State of the certificate. `foreign` means that no authority in `ca.pem` signed the certificate. */
+  readonly state: 'valid' | 'expiring' | 'expired' | 'not-yet-valid' | 'foreign' | 'wrong-key';
+}
+
+/**
+ * Folder with the certificates of a cluster, as `--certs-dir` expects:
+ *
+ *     ca.pem  ca.key  nodes/<node id>.pem|.key  users/<name>.pem|.key
+ *
+ * Methods throw a `SynodError` of kind `failed-precondition` if a file that they need is missing or damaged.
+ */
+export class CertsFolder {
+  readonly authorityFiles: CertificateFiles;
+
+  constructor(readonly path: string) {
+    this.authorityFiles = filesAt(path, 'ca');
+  }
+
+  filesOf({ kind, name }: Pick<Holder, 'kind' | 'name'>): CertificateFiles {
+    return filesAt(path.join(this.path, SUBFOLDERS[kind]), name);
+  }
+
+  /** Creates the authority. Refuses to replace an existing authority. */
+  async create(): Promise<void> {
+    if (existsSync(this.authorityFiles.cert) || existsSync(this.authorityFiles.key)) {
+      throw refusal(`${this.path} has an authority already; use "synod certs add", or another folder`);
+    }
+    writeCertificate(this.authorityFiles, (await newAuthority()).own);
+  }
+
+  /** Writes a new key and certificate for a holder, and replaces the holder's earlier files. */
+  async issue(holder: Holder, validity: Validity = validFor(LIFETIME_DAYS.holder * DAY_MS)): Promise<CertificateFiles> {
+    checkHolder(holder);
+    const authority = this.signingAuthority();
+    if (new Date(new X509Certificate(authority.own.cert).validTo) < validity.notAfter) {
+      throw refusal(
+        `the authority in ${this.path} expires before the new certificate would; choose fewer --days, or run "synod certs rotate"`,
+      );
+    }
+    const files = this.filesOf(holder);
+    writeCertificate(files, await authority.issue(profileOf(holder), validity));
+    return files;
+  }
+
+  /** Gives each holder a valid certificate, and creates the authority if needed. Keeps the certificates that are `valid`. */
+  async ensure(holders: readonly Holder[]): Promise<void> {
+    if (!existsSync(this.authorityFiles.cert)) await this.create();
+    const states = new Map(this.list().map(({ file, state }) => [file, state]));
+    for (const holder of holders) {
+      if (states.get(this.filesOf(holder).cert) !== 'valid') await this.issue(holder);
+    }
+  }
+
+  /** Lists the authorities, then the nodes, then the users. Works without `ca.key`. */
+  list(): ListedCertificate[] {
+    const trusted = this.trusted();
+    const authorities = trusted.map((certificate): ListedCertificate => ({
+      holder: { kind: 'authority', name: holderOf(certificate).name },
+      file: this.authorityFiles.cert,
+      notAfter: new Date(certificate.validTo),
+      state: stateByDate(certificate),
+    }));
+    return [...authorities, ...this.issued().map((files) => describe(files, trusted))];
+  }
+
+  /** Adds a new authority, which signs all later certificates. The earlier authorities stay trusted until `retire`. */
+  async rotate(): Promise<void> {
+    const earlier = this.trusted().map(String).join('');
+    const { cert, key } = (await newAuthority()).own;
+    writeCertificate(this.authorityFiles, { cert: cert + earlier, key });
+  }
+
+  /** Removes the earlier authorities from `ca.pem`. Refuses while a certificate in the folder still depends on them. */
+  retire(): void {
+    const { own } = this.signingAuthority();
+    const remaining = [new X509Certificate(own.cert)];
+    const dependent = this.issued().find((files) => describe(files, remaining).state === 'foreign');
+    if (dependent !== undefined) {
+      throw refusal(`the newest authority did not sign ${dependent.cert}; run "synod certs renew", or delete the file`);
+    }
+    writeCertificate(this.authorityFiles, own);
+  }
+
+  private trusted(): X509Certificate[] {
+    const { cert } = this.authorityFiles;
+    if (!existsSync(cert)) throw refusal(`${cert} does not exist; run "synod certs create", or correct --certs-dir`);
+    return readPem(cert, (text) =>
+      text.split(/(?<=-----END CERTIFICATE-----)(?=[^]*-----BEGIN)/).map(parseCertificate),
+    );
+  }
+
+  private signingAuthority(): Authority {
+    const trusted = this.trusted();
+    const { cert, key } = this.authorityFiles;
+    if (!existsSync(key)) throw refusal(`${key} does not exist; issue certificates where the authority's key is kept`);
+    const privateKey = readPem(key, createPrivateKey);
+    const certificate = trusted.find((each) => each.checkPrivateKey(privateKey));
+    if (certificate === undefined)
+      throw refusal(`${key} is not the key of an authority in ${cert}; restore both files`);
+    return new Authority({ cert: certificate.toString(), key: readFileSync(key, 'utf8') });
+  }
+
+  /** Returns the files of all nodes and users. */
+  private issued(): CertificateFiles[] {
+    const folders = Object.values(SUBFOLDERS).map((name) => path.join(this.path, name));
+    return folders.filter(existsSync).flatMap((folder) => {
+      const names = readdirSync(folder).filter((name) => name.endsWith('.pem'));
+      return names.sort().map((name) => filesAt(folder, path.basename(name, '.pem')));
+    });
+  }
+}
+
+function filesAt(folder: string, name: string): CertificateFiles {
+  return { cert: path.join(folder, `${name}.pem`), key: path.join(folder, `${name}.key`) };
+}
+
+/** Creates an authority with a random name, so that people and TLS libraries can tell two authorities apart. */
+function newAuthority(): Promise<Authority> {
+  return Authority.create(`synod-${randomBytes(4).toString('hex')}`, validFor(LIFETIME_DAYS.authority * DAY_MS));
+}
+
+function describe({ cert, key }: CertificateFiles, trusted: readonly X509Certificate[]): ListedCertificate {
+  const certificate = readPem(cert, parseCertificate);
+  const listed = { holder: holderOf(certificate), file: cert, notAfter: new Date(certificate.validTo) };
+  if (!trusted.some(({ publicKey }) => certificate.verify(publicKey))) return { ...listed, state: 'foreign' };
+  // A missing key is no fault: an operator may have moved the key to its holder.
+  const hasWrongKey = existsSync(key) && !certificate.checkPrivateKey(readPem(key, createPrivateKey));
+  return { ...listed, state: hasWrongKey ? 'wrong-key' : stateByDate(certificate) };
+}
+
+function stateByDate({ validFrom, validTo }: X509Certificate): ListedCertificate['state'] {
+  if (Date.parse(validFrom) > Date.now()) return 'not-yet-valid';
+  const leftMs = Date.parse(validTo) - Date.now();
+  if (leftMs < 0) return 'expired';
+  return leftMs < EXPIRING_MS ? 'expiring' : 'valid';
+}
+
+function parseCertificate(pem: string): X509Certificate {
+  return new X509Certificate(pem);
+}
+
+function readPem<T>(file: string, parse: (text: string) => T): T {
+  const text = readFileSync(file, 'utf8');
+  try {
+    return parse(text);
+  } catch {
+    throw refusal(`${file} is damaged, or is not in PEM format; restore the file`);
+  }
+}
+
+function refusal(message: string): SynodError {
+  return new SynodError('failed-precondition', message);
+}
