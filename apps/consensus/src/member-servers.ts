@@ -1,6 +1,6 @@
-import { formatUrl, GrpcChannels, GrpcServer, grpcTransport, type TlsMaterial } from '@synod/rpc';
-import type { Transport } from '@synod/runtime';
-import { type Metrics, openTls, type ServiceLog, StatusServer } from '@synod/service-kit';
+import { formatUrl, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
+import type { RefusalLog, Transport } from '@synod/runtime';
+import { type Metrics, type NodeTls, openTls, type ServiceLog, StatusServer } from '@synod/service-kit';
 import type { ConsensusConfig } from './config/config';
 import type { Listener } from './config/listeners';
 import type { MemberHashes } from './health/initial-check';
@@ -19,6 +19,7 @@ const CLIENT_QUEUE_BYTES_MAX = 256 * 1024;
 interface ServerPorts {
   readonly log: ServiceLog;
   readonly metrics: Metrics;
+  readonly refusals: RefusalLog;
   /** Ends the process after a fatal error. */
   readonly fault: (error: unknown) => void;
 }
@@ -29,8 +30,7 @@ export class MemberServers {
   /** Returns the reason why this member is not ready; undefined if it is ready. */
   obstacle: () => string | undefined = () => 'waiting for all initial members';
   readonly clients: GrpcServer;
-  private readonly clientTls: TlsMaterial | undefined;
-  private readonly peerTls: TlsMaterial | undefined;
+  private readonly tls: NodeTls;
   private readonly channels: readonly [GrpcChannels, GrpcChannels];
   private readonly peers: GrpcServer;
   private readonly status: StatusServer;
@@ -42,15 +42,15 @@ export class MemberServers {
     private readonly ports: ServerPorts,
   ) {
     const { log, metrics, fault } = ports;
-    this.clientTls = openTls(config.clients.tls, log);
-    this.peerTls = openTls(config.peers.tls, log);
+    this.tls = openTls({ clients: config.clients.tls, peers: config.peers.tls }, ports);
     const peerTls =
-      config.peers.advertised[0]?.scheme === 'https' && this.peerTls ? { material: this.peerTls } : undefined;
+      config.peers.advertised[0]?.scheme === 'https' && this.tls.peers ? { material: this.tls.peers } : undefined;
     const [channels, bulkChannels] = (this.channels = [new GrpcChannels({}, peerTls), new GrpcChannels({}, peerTls)]);
     const obstacle = (): string | undefined => this.obstacle();
     this.status = new StatusServer(
       metrics,
       obstacle,
+      this.tls.clients,
       etcdPages(() => this.node?.host),
     );
     // Use explicit tracing: handlers get trace ids only through their context. Ambient tracing would slow down every promise of the
@@ -76,8 +76,8 @@ export class MemberServers {
   /** Starts the monitoring server and the peer server. */
   async listen(): Promise<void> {
     const { http, peers } = this.config;
-    for (const { address, tls } of http) await this.status.listen(address, tls ? this.clientTls : undefined);
-    for (const { address, tls } of peers.listeners) await this.peers.listen(address, tls ? this.peerTls : undefined);
+    for (const { address, tls } of http) await this.status.listen(address, tls ? this.tls.clients : undefined);
+    for (const { address, tls } of peers.listeners) await this.peers.listen(address, tls ? this.tls.peers : undefined);
   }
 
   /** Starts serving this member's key-value hash to peers, and returns a client for fetching their hashes. */
@@ -94,7 +94,7 @@ export class MemberServers {
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     this.clients.health.set(false);
     for (const { address, tls } of clients.listeners) {
-      await this.clients.listen(address, tls ? this.clientTls : undefined);
+      await this.clients.listen(address, tls ? this.tls.clients : undefined);
     }
     this.ports.log.info('listening', {
       clients: listed(clients.listeners),
@@ -119,7 +119,7 @@ export class MemberServers {
   async close(): Promise<void> {
     await this.peers.stop({ drainMs: 0 });
     for (const channels of this.channels) channels.close();
-    for (const material of [this.clientTls, this.peerTls]) material?.close();
+    this.tls.close();
     await this.status.stop();
   }
 }

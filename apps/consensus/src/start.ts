@@ -1,5 +1,6 @@
 import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
+  countedRefusals,
   DataFolder,
   Metrics,
   notifySystemd,
@@ -37,12 +38,13 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   const log = new ServiceLog(identity, config.log.level, outputs, config.log.format);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const refusals = countedRefusals(log, metrics);
   const data = await DataFolder.open({ folder: config.dataDir, nodeId: config.nodeId, ...DATA_FOLDER });
   const latencies = diskLatencies(metrics);
   const disk = timedDisk(openDisk(data.folder), systemClock, latencies.log);
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, disk, log, probes: noProbes };
   for (const served of [config.clients, config.peers]) await createCertificate(served);
-  const servers = new MemberServers(config, { log, metrics, fault: end });
+  const servers = new MemberServers(config, { log, metrics, refusals, fault: end });
   await servers.listen();
 
   const storage = new NodeStorage(data, config);

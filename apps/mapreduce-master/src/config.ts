@@ -2,14 +2,13 @@ import { formatAddress, parseAddress } from '@synod/rpc';
 import { credentialsSetting } from '@synod/metadata';
 import {
   addressesSetting,
-  assertListenable,
   commonSettings,
   type ConfigSources,
-  consensusTlsFiles,
   consensusTlsSettings,
   countSetting,
   grpcEngineSetting,
   loadConfig,
+  readSecurity,
 } from '@synod/service-kit';
 
 const SETTINGS = {
@@ -40,10 +39,9 @@ export type Config = ReturnType<typeof readConfig>;
  */
 export function readConfig(sources: ConfigSources) {
   const config = loadConfig('mapreduce-master', 'schedules MapReduce jobs', SETTINGS, sources);
-  assertListenable({ '--listen': config.listen, '--http-listen': config.httpListen }, config.insecureListen);
   return {
     ...config,
-    consensusTls: consensusTlsFiles(config),
+    ...readSecurity('mapreduce-master', config),
     httpListen: config.httpListen ?? httpBeside(config.listen),
   };
 }

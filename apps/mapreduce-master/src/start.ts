@@ -1,8 +1,8 @@
 import path from 'node:path';
-import { consensusTls } from '@synod/metadata';
-import { formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
+import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
+  countedRefusals,
   DataFolder,
   Metrics,
   openTls,
@@ -33,10 +33,13 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   const { end } = context;
   const identity = { service: SERVICE, node: config.nodeId };
   const log = new ServiceLog(identity, config.logLevel, context.output);
+  for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const refusals = countedRefusals(log, metrics);
+  const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log };
-  const channels = new GrpcChannels({}, consensusTls(openTls(config.consensusTls, log)));
+  const channels = new GrpcChannels({}, channelTls(tls.calls));
   const server = new GrpcServer({ log, fault: end, observer: metrics.rpc, engine: config.grpcEngine });
   const transport = grpcTransport({ channels, server, log, fault: end, observer: metrics.rpc });
   const notes = path.join(data.folder, 'staging');
@@ -59,9 +62,13 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   server.addService('synod.mapreduce.v1.Master', bundleService(node));
   transport.serve(workerSessionProtocol(), (connection) => node.accept(connection));
   exposeMaster(metrics, node);
-  const status = new StatusServer(metrics, () => (node.workers().length === 0 ? 'no worker is connected' : undefined));
-  await status.listen(config.httpListen);
-  const listening = formatAddress(await server.listen(config.listen));
+  const status = new StatusServer(
+    metrics,
+    () => (node.workers().length === 0 ? 'no worker is connected' : undefined),
+    tls.clients,
+  );
+  await status.listen(config.httpListen, tls.clients);
+  const listening = formatAddress(await server.listen(config.listen, tls.clients));
   log.info('listening', { clients: listening, http: config.httpListen });
 
   const { nodeId, httpListen: httpAddress } = config;
@@ -77,6 +84,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
       await server.stop({ drainMs: DRAIN_MS });
       channels.close();
       await status.stop();
+      tls.close();
       await data.release();
     },
   };

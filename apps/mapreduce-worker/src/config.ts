@@ -3,14 +3,13 @@ import { formatAddress, parseAddress } from '@synod/rpc';
 import { credentialsSetting } from '@synod/metadata';
 import {
   addressesSetting,
-  assertListenable,
   commonSettings,
   type ConfigSources,
-  consensusTlsFiles,
   consensusTlsSettings,
   countSetting,
   grpcEngineSetting,
   loadConfig,
+  readSecurity,
   UsageError,
 } from '@synod/service-kit';
 
@@ -50,13 +49,12 @@ export function readConfig(sources: ConfigSources) {
     SETTINGS,
     sources,
   );
-  assertListenable({ '--listen': config.listen, '--http-listen': config.httpListen }, config.insecureListen);
   if (config.consensus === undefined && config.masters === undefined) {
     throw new UsageError('--consensus is missing (or SYNOD_CONSENSUS); see --help');
   }
   return {
     ...config,
-    consensusTls: consensusTlsFiles(config),
+    ...readSecurity('mapreduce-worker', config),
     httpListen: config.httpListen ?? httpBeside(config.listen),
   };
 }

@@ -1,9 +1,9 @@
 import { mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { consensusTls } from '@synod/metadata';
-import { formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
+import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
+  countedRefusals,
   DataFolder,
   Metrics,
   openTls,
@@ -36,7 +36,10 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const { consensus = [], masters, slots, grpcEngine: engine } = config;
   const identity = { service: SERVICE, node: config.nodeId };
   const log = new ServiceLog(identity, config.logLevel, context.output);
+  for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const refusals = countedRefusals(log, metrics);
+  const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log };
   const scratch = path.join(data.folder, 'scratch');
@@ -47,7 +50,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     await mkdir(folder);
   }
 
-  const channels = new GrpcChannels({}, consensusTls(openTls(config.consensusTls, log)), engine);
+  const channels = new GrpcChannels({}, channelTls(tls.calls), engine);
   const limits = { queueBytesMax: SHUFFLE_QUEUE_BYTES };
   const server = new GrpcServer({ log, fault: end, observer: metrics.rpc, engine, limits });
   const transport = grpcTransport({ channels, log, fault: end, observer: metrics.rpc });
@@ -57,7 +60,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     'synod.mapreduce.v1.Shuffle',
     shuffleService(outputs, (bytes) => (shuffledBytes += bytes)),
   );
-  const listening = formatAddress(await server.listen(config.listen));
+  const listening = formatAddress(await server.listen(config.listen, tls.clients));
   const address = config.advertise ?? listening;
 
   // Give the path from the folder of all programs, because `synod up --single` runs this code from a program of its own.
@@ -84,8 +87,12 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     masters === undefined && cluster !== undefined ? cluster.directory : named,
   );
   exposeWorker(metrics, { pool, outputs, shuffledBytes: () => shuffledBytes });
-  const status = new StatusServer(metrics, () => (node.connectedMasters === 0 ? 'no master is connected' : undefined));
-  await status.listen(config.httpListen);
+  const status = new StatusServer(
+    metrics,
+    () => (node.connectedMasters === 0 ? 'no master is connected' : undefined),
+    tls.clients,
+  );
+  await status.listen(config.httpListen, tls.clients);
   node.start();
   log.info('listening', { clients: listening, http: config.httpListen });
   const { nodeId, httpListen: httpAddress } = config;
@@ -100,6 +107,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
       await server.stop({ drainMs: 0 });
       channels.close();
       await status.stop();
+      tls.close();
       await data.release();
     },
   };

@@ -2,12 +2,11 @@ import { credentialsSetting } from '@synod/metadata';
 import {
   addressesSetting,
   addressSetting,
-  assertListenable,
   commonSettings,
   type ConfigSources,
-  consensusTlsFiles,
   consensusTlsSettings,
   loadConfig,
+  readSecurity,
 } from '@synod/service-kit';
 
 const settings = {
@@ -25,12 +24,10 @@ const settings = {
  */
 export function readConfig(sources: ConfigSources) {
   const config = loadConfig('storage-shard', 'serves the shards placed on it', settings, sources);
-  const { listen, peerListen, httpListen, insecureListen } = config;
-  assertListenable({ '--listen': listen, '--peer-listen': peerListen, '--http-listen': httpListen }, insecureListen);
   return {
     ...config,
-    consensusTls: consensusTlsFiles(config),
-    advertise: config.advertise ?? listen,
-    peerAdvertise: config.peerAdvertise ?? peerListen,
+    ...readSecurity('storage-shard', config),
+    advertise: config.advertise ?? config.listen,
+    peerAdvertise: config.peerAdvertise ?? config.peerListen,
   };
 }

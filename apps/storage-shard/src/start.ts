@@ -1,7 +1,15 @@
-import { consensusTls, EtcdCoordination } from '@synod/metadata';
-import { GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
+import { EtcdCoordination } from '@synod/metadata';
+import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
-import { Metrics, openTls, type Running, type ServiceContext, ServiceLog, StatusServer } from '@synod/service-kit';
+import {
+  countedRefusals,
+  Metrics,
+  openTls,
+  type Running,
+  type ServiceContext,
+  ServiceLog,
+  StatusServer,
+} from '@synod/service-kit';
 import { readConfig } from './config';
 import { openNodeStorage } from './disk/node-storage';
 import { StorageNode } from './node';
@@ -20,7 +28,10 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const { end } = context;
   const identity = { service: SERVICE, node: config.nodeId };
   const log = new ServiceLog(identity, config.logLevel, context.output);
+  for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const refusals = countedRefusals(log, metrics);
+  const tls = openTls(config.tls, { log, metrics, refusals });
   const storage = await openNodeStorage({ folder: config.dataDir, nodeId: config.nodeId, log, failed: end });
   const { data, store } = storage;
   const ports = {
@@ -33,9 +44,9 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   };
 
   // Peers and clients have separate servers and connections. Otherwise, a large scan or snapshot could delay heartbeats.
-  const peerChannels = new GrpcChannels();
-  const bulkChannels = new GrpcChannels();
-  const channels = new GrpcChannels({}, consensusTls(openTls(config.consensusTls, log)));
+  const peerChannels = new GrpcChannels({}, channelTls(tls.peers));
+  const bulkChannels = new GrpcChannels({}, channelTls(tls.peers));
+  const channels = new GrpcChannels({}, channelTls(tls.calls));
   const peerServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit' });
   const clientServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit' });
   const transport = { log, fault: end, observer: metrics.rpc };
@@ -66,10 +77,10 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   exposeNode(metrics, node);
   clientServer.addService('synod.storage.v1.Storage', storageService(node));
   clientServer.health.set(false);
-  const status = new StatusServer(metrics, () => node.obstacle);
-  if (config.httpListen !== undefined) await status.listen(config.httpListen);
-  await peerServer.listen(config.peerListen);
-  await clientServer.listen(config.listen);
+  const status = new StatusServer(metrics, () => node.obstacle, tls.clients);
+  if (config.httpListen !== undefined) await status.listen(config.httpListen, tls.clients);
+  await peerServer.listen(config.peerListen, tls.peers);
+  await clientServer.listen(config.listen, tls.clients);
   log.info('listening', { clients: config.listen, peers: config.peerListen, http: config.httpListen });
 
   // `start` waits until the cluster is created, without a time limit. Meanwhile, the service runs and reports that it is not ready.
@@ -94,6 +105,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       peerChannels.close();
       bulkChannels.close();
       if (config.httpListen !== undefined) await status.stop();
+      tls.close();
       await storage.close();
     },
   };

@@ -1,14 +1,13 @@
 import { credentialsSetting } from '@synod/metadata';
 import {
   addressesSetting,
-  assertListenable,
   commonSettings,
   type ConfigSources,
-  consensusTlsFiles,
   consensusTlsSettings,
   countSetting,
   grpcEngineSetting,
   loadConfig,
+  readSecurity,
 } from '@synod/service-kit';
 import { COORDINATOR_DEFAULTS } from './options';
 
@@ -36,6 +35,5 @@ const settings = {
  */
 export function readConfig(sources: ConfigSources) {
   const config = loadConfig('txn-coordinator', 'runs transactions over the sharded store', settings, sources);
-  assertListenable({ '--listen': config.listen, '--http-listen': config.httpListen }, config.insecureListen);
-  return { ...config, consensusTls: consensusTlsFiles(config), advertise: config.advertise ?? config.listen };
+  return { ...config, ...readSecurity('txn-coordinator', config), advertise: config.advertise ?? config.listen };
 }

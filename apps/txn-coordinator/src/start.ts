@@ -1,7 +1,8 @@
-import { consensusTls, EtcdCoordination } from '@synod/metadata';
-import { GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
+import { EtcdCoordination } from '@synod/metadata';
+import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
+  countedRefusals,
   DataFolder,
   Metrics,
   openTls,
@@ -29,10 +30,13 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   const { end } = context;
   const identity = { service: SERVICE, node: config.nodeId };
   const log = new ServiceLog(identity, config.logLevel, context.output);
+  for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const refusals = countedRefusals(log, metrics);
+  const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
 
-  const channels = new GrpcChannels({}, consensusTls(openTls(config.consensusTls, log)));
+  const channels = new GrpcChannels({}, channelTls(tls.calls));
   const server = new GrpcServer({
     log,
     fault: end,
@@ -61,11 +65,11 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   server.addService(GRPC_SERVICE, coordinatorService(node));
   setServing(server, false);
   exposeLoad(metrics, node);
-  const status = new StatusServer(metrics, () => node.obstacle());
-  if (config.httpListen !== undefined) await status.listen(config.httpListen);
+  const status = new StatusServer(metrics, () => node.obstacle(), tls.clients);
+  if (config.httpListen !== undefined) await status.listen(config.httpListen, tls.clients);
   // Accept requests before registering, because clients can find the coordinator as soon as it is registered.
   node.serve();
-  await server.listen(config.listen);
+  await server.listen(config.listen, tls.clients);
   log.info('listening', { clients: config.listen, http: config.httpListen });
   void join(node, data, end);
   const stopWatching = watchHealth(node, server, log);
@@ -79,6 +83,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
       coordination.close();
       channels.close();
       await status.stop();
+      tls.close();
       await data.release();
     },
   };

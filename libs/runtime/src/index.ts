@@ -19,6 +19,8 @@ export type { Codec, Connection, ConnectionHandler, Protocol, Traffic, Transport
 export type { Caller, TokenSource } from './caller';
 export type { CalledMethod, CallOptions, Channels, ClientStream, StreamHandler } from './channels';
 export { silentLog, type Log, type LogFields } from './log';
+export { RefusalLog } from './refusal-log';
+export { NODE_ROLES, type CertifiedNode, type NodeRole } from './certified-node';
 export { noProbes, type Probes } from './probes';
 export { NodeRemoved, SynodError, type ErrorKind } from './errors';
 export { failureOfRead, mayResend } from './retry';

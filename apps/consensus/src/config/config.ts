@@ -53,6 +53,7 @@ export function readConfig(given: ConfigSources) {
     ),
   ];
   if (!isShardCount(values.shards)) throw new UsageError(`--shards ${values.shards}: must be a power of two`);
+  if (values.certsDir !== undefined) refusePlaintext(read);
   const clients = readClients(read, warnings);
   const { peers, initialMembers } = readPeers(read, warnings);
   const joins = values.initialClusterState === 'existing';
@@ -105,12 +106,25 @@ export function readConfig(given: ConfigSources) {
     strictReconfigCheck: values.strictReconfigCheck,
     repairFromPeers: values.repairFromPeers,
     /** Whether to authenticate clients by the name in their TLS certificate. */
-    clientCertAuth: values.clientCertAuth,
+    clientCertAuth: values.clientCertAuth || values.certsDir !== undefined,
+    /** Certificate folder of a secure cluster; undefined if the cluster is not secure. */
+    certsDir: values.certsDir,
     shards: values.shards,
     foundingStorageNodes: values.foundingStorageNodes,
     /** Warnings about the settings. The caller must log them. */
     warnings,
   };
+}
+
+/** Throws a `UsageError` if a setting has an `http://` address. */
+function refusePlaintext({ values, sources }: Read): void {
+  for (const name of ['listen', 'advertise', 'peerListen', 'peerAdvertise', 'httpListen', 'initialCluster'] as const) {
+    const plain = values[name]?.find(({ scheme }) => scheme === 'http');
+    if (plain === undefined) continue;
+    throw new UsageError(
+      `${sources[name] ?? name} ${formatUrl(plain)}: with --certs-dir every port has TLS; write https://`,
+    );
+  }
 }
 
 function dataDirOf({ values }: Read): string {
@@ -243,9 +257,9 @@ function readPeers(read: Read, warnings: string[]): { peers: Served; initialMemb
 function readHttp(read: Read, clients: Served, warnings: string[]): readonly Listener[] {
   const { values, sources } = read;
   const flag = sources.httpListen ?? '--http-listen';
-  // These listeners use plain HTTP unless the URL says https, because most health probes have no client certificate.
+  // Outside a secure cluster, these listeners use plain HTTP unless the URL says https, because most health probes have no client certificate.
   return (values.httpListen ?? []).flatMap((endpoint) => {
-    const tls = endpoint.scheme === 'https' ? clients.tls : undefined;
+    const tls = endpoint.scheme === 'https' || values.certsDir !== undefined ? clients.tls : undefined;
     return readListeners(read, [endpoint], { flag, certFlag: '--cert-file', tls }, warnings).listeners;
   });
 }

@@ -1,5 +1,5 @@
 import { type Endpoint, formatUrl, isLoopback, parseAddress } from '@synod/rpc';
-import { assertListenable, UsageError } from '@synod/service-kit';
+import { checkPlaintext, UsageError } from '@synod/service-kit';
 
 /** Address where a member accepts connections, with or without TLS. */
 export interface Listener {
@@ -38,7 +38,7 @@ export function listenersOf(
     if (scheme === 'http' && hasCertificate) warnings.push(`${named} does not use TLS, and ignores ${certFlag}`);
     else if (scheme === 'http' && !isLoopback(parseAddress(address)))
       warnings.push(`${named} is reachable from other machines and has no TLS`);
-    else if (!tls) assertListenable({ [flag]: address }, scheme === 'http' || insecureListen);
+    else if (!tls) warnings.push(...checkPlaintext({ [flag]: address }, insecureListen));
     return { address, tls };
   });
   return { listeners, warnings };

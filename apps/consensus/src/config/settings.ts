@@ -3,6 +3,7 @@ import { DEFAULT_LOG_LIMITS } from '@synod/groups';
 import { type Endpoint, parseEndpoint } from '@synod/rpc';
 import {
   type AliasedSetting,
+  certsDirSetting,
   countSetting,
   dataDirSetting,
   endpointsSetting,
@@ -205,6 +206,7 @@ export const SETTINGS = {
     'listenMetricsUrls',
     defaultIf('', endpointsSetting('further addresses of /metrics, /health and /version, besides --listen').optional()),
   ),
+  certsDir: certsDirSetting(),
   insecureListen: insecureListenSetting(),
 
   certFile: etcd('certFile', fileSetting('certificate of this node for clients, PEM')),

@@ -1,6 +1,6 @@
 import path from 'node:path';
-import type { NamedFile, TlsFiles } from '@synod/rpc';
-import { FIXTURES, type ReadSettings, UsageError } from '@synod/service-kit';
+import { type NamedFile, nodeTlsFiles, type TlsFiles } from '@synod/rpc';
+import { conflictWithCertsDir, FIXTURES, type ReadSettings, UsageError } from '@synod/service-kit';
 import type { SETTINGS } from './settings';
 
 /** Names of the TLS settings for the client port. */
@@ -37,6 +37,14 @@ export function tlsFilesOf(
   dataDir: string,
 ): TlsFiles | undefined {
   const names = PORTS[port];
+  const ciphers = values.cipherSuites === undefined ? {} : { ciphers: values.cipherSuites };
+  if (values.certsDir !== undefined) {
+    const other = [...Object.values(names), 'insecureListen' as const].find(
+      (name) => name !== undefined && Boolean(values[name]),
+    );
+    if (other !== undefined) throw conflictWithCertsDir(sources[other] ?? other);
+    return { ...nodeTlsFiles(values.certsDir, { role: 'consensus', nodeId: values.nodeId }, port), ...ciphers };
+  }
   const given = (name: keyof typeof SETTINGS | undefined): NamedFile | undefined => {
     const value = name === undefined ? undefined : values[name];
     return name === undefined || typeof value !== 'string' ? undefined : { path: value, name: sources[name] ?? name };
@@ -71,7 +79,7 @@ export function tlsFilesOf(
     ...(ca === undefined ? {} : { ca }),
     ...(revoked === undefined ? {} : { revoked }),
     ...(required === undefined ? {} : { requiredName: required }),
-    ...(values.cipherSuites === undefined ? {} : { ciphers: values.cipherSuites }),
+    ...ciphers,
     // Nobody can check a certificate that a member has signed itself.
     ...(automatic && ca === undefined ? { acceptsAnyServer: true } : {}),
   };

@@ -1,7 +1,12 @@
 import { etcdPages } from './etcd-pages';
 
 const HEALTHY = { hasLeader: true, alarms: { raised: [] }, readBarrier: () => Promise.resolve() };
-const request = { method: 'GET', path: '/health', query: new URLSearchParams() };
+const request = {
+  method: 'GET',
+  path: '/health',
+  peer: { address: 'probe', encrypted: false },
+  query: new URLSearchParams(),
+};
 
 async function statusFor(member: Parameters<typeof etcdPages>[0]): Promise<number | undefined> {
   return (await etcdPages(member)['/health']?.(request))?.status;

@@ -1,5 +1,5 @@
-import { clusterKey, consensusTls, EtcdCoordination, type EtcdCredentials } from '@synod/metadata';
-import { GrpcChannels, grpcTransport, type TlsFiles, TlsMaterial } from '@synod/rpc';
+import { clusterKey, EtcdCoordination, type EtcdCredentials } from '@synod/metadata';
+import { channelTls, GrpcChannels, grpcTransport, type TlsFiles, TlsMaterial } from '@synod/rpc';
 import { type Log, silentLog, SynodError, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import { checkOption } from './limits';
 import type { CacheOptions } from './recent-reader';
@@ -35,7 +35,7 @@ export async function connect({
   if (endpoints.length === 0) throw new SynodError('invalid-argument', 'no endpoint is given: name a consensus member');
   if (cacheBytes !== undefined) checkOption(cacheBytes, 'cacheBytes');
   const material = tls && new TlsMaterial(tls, log);
-  const channels = new GrpcChannels({}, consensusTls(material));
+  const channels = new GrpcChannels({}, channelTls(material));
   const clocks = { clock: systemClock, timers: systemTimers, random: systemRandom };
   const coordination = new EtcdCoordination({ ...clocks, channels }, { endpoints, identity: 'client', credentials });
   const transport = grpcTransport({ channels, log, fault: crash });

@@ -45,4 +45,3 @@ export { LOGICAL_BITS, TimestampOracle, type OracleOptions, type TimestampRange 
 export { EtcdCoordination, type EtcdOptions, type EtcdPorts } from './etcd-client';
 export type { EtcdCredentials, PasswordCredentials } from './etcd-session';
 export { credentialsSetting, readCredentials } from './etcd-credentials';
-export { consensusTls } from './consensus-tls';

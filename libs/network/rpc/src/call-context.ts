@@ -1,3 +1,4 @@
+import type { CertifiedNode } from '@synod/runtime';
 import type { IncomingCall } from './incoming-call';
 
 /** Per-call context passed to a handler, including the client's address, the deadline and the metadata. */
@@ -26,9 +27,14 @@ export class CallContext {
     return this.call.peer;
   }
 
-  /** Common name in the client's verified certificate; undefined if there is no certificate. */
+  /** Common name in the client's verified certificate; undefined for a node and without a certificate. */
   get commonName(): string | undefined {
-    return this.call.commonName;
+    return this.call.certified.commonName;
+  }
+
+  /** Node named in the client's verified certificate; undefined for a user and without a certificate. */
+  get node(): CertifiedNode | undefined {
+    return this.call.certified.node;
   }
 
   /** Access token that the client sent, as etcd's metadata `token` or as a bearer token. The token is not verified. */

@@ -24,16 +24,10 @@ import type { CallEvents, OutgoingCall } from './outgoing-call';
 import { quietGrpc } from './quiet-grpc';
 import { OutgoingQueue } from './outgoing-queue';
 import type { GrpcEngine } from './server-engine';
-import { RenewedChannelCredentials } from './tls-credentials';
-import type { TlsMaterial } from './tls-files';
+import { RenewedChannelCredentials } from './tls/tls-credentials';
+import type { ChannelTls } from './tls/channel-tls';
+import type { TlsMaterial } from './tls/tls-material';
 import { currentTraceId, TRACE_ID_KEY } from './trace';
-
-/** TLS settings for a set of channels. */
-export interface ChannelTls {
-  readonly material: TlsMaterial;
-  /** Selects the methods that use TLS, by path (`/package.Service/Method`). By default, all methods do. */
-  readonly covers?: (path: string) => boolean;
-}
 
 const untouched = (bytes: Buffer): Buffer => bytes;
 
@@ -42,8 +36,6 @@ export class GrpcChannels implements Channels {
   readonly limits: RpcLimits;
   private readonly clients = new Map<string, Client>();
   private readonly dialler: Http2Dialler;
-  private readonly plain = ChannelCredentials.createInsecure();
-  private readonly secure: ChannelCredentials | undefined;
 
   /**
    * @param tls TLS settings; without them, calls are not encrypted
@@ -57,7 +49,6 @@ export class GrpcChannels implements Channels {
     quietGrpc();
     this.limits = { ...DEFAULT_RPC_LIMITS, ...limits };
     this.dialler = new Http2Dialler(this.limits);
-    this.secure = tls === undefined ? undefined : new RenewedChannelCredentials(tls.material);
   }
 
   async callUnary<Request, Response>(
@@ -177,7 +168,7 @@ export class GrpcChannels implements Channels {
   ): OutgoingCall {
     if (this.engine === 'grpc-js')
       return new GrpcJsOutgoingCall(this.openBytes(address, path, Metadata.fromHttp2Headers(metadata)), events);
-    return this.dialler.open(address, path, this.covers(path) ? this.tls?.material : undefined, events, metadata);
+    return this.dialler.open(address, path, this.materialFor(path), events, metadata);
   }
 
   /**
@@ -190,21 +181,26 @@ export class GrpcChannels implements Channels {
 
   /** Closes every connection. Calls in progress fail. */
   close(): void {
-    for (const client of this.clients.values()) client.close();
+    for (const client of new Set(this.clients.values())) client.close();
     this.clients.clear();
     this.dialler.close();
   }
 
-  private covers(path: string): boolean {
-    return this.tls?.covers?.(path) ?? true;
+  private materialFor(path: string): TlsMaterial | undefined {
+    return this.tls?.covers?.(path) === false ? undefined : this.tls?.material;
   }
 
   private client(address: string, path: string): Client {
-    const credentials = (this.covers(path) ? this.secure : undefined) ?? this.plain;
-    const key = `${credentials === this.plain ? 'http' : 'https'}://${address}`;
+    const material = this.materialFor(path);
+    const role = material?.serverRole(path);
+    const url = `${material === undefined ? 'http' : 'https'}://${address}`;
+    // The handshake checks the server's role, so methods of different roles must not share a connection.
+    const key = role === undefined ? url : `${url} ${role}`;
     let client = this.clients.get(key);
     if (client === undefined) {
       parseAddress(address); // gRPC would take other forms too, such as unix: paths.
+      const credentials =
+        material === undefined ? ChannelCredentials.createInsecure() : new RenewedChannelCredentials(material, role);
       client = new Client(address, credentials, {
         'grpc.max_receive_message_length': this.limits.messageBytesMax,
         'grpc.keepalive_time_ms': this.limits.keepaliveTimeMs,
@@ -223,6 +219,8 @@ export class GrpcChannels implements Channels {
         'grpc.enable_channelz': 0,
       });
       this.clients.set(key, client);
+      // Health checks need no role, and should test the connection that the other calls use.
+      if (!this.clients.has(url)) this.clients.set(url, client);
     }
     return client;
   }

@@ -30,7 +30,7 @@ import { Pages, type PageHandler } from './pages';
 import { Reflection, REFLECTION_SERVICES } from './reflection';
 import { finish, refuseUndecodable, ServedMethod, type ServeCall, type Undecodable } from './served-method';
 import type { GrpcEngine, Route, ServerEngine } from './server-engine';
-import type { TlsMaterial } from './tls-files';
+import type { TlsMaterial } from './tls/tls-material';
 
 export interface GrpcServerOptions {
   readonly log: Log;

@@ -1,11 +1,11 @@
-import { connect, isIP } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect } from 'node:net';
+import type { NodeRole } from '@synod/runtime';
 import { formatAddress, parseAddress } from './address';
 import { headerBlock } from './http2/frames';
 import { Http2Socket } from './http2/socket';
 import type { RpcLimits } from './limits';
 import { Http2OutgoingCall, type CallEvents, type OutgoingCall } from './outgoing-call';
-import type { TlsMaterial } from './tls-files';
+import type { TlsMaterial } from './tls/tls-material';
 
 /**
  * Opens streams to other nodes. Streams to the same address share one connection, up to the server's limit. Further streams use another
@@ -31,7 +31,8 @@ export class Http2Dialler {
   ): OutgoingCall {
     const scheme = tls === undefined ? 'http' : 'https';
     const authority = formatAddress(parseAddress(address));
-    const socket = this.connectionTo(`${scheme}://${authority}`, authority, tls);
+    const role = tls?.serverRole(path);
+    const socket = this.connectionTo(`${scheme}://${role ?? ''}@${authority}`, authority, tls, role);
     const stream = socket.connection.open(
       headerBlock({
         ':method': 'POST',
@@ -54,15 +55,17 @@ export class Http2Dialler {
     for (const sockets of this.connections.values()) for (const socket of sockets) socket.destroy();
   }
 
-  private connectionTo(url: string, authority: string, tls: TlsMaterial | undefined): Http2Socket {
+  private connectionTo(
+    url: string,
+    authority: string,
+    tls: TlsMaterial | undefined,
+    role: NodeRole | undefined,
+  ): Http2Socket {
     const known = this.connections.get(url) ?? new Set();
     for (const each of known) if (each.connection.isOpen && !each.connection.isFull && !each.destroyed) return each;
     const target = parseAddress(authority);
     // The connection uses the current certificates.
-    const socket =
-      tls === undefined
-        ? connect(target)
-        : connectTls({ ...target, ...tls.dialOptions, ALPNProtocols: ['h2'], ...serverName(target.host) });
+    const socket = tls === undefined ? connect(target) : tls.dial(target, role);
     const connection = new Http2Socket(socket, undefined, this.limits);
     this.connections.set(url, known.add(connection));
     // Give up after a time limit, because the operating system would try to connect for minutes.
@@ -77,9 +80,4 @@ export class Http2Dialler {
     });
     return connection;
   }
-}
-
-/** Returns the TLS option that sets the server name (SNI). Omits the name if `host` is an IP address, which SNI forbids (RFC 6066 §3). */
-function serverName(host: string): { readonly servername?: string } {
-  return isIP(host) === 0 ? { servername: host } : {};
 }

@@ -6,7 +6,8 @@ import { formatAddress, parseAddress, type Address } from './address';
 import type { ServeHttp } from './http-exchange';
 import { Http1Connections } from './http1-connections';
 import type { ServerEngine } from './server-engine';
-import type { TlsMaterial } from './tls-files';
+import type { TlsMaterial } from './tls/tls-material';
+import { guardServer } from './tls/tls-server';
 
 /** The listening sockets of a server, with all connections that they have accepted. */
 export class Http2Listener {
@@ -17,7 +18,6 @@ export class Http2Listener {
   private readonly served = new Set<Socket>();
   /** Traffic of the connections that are closed. */
   private closedTraffic: Traffic = { receivedBytes: 0, sentBytes: 0 };
-  private readonly endings: (() => void)[] = [];
   /** Open HTTP/1.1 connections; undefined if the server supports only HTTP/2. */
   private readonly http1: Http1Connections | undefined;
 
@@ -63,7 +63,6 @@ export class Http2Listener {
 
   /** Stops accepting connections. Asks clients to disconnect, and waits until all connections are closed. */
   async close(): Promise<void> {
-    for (const end of this.endings.splice(0)) end();
     for (const server of this.servers) server.close();
     this.engine.close();
     const left = [...this.served].map((socket) => new Promise((resolve) => socket.once('close', resolve)));
@@ -95,21 +94,17 @@ export class Http2Listener {
 
   /** Creates a TLS server. Each new connection uses the current certificates. */
   private secured(tls: TlsMaterial): Server {
-    const { checksOthers, options } = tls;
     const server = createTlsServer({
       allowHalfOpen: true,
-      ...options,
-      requestCert: checksOthers,
-      rejectUnauthorized: checksOthers,
+      ...tls.serverOptions,
       ALPNProtocols: this.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'],
     });
     server.on('secureConnection', (socket: TLSSocket) => {
-      if (!tls.admits(socket)) return;
+      if (socket.destroyed) return;
       if (socket.alpnProtocol === 'h2') this.serveHttp2(socket);
       else this.serveUnlessHttp1(socket);
     });
-    this.endings.push(tls.onChange((changed) => server.setSecureContext(changed)));
-    return this.tracked(server);
+    return this.tracked(guardServer(server, tls));
   }
 
   private tracked(server: Server): Server {

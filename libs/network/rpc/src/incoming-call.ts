@@ -3,6 +3,7 @@ import { StatusError } from './error-table';
 import { headerBlock } from './http2/frames';
 import type { Http2Stream } from './http2/stream';
 import { framed, MessageReader } from './message-reader';
+import type { CertifiedIdentity } from './tls/certified-identity';
 
 /** Final status of a call. */
 export interface FinalStatus {
@@ -36,8 +37,8 @@ export interface IncomingCall {
   readonly cancelled: boolean;
   /** Network address of the client. */
   readonly peer: string;
-  /** Common name in the client's certificate; undefined if there is no certificate. */
-  readonly commonName: string | undefined;
+  /** Holder of the client's verified certificate; empty if there is no certificate. */
+  readonly certified: CertifiedIdentity;
   /** Returns the value of a metadata key. The key must be in lower case. */
   metadata(key: string): string | undefined;
   /** Calls `listener` when the call has ended, or immediately if the call has ended already. */
@@ -85,8 +86,8 @@ export class Http2IncomingCall implements IncomingCall {
     return this.stream.peer.address;
   }
 
-  get commonName(): string | undefined {
-    return this.stream.peer.commonName;
+  get certified(): CertifiedIdentity {
+    return this.stream.peer;
   }
 
   metadata(key: string): string | undefined {

@@ -8,13 +8,17 @@ export { Http1Exchange } from './http-exchange';
 export type { HttpAccess } from './http-access';
 export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './pages';
 // Clients.
-export { GrpcChannels, type ChannelTls } from './channels';
+export { GrpcChannels } from './channels';
+export { channelTls, type ChannelTls } from './tls/channel-tls';
 export { listening } from './listening';
 // Network transport between nodes.
 export { grpcTransport, type GrpcTransportOptions } from './grpc-transport';
 // Common parts of both ends.
 export { GRPC_ENGINES, type GrpcEngine } from './server-engine';
-export { TlsMaterial, type NamedFile, type TlsFiles } from './tls-files';
+export { TlsMaterial } from './tls/tls-material';
+export type { NamedFile, TlsFiles } from './tls/tls-files';
+export { clientTlsFiles, nodeTlsFiles } from './tls/certs-folder';
+export { guardServer } from './tls/tls-server';
 export { formatAddress, isLoopback, parseAddress, type Address } from './address';
 export { formatUrl, parseEndpoint, type Endpoint } from './endpoint';
 export { failureOf, StatusError, statusOf, type RequestFailure } from './error-table';

@@ -17,7 +17,7 @@ import { Http1Connections } from './http1-connections';
 import { headerBlock } from './http2/frames';
 import { Http2Connection } from './http2/connection';
 import { type PageHandler, Pages } from './pages';
-import { TlsMaterial } from './tls-files';
+import { TlsMaterial } from './tls/tls-material';
 
 const { Check } = serviceDefinition('grpc.health.v1.Health');
 

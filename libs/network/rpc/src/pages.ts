@@ -1,10 +1,12 @@
 import type { HttpExchange } from './http-exchange';
+import type { Peer } from './http2/stream';
 
 export interface PageRequest {
   readonly method: string;
   /** URL path without the query string. */
   readonly path: string;
   readonly query: URLSearchParams;
+  readonly peer: Peer;
 }
 
 export interface PageAnswer {
@@ -44,10 +46,10 @@ export class Pages {
     if (this.open >= OPEN_MAX) return { status: 503, body: 'too many requests at once\n' };
     this.open++;
     exchange.onClosed(() => this.open--);
-    const { method, url } = exchange;
+    const { method, url, peer } = exchange;
     const [path = '', query] = url.split('?', 2);
     try {
-      return await this.handler({ method, path, query: new URLSearchParams(query) });
+      return await this.handler({ method, path, query: new URLSearchParams(query), peer });
     } catch (error) {
       return { status: 500, body: `this cannot be shown: ${(error as Error).message}\n` };
     }

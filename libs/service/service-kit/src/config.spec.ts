@@ -5,7 +5,6 @@ import { InfoRequested, loadConfig, readSettings } from './config';
 import { unknownVariables } from './setting-names';
 import {
   addressesSetting,
-  assertListenable,
   commonSettings,
   countSetting,
   endpointsSetting,
@@ -174,13 +173,5 @@ describe('a setting with aliases', () => {
       return;
     }
     throw new Error('help was not given');
-  });
-});
-
-describe('assertListenable', () => {
-  it('an address that other machines can reach is an error without --insecure-listen', () => {
-    expect(() => assertListenable({ '--listen': '127.0.0.1:1', '--peer-listen': '[::1]:2' }, false)).not.toThrow();
-    expect(() => assertListenable({ '--listen': '0.0.0.0:1' }, false)).toThrow(/^--listen 0.0.0.0:1 is reachable/);
-    expect(() => assertListenable({ '--listen': '0.0.0.0:1' }, true)).not.toThrow();
   });
 });

@@ -4,10 +4,8 @@ export { flagsOf, unknownVariables, type Alias, type AliasedSetting, type Settin
 export {
   addressesSetting,
   addressSetting,
-  assertListenable,
+  certsDirSetting,
   commonSettings,
-  consensusTlsFiles,
-  consensusTlsSettings,
   countSetting,
   dataDirSetting,
   endpointsSetting,
@@ -20,9 +18,10 @@ export {
   unsupportedSetting,
   switchSetting,
 } from './settings';
+export { checkPlaintext, conflictWithCertsDir, consensusTlsSettings, readSecurity } from './security-settings';
 export { UsageError } from './usage-error';
 // Parts of a running service.
-export { openTls } from './open-tls';
+export { countedRefusals, openTls, type NodeTls } from './node-tls';
 export { createFolder, DataFolder, FIXTURES, type Version } from './data-folder';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';

@@ -1,15 +1,5 @@
 import * as z from 'zod';
-import {
-  type Endpoint,
-  GRPC_ENGINES,
-  type GrpcEngine,
-  isLoopback,
-  type NamedFile,
-  parseAddress,
-  parseEndpoint,
-  type TlsFiles,
-} from '@synod/rpc';
-import { UsageError } from './usage-error';
+import { type Endpoint, GRPC_ENGINES, type GrpcEngine, parseAddress, parseEndpoint } from '@synod/rpc';
 
 /** Returns a setting for an address: `host:port` or `[ipv6]:port`. */
 export function addressSetting(description: string): z.ZodType<string> {
@@ -83,41 +73,6 @@ export function fileSetting(description: string): z.ZodType<string | undefined> 
     .describe(description);
 }
 
-/** TLS settings for connecting to the coordination service: the trusted CA and the client certificate. */
-export function consensusTlsSettings() {
-  return {
-    consensusCaFile: fileSetting(
-      'certificate authority of the coordination service, PEM file; enables TLS for its calls',
-    ),
-    consensusCertFile: fileSetting('client certificate for the coordination service, PEM file'),
-    consensusKeyFile: fileSetting('key of that client certificate, PEM file'),
-  };
-}
-
-/**
- * Returns the TLS files for the coordination service; undefined if no certificate authority is given.
- * @throws {UsageError} if a client certificate lacks its key or a certificate authority, or if a key lacks its certificate
- */
-export function consensusTlsFiles(config: {
-  readonly consensusCaFile: string | undefined;
-  readonly consensusCertFile: string | undefined;
-  readonly consensusKeyFile: string | undefined;
-}): TlsFiles | undefined {
-  const ca = named('--consensus-ca-file', config.consensusCaFile);
-  const cert = named('--consensus-cert-file', config.consensusCertFile);
-  const key = named('--consensus-key-file', config.consensusKeyFile);
-  const alone = cert === undefined ? key : key === undefined || ca === undefined ? cert : undefined;
-  if (alone !== undefined) {
-    throw new UsageError(`${alone.name} ${alone.path}: a client certificate needs its key and --consensus-ca-file`);
-  }
-  if (ca === undefined) return undefined;
-  return { ca, ...(cert === undefined || key === undefined ? {} : { identity: { cert, key } }) };
-}
-
-function named(name: string, path: string | undefined): NamedFile | undefined {
-  return path === undefined ? undefined : { name, path };
-}
-
 /**
  * Returns a schema for unsupported settings. Only values that turn the setting off are valid.
  * @param reason error message for other values
@@ -168,8 +123,17 @@ export function dataDirSetting(): z.ZodType<string> {
     .describe('data folder; every node needs its own');
 }
 
+export function certsDirSetting(): z.ZodType<string | undefined> {
+  // Empty text is an error, because an unset shell variable must not turn security off.
+  return z
+    .string({ error: 'a folder is wanted' })
+    .min(1, 'a folder is wanted')
+    .optional()
+    .describe('folder from `synod certs create`; enables TLS on every port and identifies every caller');
+}
+
 export function insecureListenSetting(): z.ZodType<boolean> {
-  return switchSetting('accept connections from other machines without TLS');
+  return switchSetting('accept connections from other machines without TLS and users');
 }
 
 /**
@@ -200,25 +164,8 @@ export function commonSettings(listenDefault: string) {
     listen: addressSetting('address at which clients are served').default(listenDefault),
     advertise: addressSetting('address at which others reach this node, if not --listen').optional(),
     httpListen: addressSetting('address at which /metrics, /healthz and /readyz are served').optional(),
+    certsDir: certsDirSetting(),
     insecureListen: insecureListenSetting(),
     logLevel: logLevelSetting(),
   };
-}
-
-/**
- * Rejects plaintext listeners on non-loopback addresses, unless `insecureListen` is set.
- * @param addresses listen addresses, keyed by flag name (such as `--listen`)
- * @throws {UsageError} if other machines can reach one of the addresses
- */
-export function assertListenable(
-  addresses: Readonly<Record<string, string | undefined>>,
-  insecureListen: boolean,
-): void {
-  if (insecureListen) return;
-  for (const [flag, address] of Object.entries(addresses)) {
-    if (address === undefined || isLoopback(parseAddress(address))) continue;
-    throw new UsageError(
-      `${flag} ${address} is reachable from other machines and has no TLS; add --insecure-listen to allow it`,
-    );
-  }
 }

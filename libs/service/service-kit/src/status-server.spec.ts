@@ -10,7 +10,7 @@ import { StatusServer } from './status-server';
 
 async function withStatus(ready: () => string | undefined, scenario: (url: string, metrics: Metrics) => Promise<void>) {
   const metrics = new Metrics({ service: 'test', node: 'n1' });
-  const server = new StatusServer(metrics, ready);
+  const server = new StatusServer(metrics, ready, undefined);
   const { port } = await server.listen('127.0.0.1:0');
   try {
     await scenario(`http://127.0.0.1:${port}`, metrics);
@@ -85,7 +85,7 @@ describe('StatusServer', () => {
       silentLog,
     );
     const pages = { '/health': () => ({ status: 503, body: '{"health":"false"}' }) };
-    const server = new StatusServer(new Metrics({ service: 'test', node: 'n1' }), () => undefined, pages);
+    const server = new StatusServer(new Metrics({ service: 'test', node: 'n1' }), () => undefined, tls, pages);
     try {
       const [plain, secure] = [await server.listen('127.0.0.1:0'), await server.listen('127.0.0.1:0', tls)];
       const expected = { status: 503, text: '{"health":"false"}' };
@@ -107,7 +107,7 @@ describe('StatusServer', () => {
       () => undefined,
       async (url) => {
         const address = url.slice('http://'.length);
-        const second = new StatusServer(new Metrics({ service: 'test', node: 'n2' }), () => undefined);
+        const second = new StatusServer(new Metrics({ service: 'test', node: 'n2' }), () => undefined, undefined);
         await expect(second.listen(address)).rejects.toMatchObject({
           kind: 'unavailable',
           message: expect.stringContaining(`cannot serve HTTP on ${address}: `) as string,

@@ -1,7 +1,16 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { type Address, Http1Exchange, type PageHandler, Pages, parseAddress, type TlsMaterial } from '@synod/rpc';
+import {
+  type Address,
+  guardServer,
+  Http1Exchange,
+  type PageHandler,
+  type PageRequest,
+  Pages,
+  parseAddress,
+  type TlsMaterial,
+} from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { Metrics } from './metrics';
 
@@ -18,12 +27,18 @@ export class StatusServer {
   /**
    * Creates the HTTP server for metrics and health checks.
    * @param ready returns the reason why the service is not ready, or undefined if it is ready
+   * @param tls certificates of the node; in a secure cluster, `/metrics` requires a client certificate
    * @param pages additional handlers by URL path; each handler must check the HTTP method itself
    */
-  constructor(metrics: Metrics, ready: () => string | undefined, pages: Readonly<Record<string, PageHandler>> = {}) {
+  constructor(
+    metrics: Metrics,
+    ready: () => string | undefined,
+    tls: TlsMaterial | undefined,
+    pages: Readonly<Record<string, PageHandler>> = {},
+  ) {
     const paths = ['/metrics', '/healthz', '/readyz', ...Object.keys(pages)];
     this.answer = async (request) => {
-      const { method, path } = request;
+      const { method, path, peer } = request;
       const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
       if (page !== undefined) return page(request);
       if (!paths.includes(path)) return { status: 404, body: `one of ${paths.join(', ')}\n` };
@@ -31,6 +46,10 @@ export class StatusServer {
         return { status: 405, headers: { allow: 'GET, HEAD' }, body: 'Method Not Allowed\n' };
       switch (path) {
         case '/metrics':
+          if (tls?.isCluster === true && !mayReadMetrics(peer)) {
+            tls.refusals.note('metrics', { from: peer.address });
+            return { status: 403, body: 'metrics require the certificate of a user; see synod certs add --help\n' };
+          }
           return { status: 200, headers: { 'content-type': metrics.contentType }, body: await metrics.text() };
         case '/healthz':
           return { status: 200, body: 'ok\n' };
@@ -70,12 +89,10 @@ export class StatusServer {
 }
 
 function secureServer(tls: TlsMaterial, listener: RequestListener): Server {
-  const { checksOthers } = tls;
-  const server = createSecureServer(
-    { ...tls.options, requestCert: checksOthers, rejectUnauthorized: checksOthers },
-    listener,
-  );
-  server.prependListener('secureConnection', (socket) => void tls.admits(socket));
-  tls.onChange((options) => server.setSecureContext(options));
-  return server;
+  return guardServer(createSecureServer(tls.serverOptions, listener), tls);
+}
+
+/** Reports whether a caller may read the metrics of a secure cluster. Workers may not, because the code of a job can read their keys. */
+function mayReadMetrics({ commonName, node }: PageRequest['peer']): boolean {
+  return node === undefined ? commonName !== undefined : node.role !== 'mapreduce-worker';
 }

@@ -1,11 +1,13 @@
 import { Metadata, type ServerDuplexStream, status } from '@grpc/grpc-js';
 import { asBuffer } from '../as-buffer';
 import type { FinalStatus, IncomingCall, MessageSink } from '../incoming-call';
+import { type CertifiedIdentity, identityIn } from '../tls/certified-identity';
 
 /** Incoming gRPC call, implemented with @grpc/grpc-js. */
 export class GrpcJsIncomingCall implements IncomingCall {
   private finished = false;
   private closed = false;
+  private identity: CertifiedIdentity | undefined;
   private sink: MessageSink | undefined;
 
   constructor(
@@ -27,9 +29,8 @@ export class GrpcJsIncomingCall implements IncomingCall {
     return this.stream.getPeer();
   }
 
-  get commonName(): string | undefined {
-    const name = this.stream.getAuthContext().sslPeerCertificate?.subject.CN;
-    return typeof name === 'string' && name !== '' ? name : undefined;
+  get certified(): CertifiedIdentity {
+    return (this.identity ??= identityIn(this.stream.getAuthContext().sslPeerCertificate));
   }
 
   metadata(key: string): string | undefined {

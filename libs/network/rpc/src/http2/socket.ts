@@ -1,7 +1,8 @@
 import type { Socket } from 'node:net';
-import { TLSSocket, type PeerCertificate } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { keepAlive } from '../keep-alive';
 import type { RpcLimits } from '../limits';
+import { identityIn } from '../tls/certified-identity';
 import { Http2Connection } from './connection';
 import type { Http2Stream, Peer } from './stream';
 
@@ -102,18 +103,11 @@ function runAll(functions: readonly (() => void)[]): void {
 
 /** Returns the other end of a connection. */
 export function peerOf(socket: Socket): Peer {
-  return { address: addressOf(socket), commonName: commonNameOf(socket), encrypted: socket instanceof TLSSocket };
+  const encrypted = socket instanceof TLSSocket;
+  const certified = encrypted && socket.authorized && !socket.destroyed;
+  return { address: addressOf(socket), encrypted, ...(certified ? identityIn(socket.getPeerCertificate()) : {}) };
 }
 
 function addressOf({ remoteAddress, remotePort }: Socket): string {
   return remoteAddress === undefined ? 'unknown' : `${remoteAddress}:${remotePort}`;
-}
-
-/** Returns the common name in the certificate of the other end; undefined if there is no certificate. */
-function commonNameOf(socket: Socket): string | undefined {
-  if (!(socket instanceof TLSSocket)) return undefined;
-  // Node returns an empty object if there is no certificate.
-  const { subject } = socket.getPeerCertificate() as Partial<PeerCertificate>;
-  const name: unknown = subject?.CN;
-  return typeof name === 'string' && name !== '' ? name : undefined;
 }

@@ -1,5 +1,6 @@
 import { type ErrorCode, Flag, Frame, type FrameWriter, PAYLOAD_BYTES_MAX, WINDOW_MAX } from './frames';
 import type { Headers } from './hpack-decoder';
+import type { CertifiedIdentity } from '../tls/certified-identity';
 
 /** Flow-control window for receiving on one stream, in bytes. */
 export const STREAM_WINDOW = 1024 * 1024;
@@ -8,10 +9,8 @@ export const STREAM_WINDOW = 1024 * 1024;
 const HELD_CHUNK_BYTES = 4_096;
 
 /** Other end of a connection. */
-export interface Peer {
+export interface Peer extends CertifiedIdentity {
   readonly address: string;
-  /** Common name in the certificate of the other end; undefined if there is no certificate. */
-  readonly commonName: string | undefined;
   /** Whether the connection uses TLS. */
   readonly encrypted: boolean;
 }

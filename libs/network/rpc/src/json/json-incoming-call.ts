@@ -4,6 +4,7 @@ import { type JsonCodec, JsonError } from '@synod/messages';
 import type { HttpExchange } from '../http-exchange';
 import { type FinalStatus, type IncomingCall, type MessageSink, messagesOf } from '../incoming-call';
 import { JsonSplitter } from './json-splitter';
+import type { CertifiedIdentity } from '../tls/certified-identity';
 
 /** HTTP status for each gRPC status. Source: grpc-gateway 1, `HTTPStatusFromCode`. */
 const HTTP_STATUS: Readonly<Record<status, number>> = {
@@ -78,8 +79,8 @@ export class JsonIncomingCall implements IncomingCall {
     return this.exchange.peer.address;
   }
 
-  get commonName(): string | undefined {
-    return this.exchange.peer.commonName;
+  get certified(): CertifiedIdentity {
+    return this.exchange.peer;
   }
 
   /** Reads a gRPC metadata value from the HTTP header `Grpc-Metadata-<key>`. The `Authorization` header needs no prefix. */

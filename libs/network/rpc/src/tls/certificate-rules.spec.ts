@@ -3,11 +3,12 @@ import { readFileSync, rmSync } from 'node:fs';
 import { serviceDefinition } from '@synod/messages';
 import { silentLog } from '@synod/runtime';
 import { type IssuedFiles, type TestAuthority } from '@synod/test-authority';
-import { GrpcChannels } from './channels';
-import { GrpcServer } from './grpc-server';
+import { GrpcChannels } from '../channels';
+import { GrpcServer } from '../grpc-server';
 import { revokedSerials } from './revocation-list';
-import { TlsMaterial, type TlsFiles } from './tls-files';
-import { issueCertificates } from './testing/issued-certificates';
+import type { TlsFiles } from './tls-files';
+import { TlsMaterial } from './tls-material';
+import { issueCertificates } from '../testing/issued-certificates';
 
 const { Check } = serviceDefinition('grpc.health.v1.Health');
 

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
-import { isIP } from 'node:net';
-import { connect, type TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
-import { parseAddress } from './address';
-import type { TlsMaterial } from './tls-files';
+import type { NodeRole } from '@synod/runtime';
+import { type Address, parseAddress } from '../address';
+import type { TlsMaterial } from './tls-material';
 
 type ConnectorParameters = Parameters<ChannelCredentials['_createSecureConnector']>;
 type SecureConnector = ReturnType<ChannelCredentials['_createSecureConnector']>;
@@ -13,7 +13,11 @@ type SecureConnector = ReturnType<ChannelCredentials['_createSecureConnector']>;
  * certificates.
  */
 export class RenewedChannelCredentials extends ChannelCredentials {
-  constructor(private readonly material: TlsMaterial) {
+  constructor(
+    private readonly material: TlsMaterial,
+    /** Role that the server must have, if any. */
+    private readonly role: NodeRole | undefined,
+  ) {
     super();
   }
 
@@ -22,26 +26,24 @@ export class RenewedChannelCredentials extends ChannelCredentials {
   }
 
   override _equals(other: ChannelCredentials): boolean {
-    return other instanceof RenewedChannelCredentials && other.material === this.material;
+    return other instanceof RenewedChannelCredentials && other.material === this.material && other.role === this.role;
   }
 
   override _createSecureConnector(...[target, , callCredentials]: ConnectorParameters): SecureConnector {
-    const { host } = parseAddress(target.path);
+    const address = parseAddress(target.path);
     const credentials = callCredentials ?? CallCredentials.createEmpty();
     return {
-      connect: async (socket) => ({ socket: await this.secured(socket, host), secure: true }),
+      connect: async (socket) => ({ socket: await this.secured(socket, address), secure: true }),
       waitForReady: async () => undefined,
       getCallCredentials: () => credentials,
       destroy: () => undefined,
     };
   }
 
-  /** Does a TLS handshake over a connected socket. Fails if the other end's certificate is not valid for `host`. */
-  private secured(socket: Socket, host: string): Promise<TLSSocket> {
+  /** Does a TLS handshake over a connected socket. Fails if the other end's certificate is not valid for the address and the role. */
+  private secured(socket: Socket, address: Address): Promise<TLSSocket> {
     return new Promise((resolve, reject) => {
-      // TLS does not allow IP addresses as server names (RFC 6066, §3). The certificate is still checked for the address.
-      const servername = isIP(host) === 0 ? host : '';
-      const secured = connect({ socket, ...this.material.dialOptions, host, servername, ALPNProtocols: ['h2'] });
+      const secured = this.material.dial({ ...address, socket }, this.role);
       const closed = (): void => reject(new Error('the connection was closed during the handshake'));
       secured.once('error', reject);
       secured.once('close', closed);

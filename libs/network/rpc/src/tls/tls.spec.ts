@@ -5,11 +5,12 @@ import { connect as connectTls } from 'node:tls';
 import { serviceDefinition } from '@synod/messages';
 import { type LogFields, silentLog } from '@synod/runtime';
 import { type IssuedFiles, type TestAuthority } from '@synod/test-authority';
-import { GrpcChannels } from './channels';
-import { GrpcServer } from './grpc-server';
-import { GRPC_ENGINES, type GrpcEngine } from './server-engine';
-import { TlsMaterial, type TlsFiles } from './tls-files';
-import { issueCertificates } from './testing/issued-certificates';
+import { GrpcChannels } from '../channels';
+import { GrpcServer } from '../grpc-server';
+import { GRPC_ENGINES, type GrpcEngine } from '../server-engine';
+import type { TlsFiles } from './tls-files';
+import { TlsMaterial } from './tls-material';
+import { issueCertificates } from '../testing/issued-certificates';
 
 const { Check, List } = serviceDefinition('grpc.health.v1.Health');
 

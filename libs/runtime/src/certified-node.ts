@@ -1,0 +1,15 @@
+/** Roles that a node's certificate can name: one for each service. */
+export const NODE_ROLES = [
+  'consensus',
+  'storage-shard',
+  'txn-coordinator',
+  'mapreduce-master',
+  'mapreduce-worker',
+] as const;
+export type NodeRole = (typeof NODE_ROLES)[number];
+
+/** Identity of a node, as stated in its certificate. */
+export interface CertifiedNode {
+  readonly role: NodeRole;
+  readonly nodeId: string;
+}
