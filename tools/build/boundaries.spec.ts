@@ -1,13 +1,30 @@
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-/** Returns the lint errors of the import rules for each file. */
+const WORKSPACE = path.join(__dirname, '../..');
+
+/** Writes the files into a temporary workspace, and returns the violations of the import rules for each file. */
 function lint(files: readonly { filePath: string; text: string }[]): string[][] {
-  const output = execFileSync(process.execPath, [path.join(__dirname, 'lint-imports.mjs')], {
-    input: JSON.stringify(files),
-    encoding: 'utf8',
-  });
-  return JSON.parse(output) as string[][];
+  const folder = mkdtempSync(path.join(tmpdir(), 'synod-lint-'));
+  try {
+    const config = JSON.stringify(path.join(WORKSPACE, 'oxlint.config.mjs'));
+    writeFileSync(path.join(folder, 'config.mjs'), `export { default } from ${config};`);
+    const names = files.map(({ filePath, text }, index) => {
+      const name = filePath.replace('planted', `planted-${index}`);
+      mkdirSync(path.join(folder, path.dirname(name)), { recursive: true });
+      writeFileSync(path.join(folder, name), text);
+      return name;
+    });
+    const oxlint = path.join(WORKSPACE, 'node_modules/.bin/oxlint');
+    const { stdout } = spawnSync(oxlint, ['-c', 'config.mjs', '-f', 'json'], { cwd: folder, encoding: 'utf8' });
+    const { diagnostics } = JSON.parse(stdout) as { diagnostics: Record<'code' | 'filename' | 'message', string>[] };
+    const violations = diagnostics.filter(({ code }) => code.includes('no-restricted'));
+    return names.map((name) => violations.filter(({ filename }) => filename === name).map(({ message }) => message));
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
 }
 
 const planted: readonly (readonly [name: string, filePath: string, text: string])[] = [

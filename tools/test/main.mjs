@@ -18,6 +18,7 @@ const SEEDS = { cluster: 40, store: 40, consensus: 120 };
 const SOUND_THROUGH = Math.min(...Object.values(SEEDS));
 
 const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEEDS[area])]);
+const lint = (files = []) => check(bin('oxlint'), ['--type-aware', '-c', 'oxlint.config.mjs', ...files]);
 const typecheck = () => check(process.execPath, ['node_modules/ts7/bin/tsc', '--noEmit', '-p', 'tsconfig.json']);
 const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
 
@@ -31,7 +32,7 @@ const LANES = [
     simulation: inSequence(seedsOf('cluster'), seedsOf('store'), seedsOf('consensus')),
   },
   {
-    lint: () => check(bin('eslint'), ['--max-warnings', '0', '.']),
+    lint: () => lint(),
     format: () =>
       check(bin('prettier'), ['--check', '--log-level', 'warn', '--cache', '--cache-strategy', 'content', '.']),
     typecheck,
@@ -58,11 +59,10 @@ function quickLanes(files) {
   ensureGenerated();
   const sources = files.filter((file) => file.endsWith('.ts'));
   const specs = specsFor(files);
-  const lint = () => check(bin('eslint'), ['--max-warnings', '0', '--no-warn-ignored', ...sources]);
   const format = () => check(bin('prettier'), ['--check', '--log-level', 'warn', '--ignore-unknown', ...files]);
   const unit = () => jest('unit', ['--config', 'jest.config.cjs', '--runTestsByPath', ...specs]);
   return [
-    { typecheck, ...(sources.length > 0 && { lint }) },
+    { typecheck, ...(sources.length > 0 && { lint: () => lint(sources) }) },
     {
       ...(files.length > 0 && { format }),
       ...(files.some((file) => file.startsWith('protos/')) && { contracts }),

@@ -1,4 +1,4 @@
-// eslint-disable-next-line no-restricted-imports -- the traces are text files for people to read
+// oxlint-disable-next-line no-restricted-imports -- the traces are text files for people to read
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { Trace } from './testing/trace';
 

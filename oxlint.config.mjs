@@ -1,0 +1,157 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { projectsBelow } from './tools/build/projects.mjs';
+
+/** Allowed imports for each layer, lowest layer first. Specs and tools may also import `testing`. */
+const MAY_IMPORT = {
+  core: [],
+  adapter: ['core', 'adapter'],
+  kit: ['core', 'adapter', 'kit'],
+  app: ['core', 'adapter', 'kit'],
+  // The installed program runs all services in one process for `synod up --single`, so it may import what starts each service.
+  program: ['core', 'adapter', 'kit', 'app'],
+  testing: ['core', 'adapter'],
+  tool: ['core', 'adapter', 'kit', 'app'],
+};
+/** Libraries that every layer may import. `invariant` is listed because even the protocol cores need it. */
+const OPEN_TO_ALL = new Set(['invariant']);
+
+const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => {
+  const { name, tags } = JSON.parse(readFileSync(path.join(import.meta.dirname, root, 'project.json'), 'utf8'));
+  const layer = tags.find((tag) => tag.startsWith('layer:')).slice('layer:'.length);
+  return { name, root, layer };
+});
+
+/** Globals that access the clock, timers or I/O. Code that runs in the simulator must use injected interfaces instead. */
+const OUTSIDE_WORLD = [
+  'Date',
+  'performance',
+  'process',
+  'setTimeout',
+  'setInterval',
+  'setImmediate',
+  'queueMicrotask',
+  'fetch',
+];
+
+/**
+ * Returns the import rules of one project.
+ * @param inTests whether the rules are for specs, end-to-end tests and `testing/` folders. Only these and the tools may import simulators,
+ *   test doubles and test harnesses.
+ */
+function boundaries({ name, root, layer }, { inTests }) {
+  const allowed = MAY_IMPORT[layer];
+  const forbidden = projects.filter(
+    (other) =>
+      other.name !== name &&
+      !OPEN_TO_ALL.has(other.name) &&
+      (other.layer === 'testing' ? !inTests || layer === 'testing' : !allowed.includes(other.layer)),
+  );
+  const patterns = [
+    {
+      group: forbidden.map((other) => `@synod/${other.name}`),
+      message: `${root} is in layer ${layer}, which may import ${allowed.join(', ') || 'no other project'}.`,
+    },
+    {
+      group: ['@synod/*/**', ...(inTests ? ['!@synod/*/testing'] : [])],
+      message: 'Import a project by its @synod name. Its other files are private, and its `testing` is for tests.',
+    },
+  ].filter(({ group }) => group === undefined || group.length > 0);
+  if (!inTests) {
+    patterns.push({
+      regex: '^\\.{1,2}(/.*)?/testing(/|$)',
+      message: 'Only tests and tools may import simulators, test doubles and jest suites.',
+    });
+  }
+  if (layer !== 'tool') {
+    patterns.push({
+      regex: '^(\\.\\./)+((apps|libs|tools)/|[^.]+/src(/|$))',
+      message: 'Import another project by its @synod name, never by path.',
+    });
+  }
+  if (layer === 'core') {
+    patterns.push({
+      regex: '^(node:|@grpc/)',
+      message: 'A protocol core does no I/O. Take data as an input and return work as an effect.',
+    });
+  }
+  return { patterns };
+}
+
+const ports = {
+  'no-restricted-globals': [
+    'error',
+    ...OUTSIDE_WORLD.map((name) => ({ name, message: 'Use the port that is passed in.' })),
+  ],
+  'no-restricted-properties': [
+    'error',
+    { object: 'Math', property: 'random', message: 'Use the Random port that is passed in.' },
+  ],
+};
+
+/** Rules of typescript-eslint's set `recommended-type-checked` that are not in the category `correctness`. */
+const RECOMMENDED = [
+  ...['no-var', 'no-array-constructor', 'prefer-const', 'prefer-rest-params', 'prefer-spread'],
+  ...[
+    ...['ban-ts-comment', 'no-empty-object-type', 'no-explicit-any', 'no-namespace', 'no-require-imports'],
+    ...['no-unnecessary-type-assertion', 'no-unnecessary-type-constraint', 'restrict-plus-operands'],
+    ...['no-misused-promises', 'only-throw-error', 'prefer-promise-reject-errors'],
+    ...['no-unsafe-argument', 'no-unsafe-assignment', 'no-unsafe-call', 'no-unsafe-enum-comparison'],
+    ...['no-unsafe-function-type', 'no-unsafe-member-access', 'no-unsafe-return'],
+  ].map((name) => `typescript/${name}`),
+];
+/** Rules of the category `correctness` that report intended code here, such as a sort of strings without a comparator. */
+const UNWANTED = [
+  ...['no-control-regex', 'no-unsafe-optional-chaining', 'no-unused-private-class-members'],
+  ...['typescript/no-meaningless-void-operator', 'typescript/no-misused-spread'],
+  ...['typescript/no-useless-default-assignment', 'typescript/require-array-sort-compare'],
+];
+
+export default {
+  ignorePatterns: ['**/gen/**', '**/testdata/**', '**/*.{js,cjs,mjs}'],
+  plugins: ['typescript'],
+  env: { node: true },
+  categories: { correctness: 'error' },
+  rules: {
+    ...Object.fromEntries(RECOMMENDED.map((name) => [name, 'error'])),
+    ...Object.fromEntries(UNWANTED.map((name) => [name, 'off'])),
+    'typescript/switch-exhaustiveness-check': ['error', { considerDefaultExhaustiveForUnions: true }],
+    'typescript/consistent-type-imports': ['error', { fixStyle: 'inline-type-imports' }],
+    'no-unused-vars': ['error', { argsIgnorePattern: '^_' }],
+    eqeqeq: ['error', 'always', { null: 'ignore' }],
+  },
+  overrides: [
+    ...projects.flatMap((project) => [
+      {
+        files: [`${project.root}/**/*.ts`],
+        rules: {
+          'no-restricted-imports': [
+            'error',
+            boundaries(project, { inTests: project.layer === 'tool' || project.layer === 'testing' }),
+          ],
+        },
+      },
+      {
+        files: ['**/*.spec.ts', '**/testing/**/*.ts', 'e2e/**/*.ts'].map((tests) => `${project.root}/${tests}`),
+        rules: { 'no-restricted-imports': ['error', boundaries(project, { inTests: true })] },
+      },
+    ]),
+    {
+      files: [
+        ...projects.filter(({ layer }) => layer === 'core').map(({ root }) => `${root}/src/**/*.ts`),
+        // Hosts use ports only, so that the simulator runs them unchanged.
+        'libs/replication/groups/src/**/*.ts',
+        'libs/replication/wal/src/**/*.ts',
+        'libs/network/messages/src/**/*.ts',
+        'libs/runtime/src/request-stream.ts',
+        'apps/*/src/node.ts',
+      ],
+      excludeFiles: ['**/*.spec.ts'],
+      rules: ports,
+    },
+    {
+      files: ['**/*.spec.ts', '**/testing/**/*.ts'],
+      rules: { 'typescript/unbound-method': 'off' },
+    },
+  ],
+};
