@@ -1,70 +1,107 @@
+import path from 'node:path';
+import { type Guard, guardedService, type Permit } from '@synod/access';
 import type { mapreduceV1 } from '@synod/messages';
 import type { WorkerId } from '@synod/mapreduce';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
+import { type Clock, prefixEnd, SynodError } from '@synod/runtime';
 import type { Job } from './job';
-import { jobSpecOf } from './job-spec';
+import type { JobFolders } from './job-folders';
+import { type JobSpec, jobSpecOf } from './job-spec';
 import { jobView, taskViews } from './job-view';
 import type { MasterNode } from './master-node';
 
+const SERVICE = 'synod.mapreduce.v1.MapReduce';
 const REQUEST_ID_LENGTH_MAX = 128;
 /** Minimum time between two progress updates to a client that watches a job. */
 const WATCH_INTERVAL_MS = 100;
 
-/** Returns the gRPC service for clients. The service decodes requests, passes them to the node, and encodes the answers. */
-export function clientService(node: MasterNode, nowUs: () => number): ServiceHandlers<'synod.mapreduce.v1.MapReduce'> {
+/** Callers that may see and cancel jobs. `visibleTo` decides which jobs. */
+const VIEWERS = ['submitter', 'operator'] as const;
+
+export interface ClientServiceParts {
+  readonly node: MasterNode;
+  readonly clock: Clock;
+  readonly guard: Guard;
+  readonly folders: JobFolders;
+}
+
+/** Returns the gRPC service for clients. The service checks rights, passes requests to the node, and encodes the answers. */
+export function clientService({ node, clock, guard, folders }: ClientServiceParts): ServiceHandlers<typeof SERVICE> {
   const nodeOf = (worker: WorkerId): string => worker.slice(0, worker.lastIndexOf('#'));
-  const view = (job: Job): mapreduceV1.Job => jobView(job, nowUs(), nodeOf);
-  return {
-    async SubmitJob({ requestId, spec }, context) {
-      refuseRemote(context);
-      if (requestId.length > REQUEST_ID_LENGTH_MAX) {
-        throw new SynodError('invalid-argument', `request_id is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
-      }
-      const job = await node.submit(requestId, jobSpecOf(spec));
-      return { jobId: job.id };
+  const view = (job: Job): mapreduceV1.Job => jobView(job, clock.monotonicUs(), nodeOf);
+  return guardedService(guard, SERVICE, {
+    SubmitJob: {
+      admits: ['submitter'],
+      async handle({ requestId, spec }, context, permit) {
+        refuseRemoteStranger(context, permit);
+        if (requestId.length > REQUEST_ID_LENGTH_MAX) {
+          throw new SynodError('invalid-argument', `request_id is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
+        }
+        const job = await node.submit(requestId, await authorize(jobSpecOf(spec), permit, folders));
+        return { jobId: job.id };
+      },
     },
-    GetJob({ jobId, withTasks }) {
-      const job = node.find(jobId);
-      return { job: view(job), tasks: withTasks ? taskViews(job, nodeOf) : [] };
+    GetJob: {
+      admits: VIEWERS,
+      handle({ jobId, withTasks }, _, permit) {
+        const job = node.find(jobId, visibleTo(permit));
+        return { job: view(job), tasks: withTasks ? taskViews(job, nodeOf) : [] };
+      },
     },
-    async *WatchJob({ jobId }, { signal }) {
-      const job = node.find(jobId);
-      while (job.outcome === undefined && !signal.aborted) {
-        const change = job.nextChange(signal);
+    WatchJob: {
+      admits: VIEWERS,
+      async *handle({ jobId }, context, permit) {
+        const { signal } = context;
+        const job = node.find(jobId, visibleTo(permit));
+        while (job.outcome === undefined && !signal.aborted) {
+          const change = job.nextChange(signal);
+          yield { job: view(job) };
+          await change;
+          await pause(WATCH_INTERVAL_MS);
+          const renewed = await guard.admit(context, `${SERVICE}/WatchJob`, VIEWERS);
+          if (!visibleTo(renewed)(job)) renewed.deny('watch the jobs of other users any more');
+        }
         yield { job: view(job) };
-        await change;
-        await pause(WATCH_INTERVAL_MS);
-      }
-      yield { job: view(job) };
+      },
     },
-    CancelJob({ jobId }, context) {
-      refuseRemote(context);
-      const job = node.find(jobId);
-      node.cancel(job);
-      return { job: view(job) };
+    CancelJob: {
+      admits: VIEWERS,
+      handle({ jobId }, context, permit) {
+        refuseRemoteStranger(context, permit);
+        const job = node.find(jobId, visibleTo(permit));
+        node.cancel(job, permit.user && `cancelled by user ${permit.user.name}`);
+        return { job: view(job) };
+      },
     },
-    ListJobs: () => ({ jobs: node.all().map(view) }),
-  };
+    ListJobs: {
+      admits: VIEWERS,
+      handle: (_, __, permit) => ({ jobs: node.all().filter(visibleTo(permit)).map(view) }),
+    },
+  });
 }
 
-/** Returns the gRPC service that sends the bundles of user programs to workers. */
-export function bundleService(node: MasterNode): Pick<ServiceHandlers<'synod.mapreduce.v1.Master'>, 'GetBundle'> {
-  const PIECE_BYTES = 256 * 1024;
-  return {
-    async *GetBundle({ sha256 }) {
-      const bundle = node.bundle(sha256);
-      for (let at = 0; at < bundle.length; at += PIECE_BYTES) yield { data: bundle.subarray(at, at + PIECE_BYTES) };
-    },
-  };
+/** Checks a job's output and store input against the caller's rights, and adds the owner. Input files are checked during planning. */
+async function authorize(spec: JobSpec, permit: Permit, folders: JobFolders): Promise<JobSpec> {
+  if (permit.user === undefined) return spec;
+  const { name } = permit.user;
+  const { input, output } = spec;
+  if (input.kind === 'store') permit.checkScan(input.prefix, prefixEnd(input.prefix) ?? Buffer.alloc(0));
+  const checkPath = await folders.checkFor(name, permit);
+  // The staging folder lies beside the output, so the parent folder must be allowed too.
+  for (const folder of [output, path.dirname(output)]) await checkPath(Buffer.from(folder));
+  return { ...spec, owner: { name, checkPath } };
 }
 
-/** Rejects calls from other machines. The master does not authenticate clients, so it trusts only local ones. */
-function refuseRemote({ peer }: CallContext): void {
-  if (isLoopbackPeer(peer)) return;
+function visibleTo({ user }: Permit): (job: Job) => boolean {
+  return (job) => user === undefined || user.rights.operate || job.spec.owner?.name === user.name;
+}
+
+/** Rejects unidentified calls from other machines. A master without users trusts only local clients. */
+function refuseRemoteStranger({ peer }: CallContext, { user }: Permit): void {
+  if (user !== undefined || isLoopbackPeer(peer)) return;
   throw new SynodError(
     'permission-denied',
-    'jobs are accepted over the loopback interface only; submit on the machine of the master',
+    'jobs are accepted over the loopback interface only; submit on the machine of the master, or use a secure cluster',
   );
 }
 

@@ -16,19 +16,22 @@ interface ClusterPorts {
 /** Connects a master to a cluster, so that workers and clients can find the master, and jobs can read from the store. */
 export class ClusterMembership {
   readonly store: SnapshotStore;
-  private readonly coordination: EtcdCoordination;
+  readonly coordination: EtcdCoordination;
   private readonly client: SynodClient;
   private registration: Registration | undefined;
 
   constructor(
     private readonly ports: ClusterPorts,
-    consensus: readonly string[],
+    private readonly consensus: readonly string[],
     credentials?: EtcdCredentials,
   ) {
     this.coordination = new EtcdCoordination(ports, { endpoints: consensus, identity: 'service', credentials });
     this.client = new SynodClient(this.coordination, () => consensus, ports);
     const { kv, timestamps } = this.client;
-    this.store = { openSnapshot: () => timestamps.next(), rows: (range) => kv.rows(range) };
+    this.store = {
+      openSnapshot: () => timestamps.next(),
+      rows: (range, token) => (token === undefined ? kv.rows(range) : this.rowsOfJob(range, token)),
+    };
   }
 
   /** Registers this master, and waits until the cluster is created. @returns the cluster id */
@@ -43,6 +46,20 @@ export class ClusterMembership {
     await this.registration?.stop();
     this.client.close();
     this.coordination.close();
+  }
+
+  /** Reads rows with a job's token. In a secure cluster, the master's own certificate does not open the store. */
+  private async *rowsOfJob(
+    range: Parameters<SnapshotStore['rows']>[0],
+    token: string,
+  ): ReturnType<SnapshotStore['rows']> {
+    const tokens = { token, renewToken: () => Promise.resolve(token) };
+    const client = new SynodClient(this.coordination, () => this.consensus, { ...this.ports, tokens });
+    try {
+      yield* client.kv.rows(range);
+    } finally {
+      client.close();
+    }
   }
 }
 

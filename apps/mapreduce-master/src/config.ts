@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { formatAddress, parseAddress } from '@synod/rpc';
 import { credentialsSetting } from '@synod/metadata';
 import {
@@ -9,6 +10,7 @@ import {
   grpcEngineSetting,
   loadConfig,
   readSecurity,
+  UsageError,
 } from '@synod/service-kit';
 
 const SETTINGS = {
@@ -19,6 +21,11 @@ const SETTINGS = {
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),
   grpcEngine: grpcEngineSetting(),
+  jobFolders: z
+    .union([z.string(), z.array(z.string())], { error: 'folders are wanted, with commas' })
+    .transform((given) => (typeof given === 'string' ? given.split(',') : given).filter((folder) => folder !== ''))
+    .optional()
+    .describe('with --certs-dir: folders for the input and output of jobs; {user} stands for the submitter'),
   sessionTimeoutMs: countSetting('a worker that is not heard for so long is given up', {
     min: 1_000,
     max: 600_000,
@@ -39,6 +46,12 @@ export type Config = ReturnType<typeof readConfig>;
  */
 export function readConfig(sources: ConfigSources) {
   const config = loadConfig('mapreduce-master', 'schedules MapReduce jobs', SETTINGS, sources);
+  if (config.certsDir !== undefined && config.consensus === undefined) {
+    throw new UsageError('--certs-dir needs --consensus, because the coordination service holds the users');
+  }
+  if (config.certsDir === undefined && config.jobFolders !== undefined) {
+    throw new UsageError('--job-folders limits the users of a secure cluster; add --certs-dir');
+  }
   return {
     ...config,
     ...readSecurity('mapreduce-master', config),

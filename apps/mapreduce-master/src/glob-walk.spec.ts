@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { findFiles } from './glob-walk';
+import { anyPath } from './job-folders';
 
 let folder: string;
 beforeAll(() => {
@@ -18,7 +19,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 async function find(pattern: string): Promise<string[]> {
-  const { files } = await findFiles(path.join(folder, pattern));
+  const { files } = await findFiles(path.join(folder, pattern), anyPath);
   return files.map(({ document }) => document.toString('latin1'));
 }
 
@@ -41,7 +42,7 @@ describe('findFiles', () => {
   });
 
   it('knows sizes, of link targets too', async () => {
-    const { files } = await findFiles(path.join(folder, '{link,top}.md'));
+    const { files } = await findFiles(path.join(folder, '{link,top}.md'), anyPath);
     expect(files.map(({ size }) => size)).toEqual([6, 6]);
   });
 });

@@ -1,6 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { everythingBelow, type Glob, type GlobSegment, parseGlob } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
+import type { PathCheck } from './job-folders';
 
 /** Input file of a job. */
 export interface InputFile {
@@ -22,14 +23,15 @@ const STATS_AT_ONCE = 32;
 
 /**
  * Returns the regular files that match a glob. Follows symlinked folders, except when expanding `**`.
+ * @param check called for each folder and symbolic link, before the search looks inside
  * @throws {SynodError} `not-found` if nothing matches; `failed-precondition` if a folder cannot be read
  */
-export async function findFiles(pattern: string): Promise<InputFiles> {
-  const glob = await globOf(pattern);
+export async function findFiles(pattern: string, check: PathCheck): Promise<InputFiles> {
+  const glob = await globOf(pattern, check);
   const folder = Buffer.from(glob.prefix);
   if (!(await isFolder(folder))) throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
   const found = new Map<string, Buffer>();
-  for (const segments of glob.alternatives) await walk(folder, Buffer.alloc(0), segments, found);
+  for (const segments of glob.alternatives) await walk({ folder, check, found }, Buffer.alloc(0), segments);
   if (found.size === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
   const documents = [...found.values()].sort((a, b) => a.compare(b));
   const sizes = await inParallel(documents, async (document) => (await stat(Buffer.concat([folder, document]))).size);
@@ -37,9 +39,10 @@ export async function findFiles(pattern: string): Promise<InputFiles> {
 }
 
 /** Parses a glob pattern. If the pattern is the path of a folder, the result matches all files below the folder. */
-async function globOf(pattern: string): Promise<Glob> {
+async function globOf(pattern: string, check: PathCheck): Promise<Glob> {
   try {
     const glob = parseGlob(pattern);
+    await check(Buffer.from(glob.plain ? pattern : glob.prefix));
     if (!glob.plain || !(await isFolder(Buffer.from(pattern)))) return glob;
     return everythingBelow(pattern);
   } catch (error) {
@@ -49,29 +52,39 @@ async function globOf(pattern: string): Promise<Glob> {
   }
 }
 
-async function walk(
-  folder: Buffer,
-  below: Buffer,
-  segments: readonly GlobSegment[],
-  found: Map<string, Buffer>,
-): Promise<void> {
+interface Search {
+  readonly folder: Buffer;
+  readonly check: PathCheck;
+  readonly found: Map<string, Buffer>;
+}
+
+async function walk(search: Search, below: Buffer, segments: readonly GlobSegment[]): Promise<void> {
+  const { folder, check, found } = search;
   const [segment, ...rest] = segments;
   if (segment === undefined) return;
-  const entries = await entriesOf(Buffer.concat([folder, below]));
+  const current = Buffer.concat([folder, below]);
+  await check(current);
+  const entries = await entriesOf(current);
   for (const entry of entries) {
     const name = entry.name.toString();
     const document = Buffer.concat([below, entry.name]);
     const inside = Buffer.concat([document, SLASH]);
     if (segment.kind === 'any-depth') {
-      if (entry.isDirectory() && (segment.hidden || !name.startsWith('.'))) await walk(folder, inside, segments, found);
+      if (entry.isDirectory() && (segment.hidden || !name.startsWith('.'))) await walk(search, inside, segments);
     } else if (segment.matches(name)) {
-      const kind = entry.isSymbolicLink() ? await targetKind(Buffer.concat([folder, document])) : kindOf(entry);
+      const kind = entry.isSymbolicLink() ? await followLink(search, document) : kindOf(entry);
       if (rest.length === 0 && kind === 'file') found.set(document.toString('latin1'), document);
-      else if (rest.length > 0 && kind === 'folder') await walk(folder, inside, rest, found);
+      else if (rest.length > 0 && kind === 'folder') await walk(search, inside, rest);
     }
   }
-  if (segment.kind === 'any-depth') await walk(folder, below, rest, found); // No folder at all is a depth too.
+  if (segment.kind === 'any-depth') await walk(search, below, rest); // No folder at all is a depth too.
   if (found.size > FILES_MAX) throw new SynodError('invalid-argument', `the glob matches more than ${FILES_MAX} files`);
+}
+
+async function followLink({ folder, check }: Search, document: Buffer): ReturnType<typeof targetKind> {
+  const link = Buffer.concat([folder, document]);
+  await check(link);
+  return targetKind(link);
 }
 
 const SLASH = Buffer.from('/');

@@ -1,6 +1,7 @@
 import { planSplits } from '@synod/mapreduce';
 import { prefixEnd, SynodError } from '@synod/runtime';
 import { findFiles } from './glob-walk';
+import { anyPath, type PathCheck } from './job-folders';
 import type { Input, JobSpec } from './job-spec';
 
 /** Input of one map task. */
@@ -33,10 +34,11 @@ export interface InputPlan {
 export interface SnapshotStore {
   /** Returns the timestamp of a new snapshot. The snapshot contains all writes that were acknowledged before this call. */
   openSnapshot(): Promise<bigint>;
-  rows(range: {
-    readonly prefix: Buffer;
-    readonly readTs: bigint;
-  }): AsyncIterable<{ readonly key: Buffer; readonly value: Buffer }>;
+  /** Yields the rows below a prefix. With a job's token, reads with the rights of the job's submitter. */
+  rows(
+    range: { readonly prefix: Buffer; readonly readTs: bigint },
+    token: string | undefined,
+  ): AsyncIterable<{ readonly key: Buffer; readonly value: Buffer }>;
 }
 
 /** Number of input bytes per reducer, used to choose the default number of partitions. */
@@ -48,15 +50,22 @@ const KEYS_MAX = 64;
 /**
  * Finds the input of a job and divides it into splits.
  * @param readTs timestamp of the snapshot, for input from the store
- * @throws {SynodError} `not-found` if there is no input
+ * @throws {SynodError} `not-found` if there is no input; `permission-denied` if the submitter may not read the input
  */
-export function planInput(spec: JobSpec, store: SnapshotStore, readTs: bigint | undefined): Promise<InputPlan> {
-  const { input, splitBytes } = spec;
-  return input.kind === 'files' ? planFiles(input.glob, splitBytes) : planRows(input, splitBytes, store, readTs ?? 0n);
+export function planInput(
+  spec: JobSpec,
+  store: SnapshotStore,
+  readTs: bigint | undefined,
+  token: string | undefined,
+): Promise<InputPlan> {
+  const { input, splitBytes, owner } = spec;
+  return input.kind === 'files'
+    ? planFiles(input.glob, splitBytes, owner?.checkPath ?? anyPath)
+    : planRows(input, splitBytes, store, readTs ?? 0n, token);
 }
 
-async function planFiles(glob: string, splitBytes: number): Promise<InputPlan> {
-  const { folder, files } = await findFiles(glob);
+async function planFiles(glob: string, splitBytes: number, check: PathCheck): Promise<InputPlan> {
+  const { folder, files } = await findFiles(glob, check);
   const splits = planSplits(
     files.map(({ size }) => size),
     splitBytes,
@@ -78,13 +87,14 @@ async function planRows(
   splitBytes: number,
   store: SnapshotStore,
   readTs: bigint,
+  token: string | undefined,
 ): Promise<InputPlan> {
   const splits: { readonly start: Buffer; keys: Buffer[] }[] = [];
   let documents = 0;
   let bytes = 0;
   let room = 0;
   let count = 0;
-  for await (const { key, value } of store.rows({ prefix: input.prefix, readTs })) {
+  for await (const { key, value } of store.rows({ prefix: input.prefix, readTs }, token)) {
     documents++;
     bytes += value.length;
     if (value.length > room || splits.length === 0) {

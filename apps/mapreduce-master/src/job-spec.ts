@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import path from 'node:path';
 import type { mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
+import type { PathCheck } from './job-folders';
 
 export type Program =
   | { readonly kind: 'built-in'; readonly name: 'wordcount' | 'index' }
@@ -19,12 +20,16 @@ export interface JobSpec {
   /** Number of partitions. If undefined, the master chooses a number that suits the size of the input. */
   readonly partitions: number | undefined;
   readonly splitBytes: number;
+  /** User who submitted the job. Absent in a cluster without users. */
+  readonly owner?: { readonly name: string; readonly checkPath: PathCheck };
 }
 
 const SPLIT_BYTES_DEFAULT = 64 * 1024 * 1024;
 const PARTITIONS_MAX = 4_096;
 const BUNDLE_BYTES_MAX = 3 * 1024 * 1024;
 const SPLIT_BYTES_MIN = 1;
+/** Maximum length of a path or glob, as in Linux. */
+const PATH_LENGTH_MAX = 4_096;
 
 /**
  * Checks a job request and converts it.
@@ -70,15 +75,20 @@ function inputOf(spec: mapreduceV1.JobSpec__Output): Input {
   if (spec.input === 'store' && spec.store) return { kind: 'store', prefix: spec.store.prefix };
   if (spec.input !== 'files' || !spec.files) throw invalid('input is missing: files or store');
   const { glob } = spec.files;
-  if (!path.isAbsolute(glob)) throw invalid(`files.glob ${JSON.stringify(glob)} is not an absolute path`);
+  checkPath('files.glob', glob);
   return { kind: 'files', glob };
 }
 
 function outputOf(output: string): string {
-  if (!path.isAbsolute(output)) throw invalid(`output ${JSON.stringify(output)} is not an absolute path`);
+  checkPath('output', output);
   const folder = path.resolve(output);
   if (folder === path.dirname(folder)) throw invalid('output is the root folder');
   return folder;
+}
+
+function checkPath(field: string, text: string): void {
+  if (text.length > PATH_LENGTH_MAX) throw invalid(`${field} is longer than ${PATH_LENGTH_MAX} characters`);
+  if (!path.isAbsolute(text)) throw invalid(`${field} ${JSON.stringify(text)} is not an absolute path`);
 }
 
 function invalid(message: string): SynodError {

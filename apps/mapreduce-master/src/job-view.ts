@@ -14,6 +14,7 @@ export function jobView(job: Job, nowUs: number, nodeOf: (worker: WorkerId) => s
     jobId: job.id,
     state: stateOf(job),
     program: spec.program.name,
+    owner: spec.owner?.name ?? '',
     output: spec.output,
     failureKind: job.failureKind,
     reason: outcome !== undefined && 'reason' in outcome ? outcome.reason : '',

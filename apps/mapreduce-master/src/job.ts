@@ -2,6 +2,7 @@ import { type JobId, type JobOutcome, JobScheduler, type SchedulerEffect, type S
 import type { ErrorKind } from '@synod/runtime';
 import type { InputPlan, InputSplit } from './input-plan';
 import type { JobSpec } from './job-spec';
+import type { JobToken } from './job-token';
 import type { OutputFolder } from './output-folder';
 
 /** Failure limit for one task. The whole job fails when a task reaches this limit. */
@@ -29,6 +30,8 @@ export class Job {
     /** Timestamp at which tasks read the store; undefined if the input consists of files. */
     readonly readTs: bigint | undefined,
     readonly startedUs: number,
+    /** Credential of the job's tasks; undefined in a cluster without users. */
+    readonly token: JobToken | undefined,
   ) {}
 
   get spec(): JobSpec {
@@ -89,6 +92,7 @@ export class Job {
     if (this.ended !== undefined) return;
     if (this.stage.kind === 'planning') this.stage = { kind: 'unplanned' };
     this.dropInput();
+    this.token?.revoke();
     this.ended = { outcome, failureKind, atUs };
     this.changed();
   }

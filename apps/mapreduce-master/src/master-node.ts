@@ -15,6 +15,7 @@ import {
 import { planInput, type SnapshotStore } from './input-plan';
 import { Job } from './job';
 import type { JobSpec } from './job-spec';
+import type { JobToken } from './job-token';
 import { OutputFolder } from './output-folder';
 import type { MasterMessage, WorkerMessage } from './session-protocol';
 import { runMap, runReduce } from './task-messages';
@@ -32,6 +33,8 @@ export interface MasterParts {
   readonly random: Random;
   readonly log: Log;
   readonly store: SnapshotStore;
+  /** Creates the token of a job. Absent in a cluster without users. */
+  readonly createToken?: ((user: string, job: JobId) => JobToken) | undefined;
   /** Folder in which the master records the paths of temporary job output, so that it can clean up after a crash. */
   readonly notes: string;
   readonly times: MasterTimes;
@@ -71,26 +74,30 @@ export class MasterNode {
   // The following methods serve requests of clients.
 
   /**
-   * Starts a job. If the request id was used before, returns the existing job.
+   * Starts a job. If the same user has used the request id before, returns the existing job.
    * @throws {SynodError} `already-exists` if the output folder exists; `overloaded` if too many jobs are running; `unavailable` if the
    * store does not answer
    */
   submit(requestId: string, spec: JobSpec): Promise<Job> {
-    const known = this.submitted.get(requestId);
+    const request = JSON.stringify([spec.owner?.name, requestId]);
+    const known = this.submitted.get(request);
     if (known !== undefined) return known;
     const job = this.start(spec);
     if (requestId !== '') {
-      this.submitted.set(requestId, job);
+      this.submitted.set(request, job);
       // Forget a rejected job, so that the client can submit it again with the same request id.
-      job.catch(() => this.submitted.delete(requestId));
+      job.catch(() => this.submitted.delete(request));
     }
     return job;
   }
 
-  /** Returns the job with the given id. @throws {SynodError} `not-found` if the master does not know the job */
-  find(id: JobId): Job {
+  /**
+   * Returns the job with the given id.
+   * @throws {SynodError} `not-found`, with the same text for an unknown job and for a job that is not `visible`
+   */
+  find(id: JobId, visible: (job: Job) => boolean = () => true): Job {
     const job = this.jobs.get(id);
-    if (job !== undefined) return job;
+    if (job !== undefined && visible(job)) return job;
     throw new SynodError('not-found', `this master has no job ${JSON.stringify(id)}; it forgets jobs when it restarts`);
   }
 
@@ -99,8 +106,7 @@ export class MasterNode {
     return [...this.jobs.values()];
   }
 
-  cancel(job: Job): void {
-    const reason = 'cancelled by a client';
+  cancel(job: Job, reason = 'cancelled by a client'): void {
     if (job.scheduler !== undefined) this.tell(job, { kind: 'cancel', reason });
     else this.end(job, { kind: 'cancelled', reason });
   }
@@ -140,22 +146,25 @@ export class MasterNode {
       throw new SynodError('overloaded', `${RUNNING_MAX} jobs are running; try again later`);
     const rival = running.find((job) => job.output.folder === spec.output);
     if (rival !== undefined) {
-      throw new SynodError('already-exists', `job ${rival.id} is writing ${spec.output}; choose another output`);
+      const writer = rival.spec.owner?.name === spec.owner?.name ? `job ${rival.id}` : 'another job';
+      throw new SynodError('already-exists', `${writer} is writing ${spec.output}; choose another output`);
     }
     const id = this.newJobId(spec);
     // Open the snapshot before the slower work below, so that its timestamp is close to the time of submission.
     const readTs = spec.input.kind === 'store' ? await this.parts.store.openSnapshot() : undefined;
     const output = await OutputFolder.claim(spec.output, id, this.parts.notes);
-    const job = new Job(id, spec, output, readTs, this.parts.clock.monotonicUs());
+    const token = spec.owner && this.parts.createToken?.(spec.owner.name, id);
+    const job = new Job(id, spec, output, readTs, this.parts.clock.monotonicUs(), token);
     this.jobs.set(id, job);
-    this.parts.log.info('a job was submitted', { job: id, output: spec.output });
+    this.parts.log.info('a job was submitted', { job: id, user: spec.owner?.name, output: spec.output });
     void this.plan(job);
     return job;
   }
 
   private async plan(job: Job): Promise<void> {
     try {
-      const plan = await planInput(job.spec, this.parts.store, job.readTs);
+      await job.token?.publish((reason) => this.cancel(job, reason));
+      const plan = await planInput(job.spec, this.parts.store, job.readTs, job.token?.secret);
       job.planned(plan);
       this.parts.log.info('a job was planned', { job: job.id, splits: plan.splits.length, bytes: plan.bytes });
       this.dispatchSoon();

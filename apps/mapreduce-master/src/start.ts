@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { clusterGuard, openGuard } from '@synod/access';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
@@ -11,13 +12,16 @@ import {
   ServiceLog,
   StatusServer,
 } from '@synod/service-kit';
-import { bundleService, clientService } from './client-service';
+import { clientService } from './client-service';
 import { ClusterMembership, noStore } from './cluster';
 import { readConfig } from './config';
+import { JobFolders } from './job-folders';
+import { JobToken } from './job-token';
 import { MasterNode } from './master-node';
 import { exposeMaster } from './master-metrics';
 import { OutputFolder } from './output-folder';
 import { workerSessionProtocol } from './session-protocol';
+import { acceptCertifiedWorker, bundleService } from './worker-service';
 
 const SERVICE = 'mapreduce-master';
 /** Version number of the data folder's format. */
@@ -48,19 +52,23 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   const cluster =
     config.consensus &&
     new ClusterMembership({ ...ports, transport, channels }, config.consensus, config.consensusCredentials);
+  const secure =
+    config.certsDir === undefined ? undefined : cluster && { ...ports, coordination: cluster.coordination, refusals };
+  const guard = secure ? clusterGuard(secure) : openGuard;
+  const folders = new JobFolders(config.jobFolders ?? [], config.certsDir);
   const node = new MasterNode({
     ...ports,
     store: cluster?.store ?? noStore,
+    createToken: secure && ((user, job) => new JobToken({ ...secure, guard }, { user, job })),
     notes,
     times: { heartbeatMs: HEARTBEAT_MS, sessionTimeoutMs: config.sessionTimeoutMs },
     fault: end,
   });
-  server.addService(
-    'synod.mapreduce.v1.MapReduce',
-    clientService(node, () => systemClock.monotonicUs()),
+  server.addService('synod.mapreduce.v1.MapReduce', clientService({ node, clock: systemClock, guard, folders }));
+  server.addService('synod.mapreduce.v1.Master', bundleService(node, guard));
+  transport.serve(workerSessionProtocol(), (connection) =>
+    secure ? acceptCertifiedWorker(node, refusals, connection) : node.accept(connection),
   );
-  server.addService('synod.mapreduce.v1.Master', bundleService(node));
-  transport.serve(workerSessionProtocol(), (connection) => node.accept(connection));
   exposeMaster(metrics, node);
   const status = new StatusServer(
     metrics,

@@ -42,7 +42,7 @@ export function runReduce(
 
 function programOf(job: Job): mapreduceV1.JobProgram {
   const { program } = job.spec;
-  const common = { jobId: job.id, partitions: job.partitions };
+  const common = { jobId: job.id, partitions: job.partitions, token: job.token?.secret ?? '' };
   if (program.kind === 'user') return { ...common, bundleSha256: program.sha256 };
   const builtIn = program.name === 'wordcount' ? 'BUILT_IN_PROGRAM_WORDCOUNT' : 'BUILT_IN_PROGRAM_INDEX';
   return { ...common, builtIn };

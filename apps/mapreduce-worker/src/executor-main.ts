@@ -1,5 +1,6 @@
 import { readCredentials } from '@synod/metadata';
-import { GrpcChannels } from '@synod/rpc';
+import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
+import { silentLog } from '@synod/runtime';
 import { Executor } from './executor/executor';
 import { grpcShuffle } from './executor/grpc-shuffle';
 import type { ExecutorReport, Order } from './executor/orders';
@@ -11,22 +12,32 @@ import { startWatchdog } from './executor/watchdog';
  * sends reports back.
  */
 function main(): void {
-  const daemon = Number(process.argv[2]);
-  const endpoints = (process.argv[3] ?? '').split(',').filter((address) => address !== '');
-  startWatchdog(daemon);
+  startWatchdog(Number(process.argv[2]));
   process.on('disconnect', () => process.exit(0));
   // Ignore Ctrl-C in a terminal. The worker also receives the signal, and ends its executors.
   process.on('SIGINT', () => undefined);
-  const report = (said: ExecutorReport): void => void process.send?.(said);
-  const credentialsFile = process.argv[4] ?? '';
-  const store = new StoreSnapshot(endpoints, credentialsFile === '' ? undefined : readCredentials(credentialsFile));
-  const executor = new Executor({
-    report,
-    shuffle: grpcShuffle(new GrpcChannels()),
-    snapshot: () => store,
+  let executor: Executor | undefined;
+  process.on('message', (order: Order) => {
+    executor ??= createExecutor(order.token);
+    void executor.run(order);
   });
-  process.on('message', (order) => void executor.run(order as Order));
   report({ kind: 'ready' });
+}
+
+/** @param token secret of the job in a secure cluster. The token arrives with an order, because anybody can list a process's arguments. */
+function createExecutor(token: string | undefined): Executor {
+  const [consensus = '', credentialsFile = '', certsDir = ''] = process.argv.slice(3);
+  const endpoints = consensus.split(',').filter((address) => address !== '');
+  const password = credentialsFile === '' ? undefined : readCredentials(credentialsFile);
+  const tls = certsDir === '' ? undefined : clientTlsFiles(certsDir);
+  const credentials = token === undefined ? password : { token };
+  const store = new StoreSnapshot({ endpoints, credentials, ...(tls && { tls }) });
+  const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
+  return new Executor({ report, shuffle: grpcShuffle(channels, token), snapshot: () => store });
+}
+
+function report(message: ExecutorReport): void {
+  process.send?.(message);
 }
 
 main();

@@ -15,6 +15,8 @@ process.on('message', (order) => {
   if (what === 'finish') process.send(finished);
   if (what === 'fail') process.send({ kind: 'failed', reason: 'no', fatal: false });
   if (what === 'exit') { console.error('TypeError: boom'); process.exit(3); }
+  if (what === 'blab') process.send({ kind: 'failed', reason: 'got ' + order.token, fatal: false });
+  if (what === 'dump') throw new Error('got ' + order.token);
   if (what === 'hang') for (;;) {}
   if (what === 'progress') { process.send({ kind: 'progress', records: 7 }); }
 });
@@ -100,6 +102,20 @@ describe('the executors of a worker', () => {
     const [first, second, third] = started().map(([pid]) => pid);
     expect(second).toBe(first);
     expect(third).not.toBe(first);
+  });
+
+  it('serve only one job of a secure cluster', async () => {
+    open();
+    for (const token of ['job:a', 'job:a', 'job:b']) await pool.run({ ...order('finish-1', '/same.cjs'), token });
+    const [first, second, third] = started().map(([pid]) => pid);
+    expect(second).toBe(first);
+    expect(third).not.toBe(first);
+  });
+
+  it.each(['blab', 'dump'])('keep the token of a job out of failure texts (%s)', async (attempt) => {
+    open();
+    const end = await pool.run({ ...order(attempt), token: 'job:secret' });
+    expect(end).toMatchObject({ reason: expect.stringMatching(/got \[token\]$/) as string });
   });
 
   it('are replaced after their number of attempts', async () => {

@@ -101,18 +101,17 @@ export class ExecutorPool {
       slot.job = job;
       slot.attempts++;
       slot.lastSignUs = this.ports.clock.monotonicUs();
-      const { program } = job.order;
-      if (program.kind === 'user') slot.process.bundle = program.path;
+      slot.process.tenant = tenantOf(job.order);
       slot.process.send(job.order);
     }
   }
 
   /** Returns a free executor for the job, or undefined. Prefers an executor that has already loaded the job's program. */
   private slotFor({ order }: Job): Slot | undefined {
-    const bundle = order.program.kind === 'user' ? order.program.path : undefined;
+    const tenant = tenantOf(order);
     const free = this.slots.filter((slot) => slot.ready && slot.job === undefined);
     const fitting =
-      free.find(({ process }) => process.bundle === bundle) ?? free.find(({ process }) => process.bundle === undefined);
+      free.find(({ process }) => process.tenant === tenant) ?? free.find(({ process }) => process.tenant === undefined);
     const [other] = free;
     if (fitting === undefined && other !== undefined) this.retire(other); // Its successor dispatches when it is ready.
     return fitting;
@@ -189,4 +188,12 @@ export class ExecutorPool {
       }
     });
   }
+}
+
+/**
+ * Returns a key that is equal for orders that may share an executor. Two user programs never share one. In a secure cluster two jobs never
+ * share one either, because code of the first job could read the token and the data of the second.
+ */
+function tenantOf({ token, program }: Order): string | undefined {
+  return token ?? (program.kind === 'user' ? program.path : undefined);
 }

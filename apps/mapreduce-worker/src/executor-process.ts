@@ -8,6 +8,8 @@ export interface ExecutorOptions {
   readonly consensus: readonly string[];
   /** File with the user name and password for the store. Required if the cluster has authentication enabled. */
   readonly credentialsFile?: string | undefined;
+  /** Certificates folder of a secure cluster. An executor reads only the certificate authority. */
+  readonly certsDir?: string | undefined;
   readonly heapMb: number;
 }
 
@@ -19,8 +21,9 @@ export class ExecutorProcess {
   private readonly child: ChildProcess;
   private tail = '';
   private dead = false;
-  /** Path of the user program that the process has loaded. A process never loads a second program. */
-  bundle: string | undefined;
+  /** Job or user program for which the process is reserved. The reservation lasts until the process ends. */
+  tenant: string | undefined;
+  private token: string | undefined;
 
   /**
    * @param report called for every report from the executor
@@ -29,7 +32,7 @@ export class ExecutorProcess {
   constructor(options: ExecutorOptions, report: (report: ExecutorReport) => void, exited: (how: string) => void) {
     this.child = fork(
       options.entry,
-      [String(process.pid), options.consensus.join(','), options.credentialsFile ?? ''],
+      [String(process.pid), options.consensus.join(','), options.credentialsFile ?? '', options.certsDir ?? ''],
       {
         // This serialization format preserves buffers.
         serialization: 'advanced',
@@ -45,13 +48,17 @@ export class ExecutorProcess {
         ?.setEncoding('utf8')
         .on('data', (text: string) => (this.tail = (this.tail + text).slice(-TAIL_CHARACTERS)));
     }
-    this.child.on('message', (message) => report(message as ExecutorReport));
+    this.child.on('message', (message) => {
+      const said = message as ExecutorReport;
+      report(said.kind === 'failed' ? { ...said, reason: this.redacted(said.reason) } : said);
+    });
     this.child.on('error', (error) => this.end(`the executor could not be run: ${error.message}`, exited));
     // Wait for `close` instead of `exit`, because `close` comes after all output has been read.
     this.child.on('close', (code, signal) => this.end(this.ending(code, signal), exited));
   }
 
   send(order: Order): void {
+    this.token = order.token;
     // Ignore errors here. If the process is dead, the event `close` reports it.
     if (this.child.connected) this.child.send(order, () => undefined);
   }
@@ -71,7 +78,12 @@ export class ExecutorProcess {
   private end(how: string, exited: (how: string) => void): void {
     if (this.dead) return;
     this.dead = true;
-    exited(how);
+    exited(this.redacted(how));
+  }
+
+  /** Removes the job's token from a text of the executor, because the text reaches logs and clients. */
+  private redacted(text: string): string {
+    return this.token === undefined ? text : text.replaceAll(this.token, '[token]');
   }
 
   private ending(code: number | null, signal: string | null): string {

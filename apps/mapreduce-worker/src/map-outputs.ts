@@ -5,6 +5,8 @@ export interface MapOutput {
   readonly path: string;
   /** Positions of the partitions in the file. Partition `p` starts at `offsets[p]` and ends at `offsets[p + 1]`. */
   readonly offsets: readonly number[];
+  /** Secret that a reducer must present in a secure cluster. */
+  readonly token?: string | undefined;
 }
 
 /** Map outputs on this worker. */

@@ -61,7 +61,13 @@ class MasterDouble implements Transport {
   }
 
   runMap(attempt: string): void {
-    const program = { jobId: 'j', partitions: 1, program: 'builtIn', builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT' } as const;
+    const program = {
+      jobId: 'j',
+      partitions: 1,
+      token: '',
+      program: 'builtIn',
+      builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT',
+    } as const;
     this.say({
       body: 'runMap',
       runMap: { attempt, program, split: 'files', files: { folder: Buffer.from('/'), ranges: [] } },

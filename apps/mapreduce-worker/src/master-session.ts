@@ -126,11 +126,12 @@ export class MasterSession {
     const scratch = this.scratchOf(task.attempt);
     mkdirSync(scratch);
     const order = 'partition' in task ? reduceOrder(task, bundle, scratch) : mapOrder(task, bundle, scratch);
-    const end = await this.parts.pool.run(order);
+    const token = program.token === '' ? undefined : program.token;
+    const end = await this.parts.pool.run({ ...order, token });
     if (!this.attempts.has(task.attempt)) return;
     // Make the output available before reporting it, because a reducer may request the output immediately.
     if (end.kind === 'map-finished' && order.kind === 'map') {
-      this.parts.outputs.add(task.attempt, { path: order.runFile, offsets: end.offsets });
+      this.parts.outputs.add(task.attempt, { path: order.runFile, offsets: end.offsets, token });
     }
     this.answer(task.attempt, end);
   }

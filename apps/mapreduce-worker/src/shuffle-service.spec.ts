@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { formatAddress, GrpcChannels, GrpcServer } from '@synod/rpc';
+import { type CallContext, formatAddress, GrpcChannels, GrpcServer } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 import type { FetchedPiece } from './executor/fetch-outputs';
 import { grpcShuffle } from './executor/grpc-shuffle';
@@ -83,5 +83,28 @@ describe('the shuffle', () => {
     const { signal } = new AbortController();
     const nobody = grpcShuffle(channels).fetch('127.0.0.1:1', { partition: 0, sources: [] }, signal);
     await expect(nobody[Symbol.asyncIterator]().next()).rejects.toMatchObject({ kind: 'unavailable' });
+  });
+});
+
+describe('the shuffle of a secure cluster', () => {
+  async function fetchWith(token: string | undefined, attempt: string): Promise<unknown[]> {
+    outputs.add('held', { path: file, offsets: [600_000, 600_003], token: 'job:right' });
+    const { Fetch } = shuffleService(outputs, () => undefined, { note: () => undefined });
+    const request = { partition: 0, sources: [{ attempt, offset: '0' }] };
+    const pieces = [];
+    for await (const piece of Fetch?.(request, { token } as CallContext) ?? []) pieces.push(piece);
+    return pieces;
+  }
+
+  it('serves an output to its own job', async () => {
+    expect(await fetchWith('job:right', 'held')).toMatchObject([{ data: Buffer.from('end') }]);
+  });
+
+  it('answers another job as if the output did not exist', async () => {
+    expect(await fetchWith('job:other', 'held')).toEqual(await fetchWith('job:other', 'absent'));
+  });
+
+  it.each([undefined, '', 'login.7'])('refuses the token %p', async (token) => {
+    await expect(fetchWith(token, 'held')).rejects.toMatchObject({ kind: 'unauthenticated' });
   });
 });

@@ -1,8 +1,10 @@
+import { createHash, timingSafeEqual } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import type { mapreduceV1 } from '@synod/messages';
+import { isJobToken } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
-import type { MapOutputs } from './map-outputs';
+import { type RefusalLog, SynodError } from '@synod/runtime';
+import type { MapOutput, MapOutputs } from './map-outputs';
 
 const MESSAGE_BYTES = 256 * 1024;
 const SOURCES_MAX = 1_000;
@@ -10,18 +12,30 @@ type Piece = mapreduceV1.FetchResponse;
 
 const MISSING = { data: Buffer.alloc(0), last: true, missing: true };
 
-/** Returns the gRPC service that sends map outputs from disk to reducers. */
+/**
+ * Returns the gRPC service that sends map outputs from disk to reducers. The output of another job counts as missing, so a caller cannot
+ * find out which outputs exist.
+ * @param refusals log of refused calls in a secure cluster; undefined if calls need no token
+ */
 export function shuffleService(
   outputs: MapOutputs,
   served: (bytes: number) => void,
+  refusals?: Pick<RefusalLog, 'note'>,
 ): ServiceHandlers<'synod.mapreduce.v1.Shuffle'> {
   return {
-    async *Fetch({ partition, sources }) {
+    async *Fetch({ partition, sources }, { token, peer, method }) {
+      if (refusals !== undefined && !isJobToken(token ?? '')) {
+        refusals.note('unauthenticated', { method, peer });
+        throw new SynodError('unauthenticated', 'only the tasks of a job may fetch map outputs');
+      }
       if (sources.length > SOURCES_MAX) {
         throw new SynodError('invalid-argument', `${sources.length} sources in one request; at most ${SOURCES_MAX}`);
       }
       for (const [sourceIndex, source] of sources.entries()) {
-        for await (const piece of pieces(outputs, partition, source)) {
+        const output = outputs.find(source.attempt);
+        const allowed = refusals === undefined || isSameSecret(token, output?.token);
+        if (!allowed && output !== undefined) refusals.note('permission-denied', { method, peer });
+        for await (const piece of pieces(allowed ? output : undefined, partition, Number(source.offset))) {
           served(piece.data.length);
           yield { ...piece, sourceIndex };
         }
@@ -30,20 +44,25 @@ export function shuffleService(
   };
 }
 
+function isSameSecret(given = '', expected = ''): boolean {
+  const digest = (secret: string): Buffer => createHash('sha256').update(secret).digest();
+  return timingSafeEqual(digest(given), digest(expected));
+}
+
 async function* pieces(
-  outputs: MapOutputs,
+  output: MapOutput | undefined,
   partition: number,
-  { attempt, offset }: mapreduceV1.FetchSource__Output,
+  offset: number,
 ): AsyncGenerator<Piece & { data: Buffer }> {
-  const output = outputs.find(attempt);
   const [start, end] = [output?.offsets[partition], output?.offsets[partition + 1]];
-  const file = output === undefined ? undefined : await open(output.path, 'r').catch(() => undefined);
+  const file =
+    output === undefined || end === undefined ? undefined : await open(output.path, 'r').catch(() => undefined);
   if (file === undefined || start === undefined || end === undefined) {
     yield MISSING;
     return;
   }
   try {
-    for (let at = start + Number(offset); ;) {
+    for (let at = start + offset; ;) {
       const wanted = Math.max(0, Math.min(MESSAGE_BYTES, end - at));
       const data = Buffer.allocUnsafe(wanted);
       const { bytesRead } = await file.read(data, 0, wanted, at).catch(() => ({ bytesRead: -1 }));

@@ -33,7 +33,7 @@ const ATTEMPTS_PER_EXECUTOR = 1_000;
 export async function startMapReduceWorker(context: ServiceContext): Promise<Running> {
   const config = readConfig(context);
   const { end } = context;
-  const { consensus = [], masters, slots, grpcEngine: engine } = config;
+  const { consensus = [], masters, slots, certsDir, grpcEngine: engine } = config;
   const identity = { service: SERVICE, node: config.nodeId };
   const log = new ServiceLog(identity, config.logLevel, context.output);
   for (const warning of config.warnings) log.warn(warning);
@@ -58,7 +58,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   let shuffledBytes = 0;
   server.addService(
     'synod.mapreduce.v1.Shuffle',
-    shuffleService(outputs, (bytes) => (shuffledBytes += bytes)),
+    shuffleService(outputs, (bytes) => (shuffledBytes += bytes), certsDir === undefined ? undefined : refusals),
   );
   const listening = formatAddress(await server.listen(config.listen, tls.clients));
   const address = config.advertise ?? listening;
@@ -70,6 +70,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     entry,
     consensus,
     credentialsFile: config.consensusCredentials?.file,
+    certsDir,
     heapMb,
     slots,
     noProgressMs,

@@ -77,7 +77,8 @@ function failure(error: unknown): ExecutorReport {
   if (error instanceof FetchFailedError) {
     return { kind: 'fetch-failed', sources: error.sources, reason: firstLine(error.message) };
   }
-  const fatal = error instanceof UserProgramError && error.fatal;
+  const denied = error instanceof SynodError && error.kind === 'permission-denied';
+  const fatal = denied || (error instanceof UserProgramError && error.fatal);
   const named = error instanceof UserProgramError || error instanceof SynodError;
   const reason = error instanceof Error ? (named ? error.message : `${error.name}: ${error.message}`) : String(error);
   return { kind: 'failed', reason: firstLine(reason), fatal };

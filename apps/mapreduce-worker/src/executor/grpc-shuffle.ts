@@ -6,8 +6,9 @@ import type { FetchedPiece, ShuffleClient } from './fetch-outputs';
 /** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;
 
-/** Returns the interface for fetching map outputs from other workers over gRPC. */
-export function grpcShuffle(channels: GrpcChannels): ShuffleClient {
+/** Returns the interface for fetching map outputs from other workers over gRPC. A secure cluster requires the job's token. */
+export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClient {
+  const metadata = token === undefined ? {} : { token };
   const { Fetch } = serviceDefinition('synod.mapreduce.v1.Shuffle');
   return {
     async *fetch(address, { partition, sources }, signal): AsyncGenerator<FetchedPiece> {
@@ -16,7 +17,11 @@ export function grpcShuffle(channels: GrpcChannels): ShuffleClient {
       const timer = setTimeout(() => silence.abort(), SILENCE_MS);
       try {
         const request = { partition, sources: [...sources] };
-        const pieces = channels.callServerStream(address, Fetch, request, { signal: either, idempotent: true });
+        const pieces = channels.callServerStream(address, Fetch, request, {
+          signal: either,
+          idempotent: true,
+          metadata,
+        });
         for await (const { sourceIndex, data, last, missing } of pieces) {
           timer.refresh();
           yield { index: sourceIndex, data, last, missing };

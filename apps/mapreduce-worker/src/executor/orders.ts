@@ -30,7 +30,12 @@ export interface SourceOrder {
 }
 
 /** Instruction from the worker to an executor. An executor handles one instruction at a time. */
-export type Order =
+export type Order = TaskOrder & {
+  /** Secret of the job in a secure cluster. All orders for one executor have the same token. */
+  readonly token?: string | undefined;
+};
+
+type TaskOrder =
   | {
       readonly kind: 'map';
       readonly attempt: AttemptId;

@@ -8,10 +8,7 @@ const READ_TIMEOUT_US = 20_000_000;
 export class StoreSnapshot implements SnapshotReader {
   private client: Promise<SynodClient> | undefined;
 
-  constructor(
-    private readonly endpoints: readonly string[],
-    private readonly credentials?: ConnectOptions['credentials'],
-  ) {}
+  constructor(private readonly options: ConnectOptions) {}
 
   async values(keys: readonly Buffer[], readTs: bigint): Promise<readonly (Buffer | undefined)[]> {
     const { routing, router } = await this.connected();
@@ -24,7 +21,7 @@ export class StoreSnapshot implements SnapshotReader {
   }
 
   private connected(): Promise<SynodClient> {
-    this.client ??= connect({ endpoints: this.endpoints, credentials: this.credentials });
+    this.client ??= connect(this.options);
     // If the connection fails, the next read tries to connect again.
     this.client.catch(() => (this.client = undefined));
     return this.client;

@@ -55,6 +55,33 @@ describe('running a job', () => {
     expect(job.counters).toEqual({ words: 9_007_199_254_740_991 });
   });
 
+  it('logs in again whenever the master rejects the token', async () => {
+    const expired = new SynodError('unauthenticated', 'expired');
+    const address = await master({
+      SubmitJob: (_, { token }) => (token === 't+' ? { jobId: 'j' } : Promise.reject(expired)),
+      WatchJob: async function* (_, { token }) {
+        yield running;
+        if (token !== 't++') throw expired;
+        yield succeeded;
+      },
+    });
+    const tokens = { token: 't', renewToken: (): Promise<string> => Promise.resolve((tokens.token += '+')) };
+    const channels = new GrpcChannels();
+    cleanups.push(() => channels.close());
+    expect(await new MapReduceClient(channels, () => [address], tokens).run(request)).toMatchObject({
+      state: 'succeeded',
+    });
+  });
+
+  it('reports a denial as definite only if no earlier answer was lost', async () => {
+    const errors = [new SynodError('outcome-unknown', 'the answer was lost')];
+    const address = await master({
+      SubmitJob: () => Promise.reject(errors.pop() ?? new SynodError('permission-denied', 'no')),
+    });
+    await expect(client(address).submit(request)).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    await expect(client(address).submit(request)).rejects.toMatchObject({ kind: 'permission-denied' });
+  });
+
   it('asks the next master if one is certain not to have taken it', async () => {
     const address = await master({
       SubmitJob: () => ({ jobId: 'j' }),

@@ -2,7 +2,14 @@ import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { type mapreduceV1, serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
-import { type ErrorKind, mayResend, SynodError } from '@synod/runtime';
+import {
+  type CalledMethod,
+  type CallOptions,
+  type ErrorKind,
+  mayResend,
+  SynodError,
+  type TokenSource,
+} from '@synod/runtime';
 import type { ProgramBundle } from './mapreduce-bundle';
 
 /** Program, input and output of a MapReduce job. */
@@ -36,6 +43,8 @@ export interface JobProgress {
   readonly jobId: string;
   readonly state: JobState;
   readonly program: string;
+  /** User who submitted the job; empty unless the cluster is secure. */
+  readonly owner: string;
   readonly output: string;
   /** Reason why the job failed or was cancelled; otherwise empty. */
   readonly reason: string;
@@ -91,10 +100,14 @@ const RETRY_MS = 250;
 export class MapReduceClient {
   private readonly methods = serviceDefinition('synod.mapreduce.v1.MapReduce');
 
-  /** @param masters returns the addresses of the running masters; the first master that answers receives the job */
+  /**
+   * @param masters returns the addresses of the running masters; the first master that answers receives the job
+   * @param tokens login of a user in a secure cluster; not needed with a user certificate
+   */
   constructor(
     private readonly channels: GrpcChannels,
     private readonly masters: () => readonly string[],
+    private readonly tokens?: TokenSource,
   ) {}
 
   /**
@@ -128,9 +141,10 @@ export class MapReduceClient {
       for (const master of asked === undefined ? this.masters() : [asked]) {
         try {
           const options = { deadlineMs: SUBMIT_MS };
-          const { jobId } = await this.channels.callUnary(master, this.methods.SubmitJob, { requestId, spec }, options);
+          const { jobId } = await this.call(master, this.methods.SubmitJob, { requestId, spec }, options);
           return { master, jobId };
         } catch (error) {
+          if (asked !== undefined) throwIfRepeatDenied(error);
           refusal = resendable(error);
           if (refusal.kind !== 'outcome-unknown') continue;
           asked = master;
@@ -145,14 +159,14 @@ export class MapReduceClient {
   async job(master: string, jobId: string): Promise<{ job: JobProgress; tasks: TaskStatus[] }> {
     const request = { jobId, withTasks: true };
     const options = { deadlineMs: CALL_MS, idempotent: true };
-    const { job, tasks } = await this.channels.callUnary(master, this.methods.GetJob, request, options);
+    const { job, tasks } = await this.call(master, this.methods.GetJob, request, options);
     return { job: progressOf(job), tasks: tasks.map(taskStatus) };
   }
 
   /** Returns the jobs of a master, oldest first: all running ones, and the most recent finished ones. */
   async list(master: string): Promise<JobProgress[]> {
     const options = { deadlineMs: CALL_MS, idempotent: true };
-    const { jobs } = await this.channels.callUnary(master, this.methods.ListJobs, {}, options);
+    const { jobs } = await this.call(master, this.methods.ListJobs, {}, options);
     return jobs.map(progressOf);
   }
 
@@ -162,7 +176,7 @@ export class MapReduceClient {
    */
   async cancel(master: string, jobId: string): Promise<JobProgress> {
     const options = { deadlineMs: CALL_MS, idempotent: true };
-    const { job } = await this.channels.callUnary(master, this.methods.CancelJob, { jobId }, options);
+    const { job } = await this.call(master, this.methods.CancelJob, { jobId }, options);
     return progressOf(job);
   }
 
@@ -175,20 +189,23 @@ export class MapReduceClient {
     const options = { idempotent: true, ...(signal === undefined ? {} : { signal }) };
     let latest: mapreduceV1.Job__Output | null = null;
     for (let tries = 1; ; tries++) {
+      const token = this.tokens?.token;
       try {
-        for await (const { job } of this.channels.callServerStream(master, this.methods.WatchJob, { jobId }, options)) {
+        const updates = this.channels.callServerStream(
+          master,
+          this.methods.WatchJob,
+          { jobId },
+          signed(options, token),
+        );
+        for await (const { job } of updates) {
           tries = 1;
           latest = job;
           yield progressOf(job);
         }
       } catch (error) {
         signal?.throwIfAborted();
-        if (error instanceof SynodError && error.kind === 'not-found') {
-          throw new SynodError('unavailable', `the master restarted and gave up job ${jobId}; run it again`, {
-            cause: error,
-          });
-        }
-        const failure = resendable(error);
+        if (tries < TRIES && (await this.renewedAfter(error, token))) continue;
+        const failure = watchFailure(error, jobId);
         if (tries === TRIES) throw failure;
       }
       if (latest?.state === 'JOB_STATE_SUCCEEDED') return;
@@ -197,6 +214,46 @@ export class MapReduceClient {
       await pause(RETRY_MS);
     }
   }
+
+  /** Calls a unary method. If the master rejects the token, logs in and calls once more. */
+  private async call<Request, Response>(
+    master: string,
+    method: CalledMethod<Request, Response>,
+    request: NoInfer<Request>,
+    options: CallOptions & { readonly deadlineMs: number },
+  ): Promise<Response> {
+    const token = this.tokens?.token;
+    try {
+      return await this.channels.callUnary(master, method, request, signed(options, token));
+    } catch (error) {
+      if (!(await this.renewedAfter(error, token))) throw error;
+      return this.channels.callUnary(master, method, request, signed(options, this.tokens?.token));
+    }
+  }
+
+  /** Logs in if `error` rejects the token. Returns whether the client now has another token. */
+  private async renewedAfter(error: unknown, token: string | undefined): Promise<boolean> {
+    if (!(error instanceof SynodError) || error.kind !== 'unauthenticated') return false;
+    return (await this.tokens?.renewToken(token)) !== token;
+  }
+}
+
+function signed<Options extends CallOptions>(options: Options, token: string | undefined): Options {
+  return token === undefined ? options : { ...options, metadata: { token } };
+}
+
+/** Turns the denial of a repeated submission into `outcome-unknown`, because the master may have accepted the first submission. */
+function throwIfRepeatDenied(error: unknown): void {
+  if (!(error instanceof SynodError) || !['unauthenticated', 'permission-denied'].includes(error.kind)) return;
+  throw new SynodError('outcome-unknown', `the job may be running; its repeat was refused: ${error.message}`, {
+    cause: error,
+  });
+}
+
+/** Returns the error of a broken watch if the watch may be opened again. Throws otherwise. */
+function watchFailure(error: unknown, jobId: string): SynodError {
+  if (!(error instanceof SynodError) || error.kind !== 'not-found') return resendable(error);
+  throw new SynodError('unavailable', `the master restarted and gave up job ${jobId}; run it again`, { cause: error });
 }
 
 /** Waits for the end of a job. Returns its last state. */
@@ -253,9 +310,9 @@ const NO_TASKS: TaskCounts = { total: 0, running: 0, completed: 0, failures: 0 }
 
 function progressOf(job: mapreduceV1.Job__Output | null): JobProgress {
   if (job === null) throw new SynodError('corrupt', 'the master answered without a job');
-  const { jobId, program, output, reason, documents, mapsRerun, workers } = job;
+  const { jobId, program, owner, output, reason, documents, mapsRerun, workers } = job;
   return {
-    ...{ jobId, program, output, reason, documents, mapsRerun, workers },
+    ...{ jobId, program, owner, output, reason, documents, mapsRerun, workers },
     state: STATES[job.state],
     inputBytes: Number(job.inputBytes),
     snapshotTs: BigInt(job.snapshotTs),

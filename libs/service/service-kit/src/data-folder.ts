@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { lstat, mkdir, open, readdir, readFile, readlink, rename, symlink } from 'node:fs/promises';
+import { lstat, mkdir, open, readdir, readFile, readlink, rename, stat, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { invariant } from '@synod/invariant';
 import * as z from 'zod';
@@ -52,6 +52,22 @@ const versionSchema = z.object({
   harm: z.string().min(1).optional(),
   settingAside: z.string().regex(QUARANTINE).optional(),
 });
+
+/** Size above which a file named VERSION cannot belong to a node. */
+const VERSION_BYTES_MAX = 64 * 1024;
+
+/** Reports whether a path is the data folder of some node. */
+export async function isDataFolder(folder: string): Promise<boolean> {
+  const file = path.join(folder, FILE);
+  const found = await stat(file).catch(() => undefined);
+  if (found?.isFile() !== true || found.size > VERSION_BYTES_MAX) return false;
+  try {
+    return versionSchema.safeParse(JSON.parse(await readFile(file, 'utf8'))).success;
+  } catch (error) {
+    if (error instanceof SyntaxError) return false;
+    throw error;
+  }
+}
 
 /**
  * Data folder of a node, locked by this process. Invariant `old-disk-or-new-one`: after a crash, the folder either keeps all its data and

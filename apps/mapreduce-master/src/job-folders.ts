@@ -1,0 +1,76 @@
+import { realpath } from 'node:fs/promises';
+import path from 'node:path';
+import type { Permit } from '@synod/access';
+import { isDataFolder } from '@synod/service-kit';
+
+/** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
+export type PathCheck = (file: Buffer) => Promise<void>;
+
+/** Allows every path. A master without users has no limits on paths. */
+export const anyPath: PathCheck = () => Promise.resolve();
+
+/** Part of a job folder's path that stands for the name of the submitter. */
+const USER = '{user}';
+
+/** Absolute path without symbolic links. Each character is one byte, because a file name need not be valid UTF-8. */
+type RealPath = string;
+
+/** Folders in which the jobs of a secure cluster may have their input and output. Invariant `job-files-stay-in-job-folders`. */
+export class JobFolders {
+  /**
+   * @param folders values of `--job-folders`
+   * @param certsDir folder with private keys. Like the data folders of nodes, it stays closed even inside a job folder.
+   */
+  constructor(
+    private readonly folders: readonly string[],
+    private readonly certsDir: string | undefined,
+  ) {}
+
+  /** Returns the check for the paths of one job. The error text does not reveal whether a refused path exists. */
+  async checkFor(user: string, permit: Pick<Permit, 'deny'>): Promise<PathCheck> {
+    const folders = this.foldersOf(user);
+    const open = await Promise.all(folders.map((folder) => realPathOf(Buffer.from(folder))));
+    const certs = this.certsDir && (await realPathOf(Buffer.from(path.resolve(this.certsDir))));
+    const advice =
+      folders.length === 0
+        ? 'start the master with --job-folders'
+        : `use a path below ${folders.join(' or ')}, without "..", and outside the folders of the cluster`;
+    const mayUse = async (file: Buffer): Promise<boolean> => {
+      // A path that leaves a job folder and returns would reveal which folders exist outside.
+      if (file.toString().split('/').includes('..')) return false;
+      const lineage = lineageOf(await realPathOf(file));
+      if (!open.some((folder) => lineage.includes(folder)) || lineage.some((folder) => folder === certs)) return false;
+      return !(await Promise.all(lineage.map((folder) => isDataFolder(bytesOf(folder).toString())))).includes(true);
+    };
+    return async (file) => {
+      if (!(await mayUse(file))) permit.deny(`use ${JSON.stringify(file.toString())} in a job`, advice);
+    };
+  }
+
+  private foldersOf(user: string): string[] {
+    const isFolderName = !user.includes('/') && user !== '.' && user !== '..';
+    return this.folders
+      .filter((folder) => isFolderName || !folder.includes(USER))
+      .map((folder) => path.resolve(folder.replaceAll(USER, () => user)));
+  }
+}
+
+/** Resolves the symbolic links in the existing part of a path, and appends the rest. */
+async function realPathOf(file: Buffer): Promise<RealPath> {
+  const whole = file.toString('latin1');
+  for (const part of lineageOf(whole)) {
+    const real = await realpath(bytesOf(part), 'latin1').catch(() => undefined);
+    if (real !== undefined) return path.resolve(real, path.relative(part, whole));
+  }
+  return whole;
+}
+
+/** Returns a path and all its parent folders, longest first. */
+function lineageOf(file: string): string[] {
+  const parent = path.dirname(file);
+  return parent === file ? [file] : [file, ...lineageOf(parent)];
+}
+
+function bytesOf(file: RealPath): Buffer {
+  return Buffer.from(file, 'latin1');
+}
