@@ -1,3 +1,4 @@
+import { openGuard } from '@synod/access';
 import { Routing, ShardRouter, TimestampClient } from '@synod/client';
 import { SLOT_HASH } from '@synod/consistent-hashing';
 import { DEFAULT_LOG_LIMITS } from '@synod/groups';
@@ -107,6 +108,7 @@ class StorageCluster {
       peerTransport: ports.transport,
       clientTransport: ports.transport,
       coordination: this.coordination,
+      guard: openGuard,
       consensus: ['n1:2379'],
       failed: (error) => this.world.fail(error),
     };

@@ -1,6 +1,8 @@
+import { type Guard, Permit } from '@synod/access';
 import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/client';
 import { type Coordination, type FoundedCluster, Registration, type ShardPlacement } from '@synod/metadata';
 import {
+  type Caller,
   type Cancel,
   type Clock,
   type Disk,
@@ -34,6 +36,7 @@ import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
 import { LocalFirstRouter } from './local-first-router';
+import { AUDIENCES, authorize } from './request-access';
 import { checkPlaced, foundingOf, prefixOf, shardOfGroup } from './shard-groups';
 import type { ShardResult } from './state/shard-state-machine';
 
@@ -74,6 +77,7 @@ export interface StorageNodeOptions {
   readonly bulkTransport?: Transport;
   /** Transport for requests from clients, coordinators and other shards. Simulations reuse `peerTransport`. */
   readonly clientTransport: Transport;
+  readonly guard: Guard;
   readonly coordination: Coordination;
   /** Initial addresses of the consensus members. The node uses them until it learns the current ones. */
   readonly consensus: readonly string[];
@@ -123,7 +127,7 @@ export class StorageNode {
     this.local = new LocalFirstRouter(this.hosts, this.router);
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
-    serveRequests(ports, storageProtocol(), (request) => this.handle(request), {
+    serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
       inflightMax: REQUESTS_INFLIGHT_MAX,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
     });
@@ -198,9 +202,13 @@ export class StorageNode {
 
   /**
    * Handles a request for a shard.
-   * @throws {SynodError} `not-leader` if this node does not lead the shard
+   * @throws {SynodError} `not-leader` if this node does not lead the shard; the errors of `Guard.admit`
    */
-  async handle(request: StorageRequest): Promise<StorageResponse> {
+  async handle(asked: StorageRequest, caller?: Caller): Promise<StorageResponse> {
+    const admitted = this.options.guard.admit(caller, asked.kind, AUDIENCES[asked.kind]);
+    const permit = admitted instanceof Permit ? admitted : await admitted;
+    const request = authorize(asked, permit);
+    if (request.kind === 'identify') return { kind: 'identity', user: permit.user?.name };
     const host = this.hosts.get(request.shard);
     if (host !== undefined) return host.handle(request);
     const { cluster } = this.routing;

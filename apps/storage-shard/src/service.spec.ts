@@ -1,3 +1,4 @@
+import { openGuard } from '@synod/access';
 import { MemoryCluster } from '@synod/client/testing';
 import type { storageV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
@@ -26,7 +27,7 @@ async function served() {
       } as const,
     },
   ];
-  const { Get, Mutate, Scan, Status } = storageService({ ...desk, statuses });
+  const { Get, Mutate, Scan, Status } = storageService({ ...desk, statuses }, openGuard);
   if (Get === undefined || Mutate === undefined || Scan === undefined || Status === undefined)
     throw new Error('a call is not served');
   await cluster.time.until(routing.ready());
@@ -81,7 +82,7 @@ it('scans all shards in key order, page after page, from one snapshot', async ()
 
 it('shows the replicas of this node', async () => {
   const { status } = await served();
-  expect(status({}, context)).toEqual({
+  expect(await status({}, context)).toEqual({
     nodeId: 's1',
     replicas: [
       {

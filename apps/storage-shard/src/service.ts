@@ -1,6 +1,8 @@
+import { type Guard, guardedService } from '@synod/access';
 import {
   type DirectClient,
   type Mutated,
+  rangeOf,
   readTimestamp,
   type RecentReader,
   type Routing,
@@ -10,8 +12,9 @@ import {
 import { checkKey, checkMutations, mutationFromWire, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
-import { prefixEnd, successor, SynodError } from '@synod/runtime';
+import { SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { authorizeMutations } from './request-access';
 
 /** The parts of a storage node that `storageService` uses. */
 export interface ServedNode {
@@ -32,42 +35,55 @@ const TIMEOUT_US_MAX = 10_000_000;
  * Returns the storage node's unary gRPC handlers, for simple clients such as grpcurl. Any node accepts any key. Other clients use the
  * streaming API.
  */
-export function storageService(node: ServedNode): ServiceHandlers<'synod.storage.v1.Storage'> {
-  return {
-    Get: async ({ key, maxAgeMs }, { remainingMs }) => {
-      checkKey(key, 'key');
-      const limitUs = timeoutUs(remainingMs);
-      const { value, version } = await (maxAgeMs === 0
-        ? node.direct.get(key, limitUs)
-        : node.recent.get(key, maxAgeMs, limitUs));
-      return value === undefined ? { version: version.toString() } : { value, version: version.toString() };
+export function storageService(node: ServedNode, guard: Guard): ServiceHandlers<'synod.storage.v1.Storage'> {
+  return guardedService(guard, 'synod.storage.v1.Storage', {
+    Get: {
+      admits: ['store-user'],
+      handle: async ({ key, maxAgeMs }, { remainingMs }, permit) => {
+        permit.checkKey('read', key);
+        checkKey(key, 'key');
+        const limitUs = timeoutUs(remainingMs);
+        const { value, version } = await (maxAgeMs === 0
+          ? node.direct.get(key, limitUs)
+          : node.recent.get(key, maxAgeMs, limitUs));
+        return value === undefined ? { version: version.toString() } : { value, version: version.toString() };
+      },
     },
-    Mutate: async (request, { remainingMs }) => {
-      const mutations = request.mutations.map(mutationFromWire);
-      checkMutations(mutations);
-      const running = mutations.map((mutation) => node.direct.mutate(mutation, timeoutUs(remainingMs)));
-      return { results: (await Promise.allSettled(running)).map(mutationResult) };
+    Mutate: {
+      admits: ['store-user'],
+      handle: async (request, { remainingMs }, permit) => {
+        const mutations = request.mutations.map(mutationFromWire);
+        authorizeMutations(mutations, permit);
+        checkMutations(mutations);
+        const running = mutations.map((mutation) => node.direct.mutate(mutation, timeoutUs(remainingMs)));
+        return { results: (await Promise.allSettled(running)).map(mutationResult) };
+      },
     },
-    Scan: async ({ prefix, limit, after, readTs: asked }, { remainingMs }) => {
-      const rowsMax = limit === 0 ? SCAN_ROWS_DEFAULT : limit;
-      if (rowsMax > SCAN_ROWS_MAX)
-        throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
-      const { shardCount } = await node.routing.ready();
-      const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
-      const range = {
-        start: after.length === 0 ? prefix : successor(after),
-        end: prefixEnd(prefix) ?? Buffer.alloc(0),
-      };
-      const options = { limit: rowsMax, readTs, timeoutUs: timeoutUs(remainingMs) };
-      const { rows, more } = await scanShards(node.router, shardCount, range, options);
-      const shown = rows.map(({ key, value, version }) => ({ key, value, version: version.toString() }));
-      return { rows: shown, more, readTs: readTs.toString() };
+    Scan: {
+      admits: ['store-user'],
+      handle: async ({ prefix, limit, after, readTs: asked }, { remainingMs }, permit) => {
+        // The range never leaves the prefix, wherever `after` lies.
+        const range = rangeOf(after.length === 0 ? { prefix } : { prefix, after });
+        permit.checkScan(prefix, range.end);
+        const rowsMax = limit === 0 ? SCAN_ROWS_DEFAULT : limit;
+        if (rowsMax > SCAN_ROWS_MAX)
+          throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
+        const { shardCount } = await node.routing.ready();
+        const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
+        const options = { limit: rowsMax, readTs, timeoutUs: timeoutUs(remainingMs) };
+        const { rows, more } = await scanShards(node.router, shardCount, range, options);
+        const shown = rows.map(({ key, value, version }) => ({ key, value, version: version.toString() }));
+        return { rows: shown, more, readTs: readTs.toString() };
+      },
     },
-    Status: () => ({
-      nodeId: node.nodeId,
-      replicas: node.statuses().map(({ shard, status }) => replicaStatus(shard, status)),
-    }),
-  };
+    Status: {
+      admits: ['operator'],
+      handle: () => ({
+        nodeId: node.nodeId,
+        replicas: node.statuses().map(({ shard, status }) => replicaStatus(shard, status)),
+      }),
+    },
+  });
 }
 
 function mutationResult(settled: PromiseSettledResult<Mutated>): storageV1.MutationResult {

@@ -1,3 +1,4 @@
+import { clusterGuard, openGuard } from '@synod/access';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
@@ -55,6 +56,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     { endpoints: config.consensus, identity: 'service', credentials: config.consensusCredentials },
   );
   const { incarnation, clusterId } = data.version;
+  const guard =
+    config.certsDir === undefined ? openGuard : clusterGuard({ clock: systemClock, coordination, refusals });
   const node = new StorageNode({
     nodeId: config.nodeId,
     incarnation,
@@ -71,11 +74,12 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     bulkTransport: grpcTransport({ ...transport, channels: bulkChannels, server: peerServer }),
     clientTransport: grpcTransport({ ...transport, channels, server: clientServer }),
     coordination,
+    guard,
     consensus: config.consensus,
     failed: end,
   });
   exposeNode(metrics, node);
-  clientServer.addService('synod.storage.v1.Storage', storageService(node));
+  clientServer.addService('synod.storage.v1.Storage', storageService(node, guard));
   clientServer.health.set(false);
   const status = new StatusServer(metrics, () => node.obstacle, tls.clients);
   if (config.httpListen !== undefined) await status.listen(config.httpListen, tls.clients);

@@ -1,3 +1,4 @@
+import { openGuard, Permit } from '@synod/access';
 import { formatHandle, OutcomeUnknownError, type SynodClient } from '@synod/client';
 import { MemoryCluster, type MessageFate, ORACLE_NODES } from '@synod/client/testing';
 import { shardOf } from '@synod/consistent-hashing';
@@ -35,6 +36,7 @@ function bench(count = 2, options: Partial<CoordinatorOptions> = {}) {
     const node = new CoordinatorNode({
       identity: { nodeId, incarnation: `of-${nodeId}`, address: `${nodeId}:2700` },
       ports: { ...ports, log, probes: noProbes, coordination: cluster.coordination },
+      guard: openGuard,
       oracle: ORACLE_NODES,
       options,
       fault: (error) => {
@@ -426,84 +428,84 @@ describe('a thin client', () => {
     const all = bench(2, options);
     const [node] = all.nodes as [CoordinatorNode, CoordinatorNode];
     await all.cluster.time.settle();
-    const { name } = await all.cluster.time.until(node.thin.begin());
+    const { name } = await all.cluster.time.until(node.thin.begin(Permit.OPEN));
     return { ...all, node, name, thin: node.thin };
   }
   const key = Buffer.from(firstKey);
 
   it('begins, reads its own writes, commits, and hears the same again', async () => {
     const { cluster, thin, name, client } = await begun();
-    expect(await cluster.time.until(thin.get(name, key))).toBeUndefined();
-    thin.put(name, key, Buffer.from('v'));
-    thin.put(name, Buffer.from(secondKey), Buffer.from('w'));
-    expect(String(await cluster.time.until(thin.get(name, key)))).toBe('v');
-    const commit = await cluster.time.until(thin.commit(name));
+    expect(await cluster.time.until(thin.get(Permit.OPEN, name, key))).toBeUndefined();
+    thin.put(Permit.OPEN, name, key, Buffer.from('v'));
+    thin.put(Permit.OPEN, name, Buffer.from(secondKey), Buffer.from('w'));
+    expect(String(await cluster.time.until(thin.get(Permit.OPEN, name, key)))).toBe('v');
+    const commit = await cluster.time.until(thin.commit(Permit.OPEN, name));
     expect(commit.txn?.anchor).toBe(first);
-    expect(await cluster.time.until(thin.commit(name))).toEqual(commit);
+    expect(await cluster.time.until(thin.commit(Permit.OPEN, name))).toEqual(commit);
     expect(String(await cluster.time.until(client.kv.get(firstKey)))).toBe('v');
-    expect(() => thin.put(name, key, Buffer.from('late'))).toThrow(/has been committed/);
-    const outcome = await cluster.time.until(thin.outcome(formatHandle(commit.txn!), 1));
+    expect(() => thin.put(Permit.OPEN, name, key, Buffer.from('late'))).toThrow(/has been committed/);
+    const outcome = await cluster.time.until(thin.outcome(Permit.OPEN, formatHandle(commit.txn!), 1));
     expect(outcome.outcome).toMatchObject({ state: 'committed', commitTs: commit.commitTs });
   });
 
   it('is told of a conflict, with nothing written', async () => {
     const { cluster, thin, name, client } = await begun();
-    await cluster.time.until(thin.get(name, key));
+    await cluster.time.until(thin.get(Permit.OPEN, name, key));
     await cluster.time.until(client.transaction(async (txn) => txn.put(firstKey, 'theirs')));
-    thin.put(name, key, Buffer.from('mine'));
-    await expect(cluster.time.until(thin.commit(name))).rejects.toMatchObject({ kind: 'conflict' });
+    thin.put(Permit.OPEN, name, key, Buffer.from('mine'));
+    await expect(cluster.time.until(thin.commit(Permit.OPEN, name))).rejects.toMatchObject({ kind: 'conflict' });
     expect(String(await cluster.time.until(client.kv.get(firstKey)))).toBe('theirs');
   });
 
   it('commits without a handle when it only read, and can roll back', async () => {
     const { cluster, thin, name } = await begun();
-    await cluster.time.until(thin.get(name, key));
-    expect((await cluster.time.until(thin.commit(name))).txn).toBeUndefined();
-    const other = await cluster.time.until(thin.begin());
-    thin.put(other.name, key, Buffer.from('v'));
-    thin.rollback(other.name);
-    expect(() => thin.put(other.name, key, Buffer.from('v'))).toThrow(/not open here/);
+    await cluster.time.until(thin.get(Permit.OPEN, name, key));
+    expect((await cluster.time.until(thin.commit(Permit.OPEN, name))).txn).toBeUndefined();
+    const other = await cluster.time.until(thin.begin(Permit.OPEN));
+    thin.put(Permit.OPEN, other.name, key, Buffer.from('v'));
+    thin.rollback(Permit.OPEN, other.name);
+    expect(() => thin.put(Permit.OPEN, other.name, key, Buffer.from('v'))).toThrow(/not open here/);
   });
 
   it('finds out by asking again what an unknown commit became', async () => {
     const { cluster, thin, name, state } = await begun();
-    thin.put(name, key, Buffer.from('v'));
-    thin.put(name, Buffer.from(secondKey), Buffer.from('w'));
+    thin.put(Permit.OPEN, name, key, Buffer.from('v'));
+    thin.put(Permit.OPEN, name, Buffer.from(secondKey), Buffer.from('w'));
     state.road = ({ kind }, direction) => (kind !== 'prepare' && direction === 'down' ? 'lost' : 'delivered');
-    await expect(cluster.time.until(thin.commit(name))).rejects.toMatchObject({
+    await expect(cluster.time.until(thin.commit(Permit.OPEN, name))).rejects.toMatchObject({
       kind: 'outcome-unknown',
       message: expect.stringMatching(/outcome of [0-9a-f]{32}@\d+/) as string,
     });
     state.road = () => 'delivered';
     await cluster.time.advance(20_000_000);
-    expect((await cluster.time.until(thin.commit(name))).commitTs).toBeGreaterThan(0n);
+    expect((await cluster.time.until(thin.commit(Permit.OPEN, name))).commitTs).toBeGreaterThan(0n);
   });
 
   it('is sent to the coordinator that began its transaction', async () => {
     const { nodes, name } = await begun();
-    expect(() => nodes[1]!.thin.put(name, key, Buffer.from('v'))).toThrow(
+    expect(() => nodes[1]!.thin.put(Permit.OPEN, name, key, Buffer.from('v'))).toThrow(
       expect.objectContaining({ kind: 'not-leader', details: { hint: 'txn-coordinator-1:2700' } }) as Error,
     );
-    expect(() => nodes[1]!.thin.rollback('gone/'.padEnd(37, '0'))).toThrow(
+    expect(() => nodes[1]!.thin.rollback(Permit.OPEN, 'gone/'.padEnd(37, '0'))).toThrow(
       /gone, which began this transaction, is not running/,
     );
-    expect(() => nodes[1]!.thin.rollback('what')).toThrow(/is not what Begin returned/);
+    expect(() => nodes[1]!.thin.rollback(Permit.OPEN, 'what')).toThrow(/is not what Begin returned/);
   });
 
   it('loses a transaction that it left alone for a minute', async () => {
     const { cluster, thin, name } = await begun();
     await cluster.time.advance(50_000_000);
-    thin.put(name, key, Buffer.from('v'));
+    thin.put(Permit.OPEN, name, key, Buffer.from('v'));
     await cluster.time.advance(50_000_000);
-    thin.put(name, key, Buffer.from('v'));
+    thin.put(Permit.OPEN, name, key, Buffer.from('v'));
     await cluster.time.advance(80_000_000);
-    expect(() => thin.put(name, key, Buffer.from('v'))).toThrow(/had no call for 60 s/);
+    expect(() => thin.put(Permit.OPEN, name, key, Buffer.from('v'))).toThrow(/had no call for 60 s/);
     expect(thin.size).toBe(0);
   });
 
   it('is refused when too many are open', async () => {
     const { cluster, thin } = await begun({ sessionsMax: 1 });
-    await expect(cluster.time.until(thin.begin())).rejects.toMatchObject({ kind: 'overloaded' });
+    await expect(cluster.time.until(thin.begin(Permit.OPEN))).rejects.toMatchObject({ kind: 'overloaded' });
   });
 });
 

@@ -1,7 +1,9 @@
+import { type Guard, Permit } from '@synod/access';
 import { Routing, ShardRouter, SnapshotReader, TimestampClient, TransactionClient } from '@synod/client';
 import { type Coordination, Registration } from '@synod/metadata';
 import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse } from '@synod/messages';
 import {
+  type Caller,
   type Clock,
   type Log,
   type Probes,
@@ -13,6 +15,7 @@ import {
 import { Commits } from './commits';
 import { Lockstep } from './lockstep';
 import { COORDINATOR_DEFAULTS, type CoordinatorOptions } from './options';
+import { AUDIENCES, authorizeOutcome } from './request-access';
 import { ThinTransactions } from './thin-transactions';
 
 export interface CoordinatorIdentity {
@@ -34,6 +37,7 @@ export interface CoordinatorParts {
     readonly log: Log;
     readonly probes: Probes;
   };
+  readonly guard: Guard;
   /** Addresses of the consensus members, which issue timestamps. */
   readonly oracle: readonly string[];
   readonly options?: Partial<CoordinatorOptions>;
@@ -87,7 +91,7 @@ export class CoordinatorNode {
     serveRequests<CoordinatorRequest, CoordinatorResponse>(
       this.parts.ports,
       coordinatorProtocol(),
-      (request) => this.handle(request),
+      (request, caller) => this.handle(request, caller),
       { inflightMax: this.options.inflightMax, failed: (error) => this.parts.fault(error) },
     );
   }
@@ -131,13 +135,18 @@ export class CoordinatorNode {
     return { commits: this.commits.size, sessions: this.thin.size };
   }
 
-  private async handle(request: CoordinatorRequest): Promise<CoordinatorResponse> {
+  private async handle(request: CoordinatorRequest, caller: Caller | undefined): Promise<CoordinatorResponse> {
+    const admitted = this.parts.guard.admit(caller, request.kind, AUDIENCES[request.kind]);
+    const permit = admitted instanceof Permit ? admitted : await admitted;
     switch (request.kind) {
       case 'begin':
         return { kind: 'begun', readTs: await this.timestamps.next() };
       case 'commit':
+        permit.checkFootprint(request);
+        permit.checkOwnTxn(request.attempt.txn);
         return { kind: 'outcome', ...(await this.commits.commit(request.attempt, request)) };
       case 'outcome':
+        authorizeOutcome(request.txn, permit);
         return { kind: 'outcome', ...(await this.commits.outcome(request.txn, request.attempt)) };
     }
   }

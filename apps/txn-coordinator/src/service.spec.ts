@@ -1,3 +1,4 @@
+import { openGuard } from '@synod/access';
 import type { TransactionClient } from '@synod/client';
 import { MemoryCluster, ORACLE_NODES } from '@synod/client/testing';
 import { formatAddress, GrpcChannels, GrpcServer, status, statusOf } from '@synod/rpc';
@@ -19,7 +20,7 @@ async function served(thin: Partial<ThinTransactions>, transactions?: Pick<Trans
   const server = new GrpcServer({ log: silentLog, fault: () => undefined });
   server.addService(
     'synod.txn.v1.TransactionCoordinator',
-    coordinatorService({ thin, transactions } as CoordinatorNode),
+    coordinatorService({ thin, transactions } as CoordinatorNode, openGuard),
   );
   const channels = new GrpcChannels();
   const address = formatAddress(await server.listen('127.0.0.1:0'));
@@ -35,8 +36,8 @@ it('speaks timestamps as strings, absent values as absent, and handles as txn_id
   const written: unknown[] = [];
   const { channels, address, stop } = await served({
     begin: async () => ({ name: NAME, readTs: 2n ** 60n }),
-    get: async (_name, key) => (key.toString() === 'there' ? Buffer.from([0, 255]) : undefined),
-    put: (...args) => void written.push(args),
+    get: async (_permit, _name, key) => (key.toString() === 'there' ? Buffer.from([0, 255]) : undefined),
+    put: (_permit, ...args) => void written.push(args),
     commit: async () => ({ commitTs: 2n ** 60n + 1n, txn }),
     outcome: async () => ({ outcome: { state: 'aborted', attempt: 1 }, conflict: false, reason: '' }),
   });
@@ -86,6 +87,7 @@ it('Execute runs one branch over several shards, reads the past, and refuses the
   const { transactions } = new CoordinatorNode({
     identity: { nodeId: 'c', incarnation: 'c', address: 'c:2700' },
     ports: { ...cluster.ports('c:2700'), probes: noProbes, coordination: cluster.coordination },
+    guard: openGuard,
     oracle: ORACLE_NODES,
     fault: () => undefined,
   });

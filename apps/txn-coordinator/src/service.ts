@@ -1,62 +1,90 @@
+import { type Guard, guardedService } from '@synod/access';
 import { type Condition, formatHandle, oneShot, type Operation } from '@synod/client';
 import type { storageV1, txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { Decision } from '@synod/two-phase-commit';
 import type { CoordinatorNode } from './node';
+import { AUDIENCES, authorizeOneShot } from './request-access';
 
 /** Maximum time for all attempts of a one-shot transaction, even if the caller allows more time. */
 const EXECUTE_US_MAX = 30_000_000;
 
 /** Returns the coordinator's unary gRPC handlers, for simple clients such as grpcurl. Other clients use the streaming API. */
-export function coordinatorService({
-  thin,
-  transactions,
-}: CoordinatorNode): ServiceHandlers<'synod.txn.v1.TransactionCoordinator'> {
-  return {
-    Execute: async (request, { remainingMs }) => {
-      const work = oneShot({
-        conditions: request.conditions.map(conditionFromWire),
-        then: operationsFromWire(request.then, 'then'),
-        else: operationsFromWire(request.else, 'else'),
-      });
-      const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
-      const at = BigInt(request.readTs);
-      const { value: result, ts } = await (at === 0n
-        ? transactions.run(work, { timeoutUs })
-        : transactions.read(work, at, timeoutUs));
-      const values = result.gets.map(({ value }) => (value === undefined ? {} : { value }));
-      return { succeeded: result.succeeded, values, ts: ts.toString() };
+export function coordinatorService(
+  { thin, transactions }: CoordinatorNode,
+  guard: Guard,
+): ServiceHandlers<'synod.txn.v1.TransactionCoordinator'> {
+  return guardedService(guard, 'synod.txn.v1.TransactionCoordinator', {
+    Execute: {
+      admits: ['store-user'],
+      handle: async (request, { remainingMs }, permit) => {
+        const transaction = {
+          conditions: request.conditions.map(conditionFromWire),
+          then: operationsFromWire(request.then, 'then'),
+          else: operationsFromWire(request.else, 'else'),
+        };
+        authorizeOneShot(transaction, permit);
+        const work = oneShot(transaction);
+        const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
+        const at = BigInt(request.readTs);
+        const { value: result, ts } = await (at === 0n
+          ? transactions.run(work, { timeoutUs, owner: permit.user?.name })
+          : transactions.read(work, at, timeoutUs));
+        const values = result.gets.map(({ value }) => (value === undefined ? {} : { value }));
+        return { succeeded: result.succeeded, values, ts: ts.toString() };
+      },
     },
-    Begin: async () => {
-      const { name, readTs } = await thin.begin();
-      return { transaction: name, readTs: readTs.toString() };
+    Begin: {
+      admits: ['store-user'],
+      handle: async (_request, _context, permit) => {
+        const { name, readTs } = await thin.begin(permit);
+        return { transaction: name, readTs: readTs.toString() };
+      },
     },
-    Get: async ({ transaction, key }) => {
-      const value = await thin.get(transaction, key);
-      return value === undefined ? {} : { value };
+    Get: {
+      admits: ['store-user'],
+      handle: async ({ transaction, key }, _context, permit) => {
+        const value = await thin.get(permit, transaction, key);
+        return value === undefined ? {} : { value };
+      },
     },
-    Put: ({ transaction, key, value }) => {
-      thin.put(transaction, key, value);
-      return {};
+    Put: {
+      admits: ['store-user'],
+      handle: ({ transaction, key, value }, _context, permit) => {
+        thin.put(permit, transaction, key, value);
+        return {};
+      },
     },
-    Delete: ({ transaction, key }) => {
-      thin.delete(transaction, key);
-      return {};
+    Delete: {
+      admits: ['store-user'],
+      handle: ({ transaction, key }, _context, permit) => {
+        thin.delete(permit, transaction, key);
+        return {};
+      },
     },
-    Commit: async ({ transaction }) => {
-      const { commitTs, txn } = await thin.commit(transaction);
-      return { commitTs: commitTs.toString(), handle: txn === undefined ? '' : formatHandle(txn) };
+    Commit: {
+      admits: ['store-user'],
+      handle: async ({ transaction }, _context, permit) => {
+        const { commitTs, txn } = await thin.commit(permit, transaction);
+        return { commitTs: commitTs.toString(), handle: txn === undefined ? '' : formatHandle(txn) };
+      },
     },
-    Rollback: ({ transaction }) => {
-      thin.rollback(transaction);
-      return {};
+    Rollback: {
+      admits: ['store-user'],
+      handle: ({ transaction }, _context, permit) => {
+        thin.rollback(permit, transaction);
+        return {};
+      },
     },
-    Outcome: async ({ handle, attempt }) => {
-      const { outcome } = await thin.outcome(handle, attempt === 0 ? 1 : attempt);
-      return { record: recordToWire(outcome) };
+    Outcome: {
+      admits: AUDIENCES.outcome,
+      handle: async ({ handle, attempt }, _context, permit) => {
+        const { outcome } = await thin.outcome(permit, handle, attempt === 0 ? 1 : attempt);
+        return { record: recordToWire(outcome) };
+      },
     },
-  };
+  });
 }
 
 function conditionFromWire({ key, equals, exists }: txnV1.Condition__Output, index: number): Condition {

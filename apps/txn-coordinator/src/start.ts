@@ -1,3 +1,4 @@
+import { clusterGuard, openGuard } from '@synod/access';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, systemClock, systemRandom, systemTimers } from '@synod/runtime';
@@ -50,6 +51,8 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     { endpoints: config.consensus, identity: 'service', credentials: config.consensusCredentials },
   );
   const transport = grpcTransport({ channels, server, log, fault: end, observer: metrics.rpc });
+  const guard =
+    config.certsDir === undefined ? openGuard : clusterGuard({ clock: systemClock, coordination, refusals });
   const node = new CoordinatorNode({
     identity: {
       nodeId: config.nodeId,
@@ -58,11 +61,12 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
       ...(config.httpListen === undefined ? {} : { httpAddress: config.httpListen }),
     },
     ports: { ...clocks, transport, coordination, log, probes: noProbes },
+    guard,
     oracle: config.consensus,
     options: { inflightMax: config.inflightMax, sessionsMax: config.sessionsMax },
     fault: end,
   });
-  server.addService(GRPC_SERVICE, coordinatorService(node));
+  server.addService(GRPC_SERVICE, coordinatorService(node, guard));
   setServing(server, false);
   exposeLoad(metrics, node);
   const status = new StatusServer(metrics, () => node.obstacle(), tls.clients);

@@ -1,3 +1,4 @@
+import { Permit } from '@synod/access';
 import { ManualTime } from '@synod/metadata/testing';
 import { SynodError } from '@synod/runtime';
 import { ThinTransactions } from './thin-transactions';
@@ -21,8 +22,8 @@ it('a commit stays unknown until a repeat learns the decision', async () => {
     commits: { commit },
   } as unknown as Arguments[1];
   const thin = new ThinTransactions('t1', parts, { sessionsMax: 1, sessionIdleUs: 1_000 } as Arguments[2]);
-  const { name } = await thin.begin();
-  thin.put(name, Buffer.from('a'), Buffer.from('1'));
+  const { name } = await thin.begin(Permit.OPEN);
+  thin.put(Permit.OPEN, name, Buffer.from('a'), Buffer.from('1'));
   for (const kind of ['overloaded', 'outcome-unknown', 'outcome-unknown', 'unavailable'])
-    await expect(thin.commit(name)).rejects.toMatchObject({ kind });
+    await expect(thin.commit(Permit.OPEN, name)).rejects.toMatchObject({ kind });
 });

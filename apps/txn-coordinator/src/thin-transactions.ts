@@ -1,3 +1,4 @@
+import { ownedTxnId, type Permit } from '@synod/access';
 import {
   type AttemptOutcome,
   BufferedTransaction,
@@ -12,6 +13,7 @@ import { type Cancel, type Clock, type Random, SynodError, type Timers } from '@
 import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
 import type { Commits } from './commits';
 import type { CoordinatorOptions } from './options';
+import { authorizeOutcome } from './request-access';
 
 /** Result of a commit for a thin client such as grpcurl. */
 export interface ThinCommit {
@@ -23,6 +25,8 @@ export interface ThinCommit {
 
 interface Session {
   readonly id: string;
+  /** User who began the transaction; undefined in a cluster without users. */
+  readonly owner: string | undefined;
   readonly transaction: BufferedTransaction;
   usedUs: number;
   /** Reads and writes at the first commit request. Every repeat must commit the same, even if a read was still running. */
@@ -62,15 +66,16 @@ export class ThinTransactions {
    * Begins a transaction.
    * @returns the transaction's read timestamp and its name (`coordinator/txn_id`). All later calls need this name.
    */
-  async begin(): Promise<{ name: string; readTs: Timestamp }> {
-    if (this.sessions.size >= this.options.sessionsMax) {
-      throw new SynodError('overloaded', `${this.options.sessionsMax} transactions are open here; commit or roll back`);
-    }
+  async begin(permit: Permit): Promise<{ name: string; readTs: Timestamp }> {
+    const owner = permit.user?.name;
     const readTs = await this.parts.timestamps.next();
-    const id = this.parts.random.bytes(16).toString('hex');
+    // Check after the wait, or concurrent calls would all find room.
+    this.checkRoom(owner);
+    const id = ownedTxnId(this.parts.random.bytes(16).toString('hex'), owner);
     const transaction = new BufferedTransaction(this.parts.reader, readTs, READ_TIMEOUT_US);
     this.sessions.set(id, {
       id,
+      owner,
       transaction,
       usedUs: this.parts.clock.monotonicUs(),
       sealed: undefined,
@@ -80,16 +85,19 @@ export class ThinTransactions {
     return { name: `${this.nodeId}/${id}`, readTs };
   }
 
-  get(name: string, key: Buffer): Promise<Buffer | undefined> {
-    return this.open(name).transaction.get(key);
+  get(permit: Permit, name: string, key: Buffer): Promise<Buffer | undefined> {
+    permit.checkKey('read', key);
+    return this.open(permit, name).transaction.get(key);
   }
 
-  put(name: string, key: Buffer, value: Buffer): void {
-    this.open(name).transaction.put(key, value);
+  put(permit: Permit, name: string, key: Buffer, value: Buffer): void {
+    permit.checkKey('write', key);
+    this.open(permit, name).transaction.put(key, value);
   }
 
-  delete(name: string, key: Buffer): void {
-    this.open(name).transaction.delete(key);
+  delete(permit: Permit, name: string, key: Buffer): void {
+    permit.checkKey('write', key);
+    this.open(permit, name).transaction.delete(key);
   }
 
   /**
@@ -97,10 +105,10 @@ export class ThinTransactions {
    * @throws {SynodError} `conflict`: run the transaction again; `unavailable`: nothing was written; `outcome-unknown`: call `outcome` with
    * the handle in the message
    */
-  commit(name: string): Promise<ThinCommit> {
-    const session = this.find(name);
+  commit(permit: Permit, name: string): Promise<ThinCommit> {
+    const session = this.find(permit, name);
     session.sealed ??= session.transaction.footprint();
-    session.commit ??= this.commitNow(session, session.sealed).catch((error: unknown) => {
+    session.commit ??= this.commitNow(permit, session, session.sealed).catch((error: unknown) => {
       // Only a conflict is final. After any other error, the client may request the commit again, because it is safe to commit the same
       // attempt twice.
       if (!(error instanceof SynodError) || error.kind !== 'conflict') session.commit = undefined;
@@ -110,20 +118,23 @@ export class ThinTransactions {
   }
 
   /** Drops a transaction without writing anything. Does nothing if the transaction does not exist. */
-  rollback(name: string): void {
-    const { id } = this.parse(name);
-    if (this.sessions.get(id)?.sealed !== undefined) {
+  rollback(permit: Permit, name: string): void {
+    const session = this.ownSession(permit, name);
+    if (session === undefined) return;
+    if (session.sealed !== undefined) {
       throw new SynodError('failed-precondition', `${name} has been committed, or is being; ask Commit again`);
     }
-    this.sessions.delete(id);
+    this.sessions.delete(session.id);
   }
 
   /**
    * Returns the final outcome of a transaction attempt.
    * @param handle transaction handle of the form `txn_id@anchor`
    */
-  outcome(handle: string, attempt: number): Promise<AttemptOutcome> {
-    return this.parts.commits.outcome(parseHandle(handle), attempt);
+  outcome(permit: Permit, handle: string, attempt: number): Promise<AttemptOutcome> {
+    const txn = parseHandle(handle);
+    authorizeOutcome(txn, permit);
+    return this.parts.commits.outcome(txn, attempt);
   }
 
   stop(): void {
@@ -131,20 +142,23 @@ export class ThinTransactions {
     this.sessions.clear();
   }
 
-  private async commitNow(session: Session, footprint: Footprint): Promise<ThinCommit> {
+  private async commitNow(permit: Permit, session: Session, footprint: Footprint): Promise<ThinCommit> {
     const { id, transaction } = session;
     const [smallest] = footprint.writes;
     if (smallest === undefined) return { commitTs: transaction.readTs, txn: undefined };
     const txn = { id, anchor: this.anchorOf(smallest) };
     const attempt = { txn, attempt: 1, priority: transaction.readTs };
-    const { outcome, conflict, reason } = await this.parts.commits
-      .commit(attempt, footprint)
-      .catch((error: unknown) => {
-        if (!(error instanceof SynodError)) throw error;
-        if (error.kind === 'outcome-unknown') session.unknown = error;
-        // Invariant `unknown-is-never-reported-as-aborted`: a rejected repeat says nothing about the earlier request.
-        throw session.unknown ?? error;
-      });
+    const commit = async (): Promise<AttemptOutcome> => {
+      // The user may have lost a right since the write was buffered.
+      permit.checkFootprint(footprint);
+      return this.parts.commits.commit(attempt, footprint);
+    };
+    const { outcome, conflict, reason } = await commit().catch((error: unknown) => {
+      if (!(error instanceof SynodError)) throw error;
+      if (error.kind === 'outcome-unknown') session.unknown = error;
+      // Invariant `unknown-is-never-reported-as-aborted`: a rejected repeat says nothing about the earlier request.
+      throw session.unknown ?? error;
+    });
     if (outcome.state === 'committed') return { commitTs: outcome.commitTs, txn };
     const advice = conflict ? 'begin again' : 'nothing was written';
     throw new SynodError(conflict ? 'conflict' : 'unavailable', `${formatHandle(txn)} aborted: ${reason}; ${advice}`);
@@ -154,19 +168,41 @@ export class ThinTransactions {
     return this.parts.routing.shardOf(smallest.key);
   }
 
-  private open(name: string): Session {
-    const session = this.find(name);
+  private open(permit: Permit, name: string): Session {
+    const session = this.find(permit, name);
     if (session.sealed === undefined) return session;
     throw new SynodError('failed-precondition', `${name} has been committed, or is being; begin another`);
   }
 
-  private find(name: string): Session {
-    const session = this.sessions.get(this.parse(name).id);
+  private find(permit: Permit, name: string): Session {
+    const session = this.ownSession(permit, name);
     if (session === undefined) {
       throw new SynodError('not-found', `${name} is not open here: it was rolled back, or had no call for 60 s`);
     }
     session.usedUs = this.parts.clock.monotonicUs();
     return session;
+  }
+
+  /** Returns the caller's session. The session of another user looks like a session that does not exist. */
+  private ownSession({ user }: Permit, name: string): Session | undefined {
+    const session = this.sessions.get(this.parse(name).id);
+    return session?.owner === user?.name ? session : undefined;
+  }
+
+  /** Checks the number of open transactions. One user may take half of the places, so that the others can still begin. */
+  private checkRoom(owner: string | undefined): void {
+    const { sessionsMax } = this.options;
+    if (this.sessions.size >= sessionsMax) {
+      throw new SynodError('overloaded', `${sessionsMax} transactions are open here; commit or roll back`);
+    }
+    if (owner === undefined) return;
+    const owned = [...this.sessions.values()].filter((session) => session.owner === owner).length;
+    if (owned >= sessionsMax / 2) {
+      throw new SynodError(
+        'overloaded',
+        `user ${owner} has ${owned} transactions here; roll back, or wait until they expire`,
+      );
+    }
   }
 
   /**

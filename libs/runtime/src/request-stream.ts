@@ -76,6 +76,8 @@ interface Waiting<Res> {
  * this pause, the next request opens a new connection.
  */
 export class RequestStream<Req, Res extends { readonly kind: string }> {
+  /** Access token that this stream presents. A new token needs a new stream. */
+  readonly token: string | undefined;
   private connection: Connection<Numbered<Req>> | undefined;
   private readonly waiting = new Map<number, Waiting<Exclude<Res, ErrorResponse>>>();
   private nextId = 1;
@@ -103,7 +105,9 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
      * their own failure detector should pass false.
      */
     private readonly endsAtSilence = true,
-  ) {}
+  ) {
+    this.token = ports.tokens?.token;
+  }
 
   get inflight(): number {
     return this.waiting.size;
@@ -156,7 +160,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
         receive: (response) => this.settle(response),
         closed: (reason) => this.disconnect(reason),
       },
-      this.ports.tokens?.token,
+      this.token,
     );
     return this.connection;
   }

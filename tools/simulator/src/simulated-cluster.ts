@@ -1,3 +1,4 @@
+import { openGuard } from '@synod/access';
 import { SynodClient } from '@synod/client';
 import { EtcdCoordination, type EtcdOptions } from '@synod/metadata';
 import { type LogLimits, stateDigest } from '@synod/groups';
@@ -164,6 +165,7 @@ export class SimulatedCluster {
       peerTransport: transport,
       clientTransport: withLateTimestamps({ ...ports, transport }, () => this.turbulent),
       coordination: this.coordination(ports, 'service'),
+      guard: openGuard,
       consensus: this.consensusAddresses,
       failed: (error) => this.world.fail(error),
       observer: this.watcher,
@@ -198,6 +200,7 @@ export class SimulatedCluster {
     const node: CoordinatorNode = new CoordinatorNode({
       identity: { nodeId: name, incarnation: `${name}-disk`, address: addressOf(name) },
       ports: { ...ports, transport, coordination: this.coordination(ports, 'service') },
+      guard: openGuard,
       oracle: this.consensusAddresses,
       fault: (error) => this.world.fail(error),
     });

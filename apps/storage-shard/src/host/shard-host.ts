@@ -130,6 +130,8 @@ export class ShardHost {
         checkBatchLength(request.keys, 'keys');
         this.checkKeys(request.keys);
         return request.kind === 'get' ? this.reads.get(request) : this.replicaReads.get(request);
+      case 'identify':
+        throw new Error('the node answers identify, because a shard does not know the caller');
       case 'read-index':
         return this.replicaReads.readIndex();
       case 'mutate': {

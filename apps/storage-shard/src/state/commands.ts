@@ -50,6 +50,8 @@ const KIND = {
   mutate: 9,
   prepare: 10,
 } as const satisfies Record<ShardCommand['kind'], number>;
+/** Tag of a `mutate` command from a user. The owner of the session follows the mutations. */
+const OWNED_MUTATE_KIND = 11;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
@@ -70,12 +72,14 @@ export function encodedMutationsOf(command: Uint8Array): Uint8Array {
 }
 
 export function encodeCommand(command: ShardCommand): Buffer {
-  const to = new ByteWriter().byte(KIND[command.kind]);
+  const owner = command.kind === 'mutate' ? command.batch.owner : undefined;
+  const to = new ByteWriter().byte(owner === undefined ? KIND[command.kind] : OWNED_MUTATE_KIND);
   switch (command.kind) {
     case 'mutate': {
       const { session, sequence, mutations } = command.batch;
       to.int64(command.firstTs).int64(command.sessionFloor).int64(session).uint32(sequence).varint(mutations.length);
       for (const mutation of mutations) writeMutation(to, mutation);
+      if (owner !== undefined) to.int64(owner);
       break;
     }
     case 'prepare':
@@ -117,11 +121,13 @@ export function decodeCommand(bytes: Uint8Array): ShardCommand {
 function readCommand(from: ByteReader): ShardCommand {
   const kind = from.byte();
   switch (kind) {
+    case OWNED_MUTATE_KIND:
     case KIND.mutate: {
       const [firstTs, sessionFloor, session, sequence] = [from.int64(), from.int64(), from.int64(), from.uint32()];
       const mutations: Mutation[] = [];
       for (let left = from.varint(); left > 0; left--) mutations.push(readMutation(from));
-      return { kind: 'mutate', batch: { session, sequence, mutations }, firstTs, sessionFloor };
+      const owner = kind === OWNED_MUTATE_KIND ? from.int64() : undefined;
+      return { kind: 'mutate', batch: { session, owner, sequence, mutations }, firstTs, sessionFloor };
     }
     case KIND.prepare:
       return { kind: 'prepare', work: { ...readWork(from), ranges: readSpans(from) } };

@@ -122,12 +122,13 @@ export function decodeIntent(row: Uint8Array): { lock: Lock; value: Value } {
   return intent;
 }
 
-export function encodeSession({ id, sequence, checksum, firstTs, results }: Session): Buffer {
+export function encodeSession({ id, owner, sequence, checksum, firstTs, results }: Session): Buffer {
   const to = new ByteWriter().int64(id).uint32(sequence).uint32(checksum).int64(firstTs).varint(results.length);
   for (const { outcome, number } of results) {
     to.byte(MUTATION_OUTCOMES.indexOf(outcome) | (number === 0 ? 0 : HAS_NUMBER));
     if (number !== 0) to.int64(BigInt(number));
   }
+  if (owner !== undefined) to.int64(owner);
   return to.finish();
 }
 
@@ -140,8 +141,9 @@ export function decodeSession(row: Uint8Array): Session {
     if (outcome === undefined) throw laterRelease('mutation outcome', tag);
     return { outcome, number: (tag & HAS_NUMBER) === 0 ? 0 : Number(from.int64()) };
   });
+  const owner = from.isAtEnd ? undefined : from.int64();
   from.end();
-  return { id, sequence, checksum, firstTs, results };
+  return { id, owner, sequence, checksum, firstTs, results };
 }
 
 export function encodeWatermarks({ highestTs, sessionFloor }: Watermarks): Buffer {

@@ -2,9 +2,15 @@ import { invariant } from '@synod/invariant';
 import type { BatchResult } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 
-/** Latest batch of a client session, with its results. */
-export interface Session extends BatchResult {
+/** Identity of a session. Ids are easy to guess, so each user has a separate space of ids (invariant `ids-belong-to-their-owner`). */
+export interface SessionName {
   readonly id: Timestamp;
+  /** Hash of the user's name; undefined for a node, and in a cluster without users. */
+  readonly owner: bigint | undefined;
+}
+
+/** Latest batch of a client session, with its results. */
+export interface Session extends SessionName, BatchResult {
   readonly sequence: number;
   /** Checksum of the batch's mutations. Detects reuse of a sequence number for a different batch. */
   readonly checksum: number;
@@ -17,6 +23,8 @@ export type SessionRefusal = 'expired' | 'superseded' | 'other-content' | 'table
 const SESSION_BYTES = 256;
 const RESULT_BYTES = 48;
 const TABLE_BYTES_MAX = 32 << 20;
+/** Share of the table for one user, so that a single user cannot stop the writes of all others. */
+const OWNER_BYTES_MAX = TABLE_BYTES_MAX / 2;
 /** Maximum number of sessions that one command removes. */
 const COLLECTED_MAX = 16;
 
@@ -26,8 +34,9 @@ const COLLECTED_MAX = 16;
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.3.
  */
 export class Sessions {
-  /** Sessions by id, least recently used first. */
-  private readonly sessions = new Map<Timestamp, Session>();
+  /** Sessions by `keyOf`, least recently used first. */
+  private readonly sessions = new Map<bigint, Session>();
+  private readonly bytesByOwner = new Map<bigint, number>();
   private bytes = 0;
 
   constructor(
@@ -47,44 +56,58 @@ export class Sessions {
    * @param count number of mutations in the batch
    * @returns `new` if the batch must run; the stored session for a retry; otherwise the reason for rejection
    */
-  admit(id: Timestamp, sequence: number, checksum: number, count: number): 'new' | Session | SessionRefusal {
-    const known = this.sessions.get(id);
+  admit(name: SessionName, sequence: number, checksum: number, count: number): 'new' | Session | SessionRefusal {
+    const { id, owner } = name;
+    const known = this.sessions.get(keyOf(name));
     // Invariant `old-and-unknown-is-rejected`: the shard may have run this batch and then forgotten the session.
     if (known === undefined && id < this.floor_) return 'expired';
     if (known !== undefined && sequence < known.sequence) return 'superseded';
     if (known?.sequence === sequence) return known.checksum === checksum ? known : 'other-content';
-    const freed = known === undefined ? 0 : bytesOf(known.results.length);
-    return this.bytes - freed + bytesOf(count) > TABLE_BYTES_MAX ? 'table-full' : 'new';
+    const growth = bytesOf(count) - (known === undefined ? 0 : bytesOf(known.results.length));
+    if (owner !== undefined && (this.bytesByOwner.get(owner) ?? 0) + growth > OWNER_BYTES_MAX) return 'table-full';
+    return this.bytes + growth > TABLE_BYTES_MAX ? 'table-full' : 'new';
   }
 
   /** Stores the results of a session's latest batch, replacing the previous results. */
   record(session: Session): void {
-    const previous = this.sessions.get(session.id);
+    const previous = this.sessions.get(keyOf(session));
     invariant(previous === undefined || previous.sequence < session.sequence, 'one-effect-per-sequence');
     if (previous !== undefined) this.remove(previous);
-    this.sessions.set(session.id, session);
-    this.bytes += bytesOf(session.results.length);
+    this.sessions.set(keyOf(session), session);
+    this.account(session, bytesOf(session.results.length));
   }
 
   /**
    * Marks sessions older than `floor` as expired, and removes a limited number of them.
-   * @returns the ids of the removed sessions
+   * @returns the removed sessions
    */
-  collect(floor: Timestamp): Timestamp[] {
+  collect(floor: Timestamp): SessionName[] {
     if (floor > this.floor_) this.floor_ = floor;
-    const collected: Timestamp[] = [];
+    const collected: SessionName[] = [];
     for (const session of this.sessions.values()) {
       if (session.firstTs >= this.floor_ || collected.length === COLLECTED_MAX) break;
       this.remove(session);
-      collected.push(session.id);
+      collected.push(session);
     }
     return collected;
   }
 
-  private remove({ id, results }: Session): void {
-    this.sessions.delete(id);
-    this.bytes -= bytesOf(results.length);
+  private remove(session: Session): void {
+    this.sessions.delete(keyOf(session));
+    this.account(session, -bytesOf(session.results.length));
   }
+
+  private account({ owner }: SessionName, growth: number): void {
+    this.bytes += growth;
+    if (owner === undefined) return;
+    const bytes = (this.bytesByOwner.get(owner) ?? 0) + growth;
+    if (bytes === 0) this.bytesByOwner.delete(owner);
+    else this.bytesByOwner.set(owner, bytes);
+  }
+}
+
+function keyOf({ id, owner }: SessionName): bigint {
+  return owner === undefined ? id : (owner << 64n) | id;
 }
 
 function bytesOf(resultCount: number): number {

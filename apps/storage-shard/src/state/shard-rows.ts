@@ -40,7 +40,7 @@ import {
   type Watermarks,
   writeHandle,
 } from './row-codec';
-import type { Session } from './sessions';
+import type { Session, SessionName } from './sessions';
 
 /**
  * Kinds of rows of a shard. The key of each row starts with the shard's prefix. The next byte is the number of the row's kind. These
@@ -54,7 +54,7 @@ import type { Session } from './sessions';
  * | 4 | transaction id, anchor shard | locked keys and attempt of a prepared transaction |
  * | 5 | transaction id, anchor shard | outcome of a finished transaction, to reject late requests |
  * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
- * | 7 | session id | latest batch of the session, with its results |
+ * | 7 | session id, owner if any | latest batch of the session, with its results |
  * | 8 | nothing | watermarks |
  * | 32 | see `Versions` | committed values and deletions |
  */
@@ -87,8 +87,9 @@ export class RowKeys {
     return this.start(ROWS.intents).raw(keyBytes(key)).finish();
   }
 
-  session(id: Timestamp): Buffer {
-    return this.start(ROWS.sessions).int64(id).finish();
+  session({ id, owner }: SessionName): Buffer {
+    const to = this.start(ROWS.sessions).int64(id);
+    return (owner === undefined ? to : to.int64(owner)).finish();
   }
 
   txn(kind: number, txn: TxnHandle): Buffer {
@@ -224,11 +225,11 @@ export class ShardRowsWriter extends ShardRows {
   }
 
   putSession(session: Session): void {
-    this.transaction.put(this.keys.session(session.id), encodeSession(session));
+    this.transaction.put(this.keys.session(session), encodeSession(session));
   }
 
-  dropSession(id: Timestamp): void {
-    this.transaction.remove(this.keys.session(id));
+  dropSession(name: SessionName): void {
+    this.transaction.remove(this.keys.session(name));
   }
 
   putWatermarks(watermarks: Watermarks): void {

@@ -172,11 +172,11 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
 
   private mutate(rows: ShardRowsWriter, command: ShardCommand & { kind: 'mutate' }, checksum: number): ShardResult {
     const { firstTs, sessionFloor, batch } = command;
-    const { session: id, sequence, mutations } = batch;
+    const { session: id, owner, sequence, mutations } = batch;
     for (const expired of this.sessions.collect(sessionFloor)) rows.dropSession(expired);
-    let session = this.sessions.admit(id, sequence, checksum, mutations.length);
+    let session = this.sessions.admit({ id, owner }, sequence, checksum, mutations.length);
     if (session === 'new') {
-      session = { id, sequence, checksum, firstTs, results: mutate(rows, this.locks, mutations, firstTs) };
+      session = { id, owner, sequence, checksum, firstTs, results: mutate(rows, this.locks, mutations, firstTs) };
       this.sessions.record(session);
       rows.putSession(session);
     }

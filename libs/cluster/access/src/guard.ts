@@ -1,5 +1,5 @@
 import { type Caller, type Clock, SynodError } from '@synod/runtime';
-import { Permit } from './permit';
+import { grantHint, Permit } from './permit';
 import { type Audience, belongsTo, type Principal } from './principal';
 import { type Credential, type ResolveUser, UserCache } from './user-cache';
 
@@ -14,10 +14,8 @@ export interface Guard {
   admit(caller: Caller | undefined, method: string, audiences: readonly Audience[]): Permit | Promise<Permit>;
 }
 
-const OPEN_PERMIT = new Permit({ kind: 'anyone' }, () => undefined);
-
 /** Guard of a cluster without users. Admits every request. */
-export const openGuard: Guard = { admit: () => OPEN_PERMIT };
+export const openGuard: Guard = { admit: () => Permit.OPEN };
 
 export interface GuardPorts {
   readonly clock: Clock;
@@ -64,6 +62,7 @@ export class SecureGuard implements Guard {
 }
 
 function remedyFor(audiences: readonly Audience[]): string | undefined {
-  const flag = audiences.includes('submitter') ? '--jobs' : audiences.includes('operator') ? '--operate' : undefined;
-  return flag && `an administrator can grant the right with \`synod role grant ROLE ${flag}\``;
+  if (audiences.includes('store-user')) return grantHint('--read PREFIX --write PREFIX');
+  if (audiences.includes('submitter')) return grantHint('--jobs');
+  return audiences.includes('operator') ? grantHint('--operate') : undefined;
 }

@@ -1,6 +1,7 @@
 // Rights, and their form in etcd's roles.
 export { permissionOf, rightOf, Rights, type EtcdPermission, type KeyUse, type Right } from './rights';
 export type { Audience, Principal, User } from './principal';
+export { ownedTxnId, ownerIdOf } from './ownership';
 
 // Admission of requests.
 export { openGuard, SecureGuard, type Guard, type GuardPorts } from './guard';

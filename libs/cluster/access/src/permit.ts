@@ -1,4 +1,7 @@
+import type { Footprint } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
+import type { TxnHandle } from '@synod/two-phase-commit';
+import { ownedTxnId } from './ownership';
 import { nameOf, type Principal, type User } from './principal';
 import type { KeyUse } from './rights';
 
@@ -7,6 +10,9 @@ import type { KeyUse } from './rights';
  * users only: a node that a method admits is trusted with all keys.
  */
 export class Permit {
+  /** Permit of every request in a cluster without users. */
+  static readonly OPEN = new Permit({ kind: 'anyone' }, () => undefined);
+
   /** The calling user; undefined for a node, and in a cluster without users. */
   readonly user: User | undefined;
 
@@ -19,7 +25,8 @@ export class Permit {
 
   /** @throws {SynodError} `permission-denied` */
   checkKey(use: KeyUse, key: Uint8Array): void {
-    if (this.user?.rights.allows(use, key) === false) this.deny(`${use} a key of this request`, grantHint(use));
+    if (this.user?.rights.allows(use, key) === false)
+      this.deny(`${use} a key of this request`, grantHint(`--${use} PREFIX`));
   }
 
   /**
@@ -27,7 +34,29 @@ export class Permit {
    * @throws {SynodError} `permission-denied`
    */
   checkScan(start: Uint8Array, end: Uint8Array): void {
-    if (this.user?.rights.allowsScan(start, end) === false) this.deny('read the whole range', grantHint('read'));
+    if (this.user?.rights.allowsScan(start, end) === false)
+      this.deny('read the whole range', grantHint('--read PREFIX'));
+  }
+
+  /**
+   * Checks the keys of a commit. Reads count too, because their validation reveals versions and takes locks.
+   * @throws {SynodError} `permission-denied`
+   */
+  checkFootprint({ reads, ranges, writes }: Footprint): void {
+    if (this.user === undefined) return;
+    for (const { key } of reads) this.checkKey('read', key);
+    for (const { start, end } of ranges) this.checkScan(start, end);
+    for (const { key } of writes) this.checkKey('write', key);
+  }
+
+  /**
+   * Checks that the caller may commit or abort a transaction. Both store a decision record, so a user who may only read is refused.
+   * @throws {SynodError} `permission-denied`
+   */
+  checkOwnTxn({ id }: TxnHandle): void {
+    if (this.user === undefined) return;
+    if (!this.user.rights.allowsSome('write')) this.deny('decide transactions', grantHint('--write PREFIX'));
+    if (id !== ownedTxnId(id, this.user.name)) this.deny('use the transaction of another user');
   }
 
   /**
@@ -42,6 +71,7 @@ export class Permit {
   }
 }
 
-function grantHint(use: KeyUse): string {
-  return `an administrator can grant the right with \`synod role grant ROLE --${use} PREFIX\``;
+/** Returns the remedy for a missing right. */
+export function grantHint(flags: string): string {
+  return `an administrator can grant the right with \`synod role grant ROLE ${flags}\``;
 }

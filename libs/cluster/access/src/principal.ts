@@ -19,8 +19,9 @@ export type Principal =
  * - `user`: every user who calls in person
  * - `submitter`, `operator`: the users with the right `jobs` or `operate`
  * - `job`: the code of a running job
+ * - `store-user`: the users and jobs with a right to some key of the store
  */
-export type Audience = Service | 'user' | 'submitter' | 'operator' | 'job';
+export type Audience = Service | 'user' | 'submitter' | 'operator' | 'job' | 'store-user';
 
 export function belongsTo(principal: Principal, audience: Audience): boolean {
   if (principal.kind === 'anyone') return true;
@@ -34,6 +35,8 @@ export function belongsTo(principal: Principal, audience: Audience): boolean {
       return person && principal.rights.operate;
     case 'job':
       return principal.kind === 'user' && !person;
+    case 'store-user':
+      return principal.kind === 'user' && (principal.rights.allowsSome('read') || principal.rights.allowsSome('write'));
     default:
       return principal.kind === 'node' && principal.role === audience;
   }

@@ -8,12 +8,12 @@ import { SynodClient } from './synod-client';
 export interface ConnectOptions extends CacheOptions {
   /** Addresses of consensus members as `host:port`, at least one. The client finds all other nodes through these members. */
   readonly endpoints: readonly string[];
-  /** User name and password. Required if the consensus service has authentication enabled. */
+  /** Password or token. Required if the cluster has users, unless a certificate in `tls` names the user. */
   readonly credentials?: EtcdCredentials | undefined;
   /** Timeout for reaching a consensus member, in milliseconds. The default of 8 s allows for about two elections. */
   readonly timeoutMs?: number;
-  /** Certificates for TLS connections to the consensus members. Without certificates, the connections are not encrypted. */
-  readonly tls?: TlsFiles;
+  /** Certificates for TLS. The files from `clientTlsFiles` cover all services; other files cover only the consensus members. */
+  readonly tls?: TlsFiles | undefined;
   readonly log?: Log;
 }
 
@@ -44,13 +44,19 @@ export async function connect({
     channels.close();
     material?.close();
   };
+  // Outside a secure cluster the store's connections are not encrypted, and must not carry the token.
+  const tokens = material?.isCluster === true ? coordination : undefined;
+  const greet = async (): Promise<void> => {
+    await tokens?.renewToken();
+    await coordination.range(clusterKey());
+  };
   try {
-    await withinMs(timeoutMs, coordination.range(clusterKey()), endpoints);
+    await withinMs(timeoutMs, greet(), endpoints);
   } catch (error) {
     release();
     throw error;
   }
-  return new SynodClient(coordination, () => endpoints, { ...clocks, transport, log }, release, { cacheBytes });
+  return new SynodClient(coordination, () => endpoints, { ...clocks, transport, log, tokens }, release, { cacheBytes });
 }
 
 /**

@@ -30,6 +30,8 @@ const PAUSE_MAX_US = 250_000;
 const AVOID_US = 10_000_000;
 /** Cooldown after a node fails. During it, the client ignores leader hints that point to the node, because they may be stale. */
 const DOUBT_US = 2_000_000;
+/** Maximum number of token renewals for one request. */
+const LOGINS_MAX = 3;
 
 /**
  * Client that tries one node after another until a node answers. It starts with the leader, if known. After all nodes have failed, it
@@ -37,6 +39,8 @@ const DOUBT_US = 2_000_000;
  */
 export class FailoverClient<Req, Res extends { readonly kind: string }> {
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
+  /** Streams with a replaced token. Each stays open for its requests in progress, whose outcome would otherwise be unknown. */
+  private readonly retired = new Set<RequestStream<Req, Res>>();
   /** Time of the last connection failure, by node. */
   private readonly broken = new Map<string, number>();
   private closed = false;
@@ -58,6 +62,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     let { tryTimeoutUs } = options;
     let lost: SynodError | undefined;
     let last: SynodError | undefined;
+    let logins = 0;
     for (;;) {
       if (this.closed) throw lost ?? new SynodError('unavailable', 'the client is closed');
       const leftUs = deadlineUs - this.ports.clock.monotonicUs();
@@ -70,20 +75,25 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
         continue;
       }
       tried.add(address);
+      const stream = this.stream(address);
       try {
         const timeoutUs = Math.min(tryTimeoutUs, leftUs);
-        const response = await this.stream(address).request(request, { timeoutUs });
+        const response = await stream.request(request, { timeoutUs });
         this.broken.delete(address);
         if (target.led) target.leader = address;
         return response;
       } catch (error) {
         if (!(error instanceof SynodError)) throw error;
         last = error;
-        this.learn(target, address, error);
-        if (error.kind === 'overloaded') await backoff.pause(leftUs);
+        this.learn(target, stream, error);
+        if (error.kind === 'unauthenticated' && logins++ < LOGINS_MAX && (await this.renewToken(stream.token, lost)))
+          tried.delete(address);
+        else if (error.kind === 'overloaded') await backoff.pause(leftUs);
         // A rejection applies to one copy of the request only. An earlier copy may have taken effect.
         else if (!mayResend(error, options)) throw lost ?? error;
         if (error.kind === 'outcome-unknown') lost = error;
+      } finally {
+        if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();
       }
     }
   }
@@ -91,7 +101,22 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   /** Closes all connections. Requests in progress fail with `outcome-unknown`. */
   close(): void {
     this.closed = true;
-    for (const stream of this.streams.values()) stream.close();
+    for (const stream of [...this.streams.values(), ...this.retired]) stream.close();
+  }
+
+  /**
+   * Logs in again after a node has rejected a token. Reports whether there is a new token to try.
+   * @param lost error of an earlier copy of the request that may have taken effect
+   */
+  private async renewToken(rejected: string | undefined, lost: SynodError | undefined): Promise<boolean> {
+    try {
+      return (await this.ports.tokens?.renewToken(rejected)) !== rejected;
+    } catch (failure) {
+      if (!(failure instanceof SynodError)) throw failure;
+      // An outage of the coordination service must not look like a wrong password.
+      if (failure.kind === 'unavailable' || failure.kind === 'overloaded') throw lost ?? failure;
+      return false;
+    }
   }
 
   /** Returns the address to try next; undefined if every usable node was tried in this round. */
@@ -108,9 +133,9 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     return this.ports.clock.monotonicUs() - (this.broken.get(address) ?? -Infinity);
   }
 
-  /** Updates the routing state (node health and known leader) after a request to `address` has failed. */
-  private learn(target: Target, address: string, { kind, details }: SynodError): void {
-    if (this.stream(address).isOpen) this.broken.delete(address);
+  /** Updates the routing state (node health and known leader) after a request on a stream has failed. */
+  private learn(target: Target, { address, isOpen }: RequestStream<Req, Res>, { kind, details }: SynodError): void {
+    if (isOpen) this.broken.delete(address);
     else this.broken.set(address, this.ports.clock.monotonicUs());
     if (!target.led) return;
     if (kind === 'not-leader') target.leader = details.hint;
@@ -119,11 +144,14 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   }
 
   private stream(address: string): RequestStream<Req, Res> {
-    let stream = this.streams.get(address);
-    if (stream === undefined) {
-      stream = new RequestStream(this.ports, this.protocol, address);
-      this.streams.set(address, stream);
+    const known = this.streams.get(address);
+    if (known !== undefined) {
+      if (known.token === this.ports.tokens?.token) return known;
+      if (known.inflight === 0) known.close();
+      else this.retired.add(known);
     }
+    const stream = new RequestStream(this.ports, this.protocol, address);
+    this.streams.set(address, stream);
     return stream;
   }
 }

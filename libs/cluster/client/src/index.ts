@@ -2,7 +2,7 @@
 export { connect, type ConnectOptions } from './connect';
 export { SynodClient, type ClusterStatus, type ShardStatus } from './synod-client';
 export type { Transaction } from './transaction';
-export { type Condition, oneShot, type Operation } from './one-shot';
+export { type Condition, oneShot, type OneShot, type Operation } from './one-shot';
 export type { Committed, TransactionOptions } from './transaction-client';
 export type { ScanOptions, ScanPage } from './key-value-client';
 export type { AttemptOutcome } from './committer';
@@ -22,7 +22,7 @@ export { BufferedTransaction } from './transaction';
 export { KeyValueClient } from './key-value-client';
 export { TransactionClient } from './transaction-client';
 export { scanShards } from './scan';
-export { checkRangeTags, type ScanRange } from './scan-range';
+export { checkRangeTags, rangeOf, type ScanRange } from './scan-range';
 export { readTimestamp } from './read-timestamp';
 
 // Client for MapReduce jobs.

@@ -7,6 +7,6 @@ export interface ClientPorts {
   readonly random: Random;
   readonly transport: Transport;
   readonly log: Log;
-  /** Access token for a secure cluster. Not needed if a certificate identifies the client. */
+  /** Source of the access token. Every user of a secure cluster has a source, even if a certificate makes the token unnecessary. */
   readonly tokens?: TokenSource | undefined;
 }

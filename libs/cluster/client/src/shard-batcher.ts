@@ -112,9 +112,18 @@ export class ShardBatcher<Op, Result> {
       });
       return calls.slice(results.length);
     } catch (error) {
+      const denied = error instanceof SynodError && error.kind === 'permission-denied';
+      if (denied && calls.length > 1) return this.exchangeHalves(shard, calls, wait);
       for (const call of calls) this.end(call).reject(error);
       return [];
     }
+  }
+
+  /** Finds the forbidden calls of a denied batch by bisection, so that the other calls succeed. A denied batch had no effect. */
+  private async exchangeHalves(shard: ShardId, calls: Call<Op, Result>[], wait: boolean): Promise<Call<Op, Result>[]> {
+    const second = calls.splice(calls.length >>> 1);
+    const unsent = await this.exchange(shard, calls, wait);
+    return unsent.length > 0 ? [...unsent, ...second] : this.exchange(shard, second, wait);
   }
 
   private end(call: Call<Op, Result>): Call<Op, Result> {

@@ -62,6 +62,7 @@ export class ShardRouter {
 
 function onlyReads(request: StorageRequest): boolean {
   switch (request.kind) {
+    case 'identify':
     case 'get':
     case 'get-recent':
     case 'read-index':

@@ -1,7 +1,8 @@
+import { ownedTxnId } from '@synod/access';
 import { invariant } from '@synod/invariant';
 import { checkTransaction, type Footprint, type Write } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import type { ShardId, Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import { Backoff } from './backoff';
 import type { AttemptOutcome, Committer } from './committer';
 import { commitAtAnchor } from './one-shard-commit';
@@ -22,6 +23,8 @@ export interface TransactionOptions {
   readonly timeoutUs?: number;
   /** Timeout for querying a transaction's outcome after a lost commit response; 30 s by default. */
   readonly settleUs?: number;
+  /** User for whom a coordinator runs the transaction. By default, the transaction belongs to the client's own user. */
+  readonly owner?: string | undefined;
 }
 
 /** Result of a committed transaction. */
@@ -49,6 +52,7 @@ const BUSY_TRANSACTIONS = 16;
 /** State shared by all attempts of one transaction. */
 interface Lineage {
   readonly id: string;
+  readonly owner: string | undefined;
   /** Conflict priority of the transaction; the lower value wins. It is the first attempt's read timestamp, and retries keep it. */
   priority: Timestamp | undefined;
   /**
@@ -68,6 +72,8 @@ export class TransactionClient {
     scan: (...args) => this.parts.reader.scan(...args),
   };
   private running = 0;
+  /** Name of this client's user in a secure cluster. A token does not reveal the name, so the first commit asks a storage node. */
+  private user: string | undefined;
 
   constructor(
     private readonly ports: ClientPorts,
@@ -109,6 +115,7 @@ export class TransactionClient {
     const deadlineUs = clock.monotonicUs() + timeoutUs;
     const lineage: Lineage = {
       id: random.bytes(16).toString('hex'),
+      owner: options.owner,
       priority: undefined,
       anchor: undefined,
       settled: 0,
@@ -190,7 +197,15 @@ export class TransactionClient {
     await this.parts.routing.ready();
     const [smallest] = writes as readonly [Write];
     lineage.anchor ??= this.parts.routing.shardOf(smallest.key);
-    return { txn: { id: lineage.id, anchor: lineage.anchor }, attempt, priority: lineage.priority ?? 0n };
+    if (this.ports.tokens !== undefined) this.user ??= await this.identify(lineage.anchor);
+    const id = ownedTxnId(lineage.id, lineage.owner ?? this.user);
+    return { txn: { id, anchor: lineage.anchor }, attempt, priority: lineage.priority ?? 0n };
+  }
+
+  private async identify(shard: ShardId): Promise<string | undefined> {
+    const answer = await this.parts.router.request(shard, { kind: 'identify', shard });
+    if (answer.kind === 'identity') return answer.user;
+    throw new SynodError('corrupt', `shard ${shard} answered identify with ${answer.kind}`);
   }
 
   /**

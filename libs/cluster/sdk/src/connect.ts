@@ -4,6 +4,7 @@ import { SynodError } from '@synod/runtime';
 import type { ConnectOptions, Synod } from './api/synod';
 import { bounded } from './bounded';
 import { CoordinationKeys } from './coordination';
+import { identityOf } from './identity';
 import { ClusterJobs } from './jobs';
 import { StoredKeyValues } from './key-values';
 import { QueuedLocks } from './locks';
@@ -17,7 +18,8 @@ const LOCAL_ENDPOINTS = ['127.0.0.1:2379', '127.0.0.1:2389', '127.0.0.1:2399'];
  * @throws {SynodError} `unavailable` if no cluster answers within `timeoutMs`, by default 8,000
  */
 export async function connect(options: ConnectOptions = {}): Promise<Synod> {
-  const { credentials, timeoutMs, tls, signal, cacheBytes } = options;
+  const { timeoutMs, signal, cacheBytes } = options;
+  const { credentials, tls } = identityOf(options, process.env);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
   const client = await bounded(signal === undefined ? {} : { signal }, 'unavailable', () =>
     connectClient({
@@ -25,10 +27,10 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
       credentials,
       cacheBytes,
       ...(timeoutMs === undefined ? {} : { timeoutMs }),
-      ...(tls === undefined ? {} : { tls: tlsFiles(tls) }),
+      tls,
     }),
   );
-  const jobs = new ClusterJobs(client);
+  const jobs = new ClusterJobs(client, tls);
   const close = (): Promise<void> => {
     jobs.close();
     client.close();
@@ -62,13 +64,4 @@ async function endpointsIn(environment: NodeJS.ProcessEnv): Promise<readonly str
   if ((await listening(LOCAL_ENDPOINTS)).length > 0) return LOCAL_ENDPOINTS;
   const next = 'start one with "npx synod up", or set SYNOD_ENDPOINTS to the addresses of another';
   throw new SynodError('unavailable', `no cluster runs on this machine; ${next}`);
-}
-
-function tlsFiles({ ca, cert, key }: NonNullable<ConnectOptions['tls']>) {
-  const files = { ca: { path: ca, name: 'tls.ca' } };
-  if (cert === undefined && key === undefined) return files;
-  if (cert === undefined || key === undefined) {
-    throw new SynodError('invalid-argument', 'tls.cert and tls.key belong together; give both or none');
-  }
-  return { ...files, identity: { cert: { path: cert, name: 'tls.cert' }, key: { path: key, name: 'tls.key' } } };
 }

@@ -7,17 +7,25 @@ import {
   MapReduceClient,
   type SynodClient,
 } from '@synod/client';
-import { GrpcChannels } from '@synod/rpc';
+import type { EtcdCoordination } from '@synod/metadata';
+import { channelTls, GrpcChannels, type TlsFiles, TlsMaterial } from '@synod/rpc';
+import { silentLog } from '@synod/runtime';
 import type { Job, JobOptions, JobProgress, Jobs, JobState, ListedJob } from './api/jobs';
 import type { CallOptions } from './api/options';
 import { bounded } from './bounded';
 
 /** Implements `Synod.jobs`. */
 export class ClusterJobs implements Jobs {
-  private readonly channels = new GrpcChannels();
+  private readonly material: TlsMaterial | undefined;
+  private readonly channels: GrpcChannels;
   private readonly client: MapReduceClient;
 
-  constructor(private readonly synod: SynodClient) {
+  constructor(
+    private readonly synod: SynodClient<EtcdCoordination>,
+    tls: TlsFiles | undefined,
+  ) {
+    this.material = tls?.cluster === undefined ? undefined : new TlsMaterial(tls, silentLog);
+    this.channels = new GrpcChannels({}, channelTls(this.material));
     this.client = new MapReduceClient(this.channels, () => this.masters());
   }
 
@@ -52,6 +60,7 @@ export class ClusterJobs implements Jobs {
 
   close(): void {
     this.channels.close();
+    this.material?.close();
   }
 
   private masters(): string[] {

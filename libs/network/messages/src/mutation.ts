@@ -35,6 +35,8 @@ export interface BatchResult {
 export interface MutationBatch {
   /** Session id: a timestamp that the client obtained from the oracle. A session has one batch in flight at a time. */
   readonly session: Timestamp;
+  /** Hash of the name of the session's user. The storage node sets the field after it has identified the caller; clients cannot send it. */
+  readonly owner?: bigint | undefined;
   /** Position of the batch in its session, starting at 1. */
   readonly sequence: number;
   readonly mutations: readonly Mutation[];

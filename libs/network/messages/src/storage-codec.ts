@@ -46,6 +46,8 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
       return { id, getRecent: { shard: body.shard, keys: [...body.keys], maxAgeUs: body.maxAgeUs } };
     case 'read-index':
       return { id, readIndex: { shard: body.shard } };
+    case 'identify':
+      return { id, identify: { shard: body.shard } };
     case 'mutate': {
       const { shard, session, sequence, mutations, wait } = body;
       return {
@@ -90,6 +92,8 @@ function requestBodyFromWire(message: storageV1.Request__Output): StorageRequest
     }
     case 'readIndex':
       return { kind: 'read-index', shard: required(message.readIndex, 'read_index').shard };
+    case 'identify':
+      return { kind: 'identify', shard: required(message.identify, 'identify').shard };
     case 'mutate': {
       const { shard, session, sequence, mutations, wait } = required(message.mutate, 'mutate');
       return {
@@ -157,6 +161,8 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return { id, gotRecent: { values: body.values.map(valueToWire), ageUs: body.ageUs } };
     case 'read-index':
       return { id, readIndex: { instance: body.instance } };
+    case 'identity':
+      return { id, identity: body.user === undefined ? {} : { user: body.user } };
     case 'mutated':
       return { id, mutated: { firstTs: wireInt64(body.firstTs), results: body.results.map(resultToWire) } };
     case 'read':
@@ -190,6 +196,8 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     }
     case 'readIndex':
       return { kind: 'read-index', instance: Number(required(message.readIndex, 'read_index').instance) };
+    case 'identity':
+      return { kind: 'identity', user: required(message.identity, 'identity').user };
     case 'mutated': {
       const { firstTs, results } = required(message.mutated, 'mutated');
       return { kind: 'mutated', firstTs: BigInt(firstTs), results: results.map(resultFromWire) };

@@ -11,7 +11,7 @@ interface VoteRequest extends Footprint {
   readonly alone: boolean;
 }
 
-/** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent`. */
+/** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent` and `identify`. */
 export type StorageRequest =
   /** Reads the newest value of each key. With `wait`, the shard first waits for transactions that have locked the keys. */
   | { readonly kind: 'get'; readonly shard: ShardId; readonly keys: readonly Buffer[]; readonly wait: boolean }
@@ -24,6 +24,8 @@ export type StorageRequest =
     }
   /** Asks the leader how much of the log a replica must apply to be up to date. */
   | { readonly kind: 'read-index'; readonly shard: ShardId }
+  /** Asks which user is calling. */
+  | { readonly kind: 'identify'; readonly shard: ShardId }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
   | ({ readonly kind: 'mutate'; readonly shard: ShardId; readonly wait: boolean } & MutationBatch)
   /** Reads the values of the keys at the timestamp `readTs`. The shard first waits for transactions that may still change these values. */
@@ -63,6 +65,8 @@ export type StorageResponse =
   /** Answer to a `get-recent`. The values include every write that had finished `ageUs` before the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }
+  /** Name of the calling user; undefined in a cluster without users. */
+  | { readonly kind: 'identity'; readonly user: string | undefined }
   | ({ readonly kind: 'mutated' } & BatchResult)
   /**
    * Values and versions of the requested keys, in the order of the request. `value` is undefined if the key does not exist. `version` has

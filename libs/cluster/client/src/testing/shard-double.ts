@@ -38,6 +38,8 @@ export class ShardDouble {
       case 'get-recent':
       case 'read-index':
         throw new SynodError('unimplemented', 'the double has no replicas');
+      case 'identify':
+        return { kind: 'identity', user: undefined };
       case 'mutate':
         return this.put(request);
       case 'read':

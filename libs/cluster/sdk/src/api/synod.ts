@@ -19,9 +19,23 @@ export interface ConnectOptions extends CallOptions {
    * variable, the client uses the local cluster of `synod up`.
    */
   readonly endpoints?: readonly string[];
-  /** User name and password. Required if the cluster has authentication enabled. */
+  /**
+   * Certificate folder of a secure cluster. The default is SYNOD_CERTS_DIR, or `.synod/certs` for the local cluster. With a password or a
+   * token, the folder needs only `ca.pem`.
+   */
+  readonly certsDir?: string;
+  /**
+   * Name of the user; by default SYNOD_USER, or else `root`. Without a password or a token, the client presents the certificate
+   * `users/<user>.pem` from `certsDir`.
+   */
+  readonly user?: string;
+  /** Password of `user`. SYNOD_PASSWORD is the password of SYNOD_USER. The client logs in again whenever its token expires. */
+  readonly password?: string;
+  /** Token from `synod token`; by default SYNOD_TOKEN. After the token has expired, calls fail with `unauthenticated`. */
+  readonly token?: string;
+  /** Older form of `user` and `password`. */
   readonly credentials?: { readonly user: string; readonly password: string };
-  /** Files with certificates, for a cluster that uses TLS. `cert` and `key` identify this client. */
+  /** Certificate files for a cluster in which only the consensus service uses TLS. `cert` and `key` identify this client. */
   readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
   /** Memory for the cache that serves gets with `maxAgeMs`, in bytes; 16 MiB by default. 0 turns the cache off. */
   readonly cacheBytes?: number;

@@ -1,0 +1,69 @@
+import { type Audience, ownerIdOf, type Permit } from '@synod/access';
+import type { Mutation, StorageRequest } from '@synod/messages';
+
+/** Callers that may send each kind of request. Storage nodes forward unary calls and recover transactions. */
+export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audience[]>> = {
+  identify: ['user', 'job'],
+  get: ['store-user', 'storage-shard'],
+  'get-recent': ['store-user', 'storage-shard'],
+  mutate: ['store-user', 'storage-shard'],
+  scan: ['store-user', 'storage-shard'],
+  // A read of no keys finds the shard's leader for `synod status`, and needs no right.
+  read: ['user', 'job', 'txn-coordinator'],
+  'commit-one-phase': ['store-user', 'txn-coordinator'],
+  decide: ['store-user', 'txn-coordinator', 'storage-shard'],
+  status: ['txn-coordinator', 'storage-shard'],
+  prepare: ['txn-coordinator'],
+  // A shard believes the outcome and the commit timestamp in a resolve.
+  resolve: ['txn-coordinator'],
+  'read-index': ['storage-shard'],
+};
+
+/**
+ * Checks a request against the caller's rights, without reading any stored data (invariant `access-needs-a-right`).
+ * @returns the request to run; a user's mutations carry the owner of their session
+ * @throws {SynodError} `permission-denied`
+ */
+export function authorize(request: StorageRequest, permit: Permit): StorageRequest {
+  const { user } = permit;
+  if (user === undefined) return request;
+  switch (request.kind) {
+    case 'identify':
+      return request;
+    case 'get':
+    case 'get-recent':
+    case 'read':
+      for (const key of request.keys) permit.checkKey('read', key);
+      return request;
+    case 'scan':
+      permit.checkScan(request.start, request.end);
+      return request;
+    case 'mutate':
+      authorizeMutations(request.mutations, permit);
+      return { ...request, owner: ownerIdOf(user) };
+    case 'commit-one-phase':
+      permit.checkFootprint(request);
+      permit.checkOwnTxn(request.attempt.txn);
+      return request;
+    case 'decide':
+      permit.checkOwnTxn(request.txn);
+      return request;
+    case 'status':
+    case 'prepare':
+    case 'resolve':
+    case 'read-index':
+      return permit.deny(`send ${request.kind}`);
+  }
+}
+
+/**
+ * Checks the keys of mutations. Only puts and deletions are blind. The result of any other mutation reveals something about the old value,
+ * so the caller must be allowed to read the key too.
+ * @throws {SynodError} `permission-denied`
+ */
+export function authorizeMutations(mutations: readonly Mutation[], permit: Permit): void {
+  for (const { kind, key } of mutations) {
+    permit.checkKey('write', key);
+    if (kind !== 'put') permit.checkKey('read', key);
+  }
+}

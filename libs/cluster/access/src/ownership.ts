@@ -1,0 +1,37 @@
+import { createHash } from 'node:crypto';
+import type { User } from './principal';
+
+// Invariant `ids-belong-to-their-owner`: a user who learns the id of another user's session or transaction can do nothing with the id.
+
+/** Number of random hex digits in the id of a user's transaction. The remaining 8 digits bind the id to the user. */
+const RANDOM_DIGITS = 24;
+
+/**
+ * Binds a transaction id to a user: replaces the last 32 bits by a hash of the other bits and the name. Every node can then check the owner
+ * without stored state. The hash needs no secret, because an attacker can choose neither the victim's id nor the attacker's own name.
+ * @param id 32 random hex digits
+ * @param owner name of the user; undefined in a cluster without users
+ */
+export function ownedTxnId(id: string, owner: string | undefined): string {
+  if (owner === undefined) return id;
+  const random = id.slice(0, RANDOM_DIGITS);
+  return (
+    random +
+    createHash('sha256')
+      .update(random + owner)
+      .digest('hex')
+      .slice(0, 8)
+  );
+}
+
+const ownerIds = new WeakMap<User, bigint>();
+
+/** Returns a 64-bit hash of the user's name. Shards store the hash with each session of the user. */
+export function ownerIdOf(user: User): bigint {
+  let id = ownerIds.get(user);
+  if (id === undefined) {
+    id = createHash('sha256').update(user.name).digest().readBigInt64BE();
+    ownerIds.set(user, id);
+  }
+  return id;
+}
