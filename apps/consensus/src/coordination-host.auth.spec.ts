@@ -61,7 +61,13 @@ it('a client without a token is the user in its certificate, if that is configur
   const tokens = { logged: false, identify: () => undefined } as unknown as TokenProvider;
   const store = {} as StoreReader;
   const asked = (certificatesName: boolean, token?: string): Promise<unknown> =>
-    new Gatekeeper(authorities, store, tokens, () => Promise.resolve(), certificatesName).authorityOf({
+    new Gatekeeper(
+      authorities,
+      store,
+      tokens,
+      () => Promise.resolve(),
+      certificatesName ? 'certificates' : 'tokens',
+    ).authorityOf({
       identity: 'client',
       token,
       certified: () => 'ann',

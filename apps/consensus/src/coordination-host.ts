@@ -3,12 +3,14 @@ import { DEFAULT_TIMES, type Group, type GroupConfiguration, type NodeId, type R
 import type { Clock, Log, Probes, Random, Store, Timers } from '@synod/runtime';
 import { identityOf, type Caller } from './auth/caller';
 import { Gatekeeper, type AccessCheck } from './auth/gatekeeper';
+import type { Security } from './auth/security';
 import { SimpleTokens } from './auth/simple-tokens';
 import type { TokenProvider } from './auth/token-provider';
 import type { BackgroundTasks } from './background-task';
 import { Alarms } from './health/alarms';
 import { CorruptionAlarm } from './health/corruption-alarm';
 import { Quota, type QuotaLimits, type StorageGauge } from './health/quota';
+import { AuthBootstrap } from './leader/auth-bootstrap';
 import { AutoCompaction } from './leader/auto-compaction';
 import { CompactionSteps } from './leader/compaction-steps';
 import { LeaderOperations } from './leader/leader-operations';
@@ -67,9 +69,11 @@ export interface CoordinationHostOptions {
   /** Forwards requests to the leader if another member is the leader. */
   readonly link: LeaderLink;
   /** Provider that issues and checks login tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
-  readonly tokens?: TokenProvider;
+  readonly tokens?: TokenProvider | undefined;
   /** Whether to identify a client by its certificate name when it sends no token. */
   readonly certificatesName?: boolean;
+  /** Present in a secure cluster. */
+  readonly security?: Security | undefined;
   /** Limits on a request's size and operation count. The defaults match etcd's. */
   readonly limits?: RequestLimits;
   /** Election timeout, used to derive request timeouts. */
@@ -113,7 +117,7 @@ export class CoordinationHost {
   private readonly proposals: Proposals;
 
   constructor(private readonly options: CoordinationHostOptions) {
-    const { nodeId, store, ports, group, machine, tasks, members, maintenance = {} } = options;
+    const { nodeId, store, ports, group, machine, tasks, members, security, maintenance = {} } = options;
     const { limits = DEFAULT_REQUEST_LIMITS, times: { electionTimeoutUs } = DEFAULT_TIMES } = options;
     const { keySpace, keySpaces, authorities } = machine;
     const timeoutUs = requestTimeoutUs(electionTimeoutUs);
@@ -151,11 +155,12 @@ export class CoordinationHost {
     this.access = new LeaderAccess(ports, nodeId, group, this.leaderOperations, options.link, timeoutUs);
     this.gate = new ReadGate(ports.timers, () => this.catchUpWithLeader());
     const tokens = options.tokens ?? new SimpleTokens(ports);
-    this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, options.certificatesName);
+    const identification = security ? 'secure' : options.certificatesName ? 'certificates' : 'tokens';
+    this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification);
     const { storage, retention } = maintenance;
     this.quota = storage && new Quota(ports, storage.gauge, storage.limits, alarms, members.numberOf(nodeId));
     const { access, gate, gatekeeper, quota } = this;
-    this.proposals = new Proposals({ access, gatekeeper, limits, alarms, quota });
+    this.proposals = new Proposals({ access, gate, gatekeeper, limits, alarms, quota });
     const { proposals } = this;
     this.leases = new Leases({ ports, store, keySpaces, access, gate, gatekeeper, proposals, electionTimeoutUs });
 
@@ -175,6 +180,12 @@ export class CoordinationHost {
       ...(quota === undefined ? [] : [quota]),
       ...(retention === undefined ? [] : [new AutoCompaction(ports, retention, this)]),
     );
+    if (security) tasks.add(new AuthBootstrap({ ...ports, ...security }, machine.authSpace, store, commands));
+  }
+
+  /** Logs of a secure cluster; undefined in other clusters. */
+  get security(): Security | undefined {
+    return this.options.security;
   }
 
   /** Latest revision that this member has applied. */
@@ -197,6 +208,12 @@ export class CoordinationHost {
   /** Waits until this member has applied all changes that the cluster acknowledged before the call. */
   readBarrier(): Promise<void> {
     return this.gate.pass();
+  }
+
+  /** Waits until this member can serve linearizable requests. A secure cluster also needs its first user. */
+  async serviceBarrier(): Promise<void> {
+    await this.gate.pass();
+    if (this.gatekeeper.secure) await this.waits.until(() => this.gatekeeper.meta.enabled);
   }
 
   /**

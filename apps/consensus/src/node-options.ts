@@ -1,5 +1,6 @@
 import type { LeaseOptions, LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
 import type { Clock, Disk, Log, Probes, Random, Store, Timers, Transport } from '@synod/runtime';
+import type { Security } from './auth/security';
 import type { TokenProvider } from './auth/token-provider';
 import type { MaintenanceOptions } from './coordination-host';
 import type { InitialMember } from './membership/bootstrap';
@@ -40,8 +41,10 @@ export interface ConsensusNodeOptions {
     readonly probes: Probes;
   };
   readonly store: Store;
-  /** Provider that issues and verifies auth tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
-  readonly tokens?: TokenProvider;
+  /** Creates the provider of auth tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
+  readonly tokens?: (clusterId: string) => TokenProvider;
+  /** Present in a secure cluster, which identifies every caller and refuses strangers. */
+  readonly security?: Security | undefined;
   /** Whether a client without a token is identified by the name in its certificate. The default is false. */
   readonly certificatesName?: boolean;
   /** Transport for messages between the members. */

@@ -1,6 +1,14 @@
 import { NodeDirectory, Registration } from '@synod/metadata';
 import { type Cancel, NodeRemoved, type Random, type Timers, type Traffic } from '@synod/runtime';
-import { type GroupMember, lostLogError, type NodeId, peerProtocol, ReplicaHost } from '@synod/groups';
+import {
+  type GroupConfiguration,
+  type GroupMember,
+  lostLogError,
+  type NodeId,
+  peerProtocol,
+  ReplicaHost,
+} from '@synod/groups';
+import { TimestampGuard } from './auth/timestamp-guard';
 import { BackgroundTasks } from './background-task';
 import { CoordinationHost } from './coordination-host';
 import { STORE_PREFIX, WAL_FOLDER } from './data-format';
@@ -8,6 +16,7 @@ import { Admission } from './membership/admission';
 import { Bootstrap } from './membership/bootstrap';
 import { CONSENSUS_GROUP } from './membership/bootstrap-protocol';
 import { BootstrapStore, type BootstrapRecord } from './membership/bootstrap-store';
+import type { MemberOperation } from './membership/member-changes';
 import { Membership } from './membership/membership';
 import { Rejoin } from './membership/rejoin';
 import type { ConsensusNodeOptions } from './node-options';
@@ -43,7 +52,7 @@ export class ConsensusNode {
     readonly cluster: BootstrapRecord,
     private readonly replicas: ReplicaHost,
   ) {
-    const { nodeId, incarnation, ports, peerTransport, clientTransport } = options;
+    const { nodeId, incarnation, ports, peerTransport, clientTransport, security } = options;
     const { clusterId, members: initial, joined } = cluster;
     const { tasks } = this;
     const machine = new EtcdStateMachine(
@@ -72,7 +81,16 @@ export class ConsensusNode {
     });
     const { membership } = this;
     this.links = new LeaderLinks({ ...ports, transport: peerTransport }, membership.addresses);
-    this.host = new CoordinationHost({ ...options, group, machine, tasks, members: membership, link: this.links });
+    const tokens = options.tokens?.(clusterId);
+    this.host = new CoordinationHost({
+      ...options,
+      tokens,
+      group,
+      machine,
+      tasks,
+      members: membership,
+      link: this.links,
+    });
     this.coordination = new LocalCoordination(this.host);
     const { coordination } = this;
     this.timestamps = new TimestampService({
@@ -81,6 +99,7 @@ export class ConsensusNode {
       group,
       clientTransport,
       peerTransport,
+      guard: security && new TimestampGuard(ports.clock, this.host, security),
       otherLeader: () => this.otherLeader,
       clientAddress: (member) => this.clientAddress(member),
       peerAddresses: membership.addresses,
@@ -92,7 +111,7 @@ export class ConsensusNode {
     this.rejoin = new Rejoin(
       ports,
       () => membership.members.find((member) => member.incarnation === incarnation),
-      ({ replicaId }) => this.host.changeMembers({ kind: 'promote', replicaId }),
+      ({ replicaId }) => this.changeMembers('MemberPromote', { kind: 'promote', replicaId }),
     );
     tasks.add(this.timestamps, this.rejoin);
   }
@@ -185,11 +204,24 @@ export class ConsensusNode {
   private serve(): void {
     const { membership, host } = this;
     membership.updatePeers();
-    const admission = new Admission(this.cluster.clusterId, membership, (operation) => host.changeMembers(operation));
+    const admission = new Admission(this.cluster.clusterId, membership, (operation) =>
+      this.changeMembers('MemberJoin', operation),
+    );
     this.bootstrap.admit = (joining) => admission.admit(joining);
     this.links.serve(host.leaderOperations);
     this.timestamps.serve();
     this.registration.start();
+  }
+
+  /** Makes a change of members that no operator has requested. */
+  private changeMembers(action: string, operation: MemberOperation): Promise<GroupConfiguration> {
+    const changed = this.host.changeMembers(operation);
+    const audit = this.options.security?.audit;
+    if (audit === undefined) return changed;
+    return changed.then((configuration) => {
+      audit.recordOwn(action, { ...operation });
+      return configuration;
+    });
   }
 
   /** Transfers leadership to another connected member, so that the cluster need not wait for an election timeout. */

@@ -10,6 +10,7 @@ import {
   RestartRequested,
 } from '@synod/service-kit';
 import type { LmdbStore } from '@synod/store';
+import { AuditLog } from './auth/security';
 import { BackgroundTasks } from './background-task';
 import { readConfig } from './config/config';
 import { openLogOutputs } from './config/log-outputs';
@@ -66,12 +67,16 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   });
   const { quotaBytes, diskReserveBytes: reserveBytes, retention, stateCheckUs: checkPeriodUs } = config;
   const gauge = { usage: () => store.usage(), freeBytes: () => storage.freeBytes() };
+  // Audit entries are written whatever the log level is.
+  const audit = new AuditLog(new ServiceLog(identity, 'info', outputs, config.log.format), config.nodeId);
+  const security = config.certsDir === undefined ? undefined : { audit, refusals };
   const node = await ConsensusNode.start({
     ...nodeSettings(config),
     ...storage.identity,
     ...servers.transports,
     ports,
     store,
+    security,
     maintenance: { storage: { gauge, limits: { quotaBytes, reserveBytes } }, retention, digestPeriodUs: checkPeriodUs },
     stateDiffers: () => void repair.handleCorruption(storage.differentState),
     failed: end,
@@ -85,7 +90,9 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
     await checkInitialState(hashes, ports);
   }
   repair.membership = node.membership;
-  node.tasks.add(new ClusterPlanner({ ...ports, coordination }, { ...config, clusterId: cluster.clusterId }));
+  node.tasks.add(
+    new ClusterPlanner({ ...ports, ...security, coordination }, { ...config, clusterId: cluster.clusterId }),
+  );
   const leaderChanges = new LeaderChanges(ports.timers, () => host.group.status().leader);
   exposeNode(metrics, node, repair);
   exposeAsEtcd(metrics, node, servers.clients, leaderChanges);
@@ -94,7 +101,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   let wasReady = false;
   const probe = new QuorumProbe(
     ports,
-    () => host.readBarrier(),
+    () => host.serviceBarrier(),
     (ready) => {
       servers.setReady(ready, cluster.clusterId);
       if (!ready || wasReady) return;

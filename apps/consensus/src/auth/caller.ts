@@ -1,3 +1,4 @@
+import type { NodeName } from '../state/auth/metadata-grants';
 import type { Identity } from '../state/request-check';
 
 /** Origin of a request: either an internal component of this member or a remote caller. */
@@ -6,15 +7,19 @@ export type Caller =
   | 'service'
   /** Anonymous client: it sends no token and has no certificate. */
   | 'client'
-  /** Identity and credentials of a gRPC caller. */
-  | {
-      /** Caller type from the call's metadata: a Synod service or an external client. */
-      readonly identity: Identity;
-      /** Auth token from the call's metadata, or undefined without a token. */
-      readonly token: string | undefined;
-      /** Returns the user name from the caller's TLS certificate. A token takes precedence over this name. */
-      readonly certified?: () => string | undefined;
-    };
+  | RemoteCaller;
+
+/** Identity and credentials of a gRPC caller. */
+export interface RemoteCaller {
+  /** Claimed type of the caller: a Synod service or an external client. */
+  readonly identity: Identity;
+  /** Auth token from the call's metadata, or undefined without a token. */
+  readonly token: string | undefined;
+  /** Returns the user name from the caller's TLS certificate. A token takes precedence over this name. */
+  readonly certified?: () => string | undefined;
+  /** Node that the caller's certificate names. */
+  readonly node?: NodeName | undefined;
+}
 
 export function identityOf(caller: Caller): Identity {
   return typeof caller === 'string' ? caller : caller.identity;

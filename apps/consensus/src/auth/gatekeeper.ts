@@ -1,18 +1,31 @@
+import type { Credential } from '@synod/access';
+import { isJobToken } from '@synod/metadata';
 import type { StoreReader } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { AuthMeta } from '../state/auth/auth-space';
 import { MEMBER, NOBODY, type Authorities, type Authority } from '../state/auth/authority';
 import { EtcdError, type EtcdErrorName } from '../state/errors';
 import type { Applied } from '../state/state-machine';
-import type { Caller } from './caller';
+import type { Caller, RemoteCaller } from './caller';
 import type { TokenProvider } from './token-provider';
 
 /** Function that checks a permission. Returns undefined if `authority` has the permission, and the name of an error otherwise. */
-export type AccessCheck = (
+export type AccessCheck<Result = EtcdErrorName | undefined> = (
   authorities: Authorities,
   store: StoreReader,
   authority: Authority,
-) => EtcdErrorName | undefined;
+) => Result;
+
+/**
+ * Way in which a member identifies its callers:
+ * - `tokens`: by token, once authentication is enabled
+ * - `certificates`: also by the name in a certificate (etcd's `--client-cert-auth`)
+ * - `secure`: also nodes and jobs; always, and strangers are refused (`--certs-dir`)
+ */
+export type Identification = 'tokens' | 'certificates' | 'secure';
+
+/** User or job behind a credential. */
+type Holder = Extract<Authority, { readonly kind: 'user' | 'job' }>;
 
 /** Identifies the callers of one member and checks their permissions. While authentication is disabled, a check only reads one flag. */
 export class Gatekeeper implements BackgroundTask {
@@ -24,13 +37,16 @@ export class Gatekeeper implements BackgroundTask {
     readonly tokens: TokenProvider,
     /** Waits until this member has applied every change that the cluster acknowledged before the call. */
     private readonly barrier: () => Promise<void>,
-    /** Whether callers without a token are authenticated by their TLS certificate (etcd's `--client-cert-auth`). */
-    private readonly certificatesName = false,
+    private readonly identification: Identification = 'tokens',
   ) {}
 
-  /** Whether authentication is enabled in this member's state. The leader may already have a newer state. */
+  get secure(): boolean {
+    return this.identification === 'secure';
+  }
+
+  /** Whether this member checks its callers. Outside a secure cluster, the answer follows this member's state, which may lag. */
   get enabled(): boolean {
-    return this.meta.enabled;
+    return this.secure || this.meta.enabled;
   }
 
   get meta(): AuthMeta {
@@ -42,11 +58,15 @@ export class Gatekeeper implements BackgroundTask {
    * @throws {EtcdError} if the token is invalid or cannot be checked
    */
   async authorityOf(caller: Caller): Promise<Authority> {
+    if (this.secure && caller !== 'service') {
+      if (caller === 'client') throw new EtcdError('no-credential');
+      return this.identifySecurely(caller);
+    }
     if (!this.enabled || caller === 'client') return NOBODY;
     if (caller === 'service') return MEMBER;
     const { token } = caller;
     if (token === undefined) {
-      const name = this.certificatesName ? caller.certified?.() : undefined;
+      const name = this.identification === 'certificates' ? caller.certified?.() : undefined;
       return name === undefined ? NOBODY : { kind: 'user', name, revision: this.meta.revision };
     }
     let holder = this.tokens.identify(token);
@@ -65,11 +85,33 @@ export class Gatekeeper implements BackgroundTask {
    */
   async require(caller: Caller, accessCheck: AccessCheck): Promise<void> {
     if (!this.enabled) return;
+    if (this.secure) return this.confirm(await this.authorityOf(caller), accessCheck);
     const refusal = this.check(await this.authorityOf(caller), accessCheck);
     if (refusal !== undefined) throw new EtcdError(refusal);
   }
 
-  check(authority: Authority, accessCheck: AccessCheck): EtcdErrorName | undefined {
+  /**
+   * Runs a permission check in a secure cluster. Catches up before a refusal, because the permission may just have been granted.
+   * @throws {EtcdError} if the caller lacks the permission
+   */
+  async confirm(authority: Authority, accessCheck: AccessCheck): Promise<void> {
+    if (this.check(authority, accessCheck) === undefined) return;
+    await this.barrier();
+    const refusal = this.check(this.renewed(authority), accessCheck);
+    if (refusal !== undefined) throw new EtcdError(refusal);
+  }
+
+  /**
+   * Looks up a credential of a secure cluster in this member's state. Returns undefined if the credential is invalid.
+   * @throws {EtcdError} `no-leader` until a leader has created the first user
+   */
+  holderOf(credential: Credential): Holder | undefined {
+    if (!this.meta.enabled) throw new EtcdError('no-leader');
+    const holder = 'token' in credential ? this.holderOfToken(credential.token) : this.user(credential.certifiedUser);
+    return holder && this.authorities.grantsOf(this.store, holder.name) !== undefined ? holder : undefined;
+  }
+
+  check<Result>(authority: Authority, accessCheck: AccessCheck<Result>): Result {
     return accessCheck(this.authorities, this.store, authority);
   }
 
@@ -97,4 +139,41 @@ export class Gatekeeper implements BackgroundTask {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
+
+  private async identifySecurely(caller: RemoteCaller): Promise<Authority> {
+    const { identity, node, token } = caller;
+    if (node !== undefined && token === undefined) return { kind: 'node', role: node.role, nodeId: node.nodeId };
+    const credential = credentialOf(caller);
+    if (identity === 'service') throw new EtcdError('permission-denied');
+    const known = this.meta.enabled ? this.holderOf(credential) : undefined;
+    if (known !== undefined) return known;
+    // The user or the token may be newer than this member's state.
+    await this.barrier();
+    const holder = this.holderOf(credential);
+    if (holder === undefined)
+      throw new EtcdError(token === undefined ? 'unknown-certified-user' : 'invalid-auth-token');
+    return holder;
+  }
+
+  private holderOfToken(token: string): Holder | undefined {
+    if (isJobToken(token)) {
+      const record = this.authorities.jobOf(this.store, token);
+      return record && { kind: 'job', name: record.user, job: record.job };
+    }
+    const { user, revision = this.meta.revision } = this.tokens.identify(token) ?? {};
+    // A signed token cannot be revoked, and any later change of users may have replaced the password.
+    return user === undefined || revision !== this.meta.revision ? undefined : this.user(user);
+  }
+
+  private user(name: string): Holder {
+    return { kind: 'user', name, revision: this.meta.revision, secure: true };
+  }
+}
+
+/** @throws {EtcdError} `no-credential` */
+function credentialOf({ token, certified }: RemoteCaller): Credential {
+  if (token !== undefined) return { token };
+  const certifiedUser = certified?.();
+  if (certifiedUser === undefined) throw new EtcdError('no-credential');
+  return { certifiedUser };
 }

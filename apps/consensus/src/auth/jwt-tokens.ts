@@ -43,13 +43,16 @@ export class JwtTokens implements TokenProvider {
   constructor(
     private readonly options: JwtOptions,
     private readonly clock: Clock,
+    /** Cluster id that tokens must name (RFC 7519, §4.1.3). Without an id, clusters that share a key accept each other's tokens, as in etcd. */
+    private readonly audience?: string,
   ) {}
 
   issue(user: string, revision: AuthRevision): string | undefined {
     const { method, signingKey, ttlMs } = this.options;
     if (signingKey === undefined) return undefined;
     const exp = Math.floor((this.clock.wallMs() + ttlMs) / 1_000);
-    const signed = `${encoded({ alg: method, typ: 'JWT' })}.${encoded({ exp, revision: Number(revision), username: user })}`;
+    const claims = { aud: this.audience, exp, revision: Number(revision), username: user };
+    const signed = `${encoded({ alg: method, typ: 'JWT' })}.${encoded(claims)}`;
     return `${signed}.${signatureOf(SIGN_METHODS[method], signed, signingKey).toString('base64url')}`;
   }
 
@@ -62,7 +65,8 @@ export class JwtTokens implements TokenProvider {
     if (!isSigned(SIGN_METHODS[method], `${header}.${payload}`, Buffer.from(signature, 'base64url'), verifyingKey)) {
       return undefined;
     }
-    const { exp, revision, username } = decoded(payload) ?? {};
+    const { aud, exp, revision, username } = decoded(payload) ?? {};
+    if (this.audience !== undefined && aud !== this.audience) return undefined;
     if (typeof exp !== 'number' || exp * 1_000 <= this.clock.wallMs()) return undefined;
     if (typeof username !== 'string' || typeof revision !== 'number' || !Number.isSafeInteger(revision))
       return undefined;

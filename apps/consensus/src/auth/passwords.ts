@@ -1,13 +1,13 @@
 import { scrypt, timingSafeEqual } from 'node:crypto';
 import bcrypt from 'bcrypt';
-import { EtcdError } from '../state/errors';
+import { FairQueue } from './fair-queue';
 
 /**
  * Maximum number of password hashes computed concurrently. Hashing shares Node's thread pool with disk I/O, so a higher limit would delay
  * log writes.
  */
 const HASHING_MAX = 2;
-/** Maximum number of requests that wait for a password hash. Further requests fail. */
+/** Maximum number of requests that wait for a password hash. */
 const WAITING_MAX = 64;
 
 /**
@@ -15,8 +15,7 @@ const WAITING_MAX = 64;
  * Synod. Source: Provos and Mazières, "A Future-Adaptable Password Scheme", USENIX 1999.
  */
 export class Passwords {
-  private hashing = 0;
-  private readonly waiting: (() => void)[] = [];
+  private readonly queue = new FairQueue({ runningMax: HASHING_MAX, waitingMax: WAITING_MAX });
   /** Dummy hash for users without a password. Checking against it takes as long as a real password check, which prevents a timing leak. */
   private readonly noPassword: string;
 
@@ -27,43 +26,24 @@ export class Passwords {
 
   /**
    * Hashes a new password.
+   * @param peer address of the caller
    * @throws {EtcdError} `too-many-requests`
    */
-  hash(password: string): Promise<string> {
-    return this.inTurn(() => bcrypt.hash(password, this.costLog2));
+  hash(password: string, peer = 'unknown'): Promise<string> {
+    return this.queue.run(peer, () => bcrypt.hash(password, this.costLog2));
   }
 
   /**
    * Reports whether a password matches a hash. The timing does not reveal whether the user exists.
    * @param hash the user's password hash, or undefined for an unknown user
+   * @param peer address of the caller
    * @throws {EtcdError} `too-many-requests`
    */
-  matches(password: string, hash: string | undefined): Promise<boolean> {
-    return this.inTurn(async () => {
+  matches(password: string, hash: string | undefined, peer = 'unknown'): Promise<boolean> {
+    return this.queue.run(peer, async () => {
       if (hash?.startsWith('$scrypt$') === true) return matchesScrypt(password, hash);
       return (await bcrypt.compare(password, hash ?? this.noPassword)) && hash !== undefined;
     });
-  }
-
-  private async inTurn<T>(work: () => Promise<T>): Promise<T> {
-    await this.turn();
-    try {
-      return await work();
-    } finally {
-      // Let the request that has waited longest start next. Otherwise a new request could overtake it.
-      const next = this.waiting.shift();
-      if (next === undefined) this.hashing--;
-      else next();
-    }
-  }
-
-  private async turn(): Promise<void> {
-    if (this.hashing < HASHING_MAX) {
-      this.hashing++;
-      return;
-    }
-    if (this.waiting.length >= WAITING_MAX) throw new EtcdError('too-many-requests');
-    await new Promise<void>((resolve) => this.waiting.push(resolve));
   }
 }
 

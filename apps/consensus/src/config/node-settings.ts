@@ -25,9 +25,9 @@ export function nodeSettings(config: ConsensusConfig) {
     strictReconfigCheck: config.strictReconfigCheck,
     certificatesName: config.clientCertAuth,
     ...(leases === undefined ? {} : { leases }),
-    tokens:
+    tokens: (clusterId) =>
       authToken.kind === 'jwt'
-        ? new JwtTokens(authToken, systemClock)
+        ? new JwtTokens(authToken, systemClock, config.certsDir === undefined ? undefined : clusterId)
         : new SimpleTokens({ clock: systemClock, random: systemRandom }, config.simpleTokenTtlUs),
   } satisfies Partial<ConsensusNodeOptions>;
 }

@@ -1,6 +1,7 @@
 import { SLOT_HASH } from '@synod/consistent-hashing';
-import { type Coordination, Planner, PLANNER_DEFAULTS } from '@synod/metadata';
+import { type Coordination, Planner, PLANNER_DEFAULTS, type ShardPlacement } from '@synod/metadata';
 import type { Clock, Log, Probes, Random, Timers } from '@synod/runtime';
+import type { AuditLog } from '../auth/security';
 import type { BackgroundTask } from '../background-task';
 
 export interface PlannerPorts {
@@ -10,6 +11,7 @@ export interface PlannerPorts {
   readonly random: Random;
   readonly log: Log;
   readonly probes: Probes;
+  readonly audit?: AuditLog | undefined;
 }
 
 export interface ClusterShape {
@@ -33,7 +35,9 @@ export class ClusterPlanner implements BackgroundTask {
     this.resign();
     const { clusterId, shards: shardCount, foundingStorageNodes: foundingNodes } = this.shape;
     const cluster = { clusterId, shardCount, hash: SLOT_HASH };
-    this.planner = new Planner(this.ports, { ...PLANNER_DEFAULTS, cluster, foundingNodes });
+    const placed = ({ shard, members }: ShardPlacement): void =>
+      this.ports.audit?.recordOwn('ShardPlace', { shard, nodes: members.map(({ nodeId }) => nodeId).join() });
+    this.planner = new Planner(this.ports, { ...PLANNER_DEFAULTS, cluster, foundingNodes, placed });
     this.planner.start();
   }
 

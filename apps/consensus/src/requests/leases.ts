@@ -44,15 +44,18 @@ export class Leases {
     ttlSeconds: bigint,
     caller: Caller = 'client',
   ): Promise<{ readonly revision: Revision; readonly id: LeaseId; readonly ttlSeconds: bigint }> {
-    const { proposals, keySpaces, store } = this.parts;
+    const { proposals, keySpaces, store, gatekeeper } = this.parts;
     const isService = identityOf(caller) === 'service';
     if (!isService) proposals.admit(0);
+    // With a chosen id, a node could take the place of another node's expired lease.
+    if (isService && gatekeeper.secure && id !== 0n) throw new EtcdError('permission-denied');
     // Raise the time to live to the minimum before the proposal. Members may have different minimums, but all must apply the same value.
     const raised = ttlSeconds < this.ttlMinSeconds ? this.ttlMinSeconds : ttlSeconds;
     for (;;) {
       const chosen = id === 0n ? this.drawId() : id;
       // Members of older releases cannot read `forCluster`. The key spaces are separated only when no such member is left.
-      const forCluster = isService && keySpaces.areSeparate(store) ? ({ forCluster: true } as const) : {};
+      const understood = gatekeeper.secure || keySpaces.areSeparate(store);
+      const forCluster = isService && understood ? ({ forCluster: true } as const) : {};
       const grant = { kind: 'lease-grant', id: chosen, ttlSeconds: raised, ...forCluster } as const;
       const result = await proposals.propose(grant, caller);
       if (id === 0n && result.kind === 'refused' && result.error === 'lease-exists') continue;

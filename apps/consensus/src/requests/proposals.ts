@@ -1,19 +1,25 @@
+import { invariant } from '@synod/invariant';
 import type { Caller } from '../auth/caller';
 import type { Gatekeeper } from '../auth/gatekeeper';
 import type { LeaderAccess } from './leader-access';
+import type { ReadGate } from './read-gate';
 import type { Alarms } from '../health/alarms';
 import type { Quota } from '../health/quota';
 import { addsData } from '../state/alarm';
-import { MEMBER, NOBODY, type Authority } from '../state/auth/authority';
+import { isSecure, MEMBER, NOBODY, type Authority } from '../state/auth/authority';
 import type { Command } from '../state/command';
 import { encodeCommand } from '../state/command-codec';
 import { EtcdError } from '../state/errors';
 import type { RequestLimits } from '../state/request-check';
 import type { ApplyResult } from '../state/results';
 
+/** Maximum number of times that a command is proposed while users and roles keep changing. */
+const ATTEMPTS_MAX = 8;
+
 /** Dependencies of `Proposals`. */
 export interface Proposer {
   readonly access: LeaderAccess;
+  readonly gate: ReadGate;
   readonly gatekeeper: Gatekeeper;
   readonly limits: RequestLimits;
   readonly alarms: Alarms;
@@ -30,6 +36,7 @@ export class Proposals {
    * @throws {EtcdError} the reason, if the command was not proposed or if its outcome is unknown
    */
   propose(command: Command, caller: Caller): Promise<ApplyResult> {
+    if (this.proposer.gatekeeper.secure && caller !== 'service') return this.proposeSecurely(command, caller);
     const named = this.proposer.gatekeeper.enabled || caller === 'service';
     return named ? this.proposeNamed(command, caller) : this.proposeAs(NOBODY, command);
   }
@@ -55,6 +62,22 @@ export class Proposals {
     // This member did not know yet that authentication is enabled, so it proposed the service's command without an identity. The command
     // was rejected. Propose it again with the identity of a member.
     return unnamed && caller === 'service' ? this.proposeAs(MEMBER, command) : result;
+  }
+
+  /** Invariant `secure-is-never-open`: a remote caller's command enters the log with an identity that is always checked. */
+  private async proposeSecurely(command: Command, caller: Caller): Promise<ApplyResult> {
+    const { gatekeeper, gate } = this.proposer;
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const authority = await gatekeeper.authorityOf(caller);
+      invariant(isSecure(authority), 'secure-is-never-open');
+      // The check at apply time decides. The early check keeps callers without permission from filling the log.
+      await gatekeeper.confirm(authority, (authorities, store, who) => authorities.refuseCommand(store, who, command));
+      const result = await this.proposeAs(authority, command);
+      // A client with a certificate cannot sign in again after a change of users, so the member repeats the refused command.
+      if (result.kind !== 'refused' || result.error !== 'auth-old-revision') return result;
+      await gate.pass();
+    }
+    throw new EtcdError('too-many-requests');
   }
 
   private proposeAs(authority: Authority, command: Command): Promise<ApplyResult> {

@@ -2,6 +2,7 @@ import { type CoordinationEntry, oracleKey, TimestampOracle } from '@synod/metad
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import type { NodeId, ReconfigurableGroup } from '@synod/groups';
 import {
+  type Caller,
   type Clock,
   type Log,
   type Random,
@@ -11,6 +12,7 @@ import {
   type Timers,
   type Transport,
 } from '@synod/runtime';
+import type { TimestampGuard } from '../auth/timestamp-guard';
 import type { BackgroundTask } from '../background-task';
 import type { LocalCoordination } from './local-coordination';
 
@@ -24,6 +26,8 @@ export interface TimestampServiceOptions {
   readonly group: Pick<ReconfigurableGroup<unknown>, 'quorumBarrier'>;
   readonly clientTransport: Transport;
   readonly peerTransport: Transport;
+  /** Present in a secure cluster. */
+  readonly guard?: TimestampGuard | undefined;
   /** Returns the leader if it is known and is another member; undefined otherwise. */
   readonly otherLeader: () => NodeId | undefined;
   /** Returns the address at which clients can reach a member. */
@@ -52,10 +56,12 @@ export class TimestampService implements BackgroundTask {
 
   /** Accepts streams of timestamp requests: from clients on the client port, and from members on the peer port. */
   serve(): void {
-    const { clientTransport, peerTransport, ports } = this.options;
+    const { clientTransport, peerTransport, ports, guard } = this.options;
+    const handle = (request: TimestampRequest, caller: Caller | undefined): Promise<TimestampResponse> =>
+      guard === undefined ? this.answer(request) : guard.admit(caller, request.count).then(() => this.answer(request));
     // Members use the peer port, because they may have no certificate for the client port.
     for (const transport of new Set([clientTransport, peerTransport])) {
-      serveRequests({ ...ports, transport }, this.protocol, (request) => this.answer(request), {
+      serveRequests({ ...ports, transport }, this.protocol, handle, {
         inflightMax: INFLIGHT_MAX,
         failed: (error) => ports.log.error('a request for timestamps failed', { error: String(error) }),
       });

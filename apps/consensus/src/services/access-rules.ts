@@ -1,7 +1,8 @@
-import { serviceDefinition, type ServiceTypes } from '@synod/messages';
+import type { ServiceTypes } from '@synod/messages';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import type { Gatekeeper } from '../auth/gatekeeper';
 import { callerOf } from './caller-of';
+import { intercepted } from './interception';
 import { asStatus } from './member';
 
 /** Permission that a caller needs for a method while authentication is enabled. */
@@ -25,12 +26,13 @@ export type ServedService =
   | 'etcdserverpb.Auth'
   | 'v3lockpb.Lock'
   | 'v3electionpb.Election'
+  | 'synod.consensus.v1.Access'
   | 'synod.consensus.v1.TimestampOracle'
   | 'synod.consensus.v1.KvStream';
 
 type Rules = { readonly [Service in ServedService]: { readonly [Method in keyof ServiceTypes[Service]]: AccessRule } };
 
-/** Access rule of every method. */
+/** Access rule of every method. A secure cluster adds the rules of secure-calls.ts. */
 export const ACCESS_RULES = {
   'etcdserverpb.KV': {
     Range: 'by-permission',
@@ -97,14 +99,13 @@ export const ACCESS_RULES = {
     Observe: 'by-permission',
     Resign: 'by-permission',
   },
+  // Only a secure cluster serves this service, and only to nodes.
+  'synod.consensus.v1.Access': { Resolve: 'administrator' },
   // Everybody may get timestamps, because a timestamp reveals no data.
   'synod.consensus.v1.TimestampOracle': { Exchange: 'open', GetTimestamp: 'open' },
   // Each request in the stream follows the rule of the same request as a single call.
   'synod.consensus.v1.KvStream': { Exchange: 'by-permission' },
 } as const satisfies Rules;
-
-/** Handler of any gRPC method. */
-type AnyHandler = (...args: [...unknown[], CallContext]) => unknown;
 
 /**
  * Wraps each handler of a service in an access check.
@@ -116,32 +117,11 @@ export function guarded<Name extends ServedService, Handlers extends ServiceHand
   gatekeeper: Gatekeeper,
 ): Handlers {
   const rules: Readonly<Record<string, AccessRule>> = ACCESS_RULES[name];
-  const methods = serviceDefinition(name) as Readonly<
-    Record<string, { responseStream: boolean; requestStream: boolean }>
-  >;
-  return Object.fromEntries(
-    Object.entries(handlers as unknown as Readonly<Record<string, AnyHandler>>).map(([method, handler]) => {
-      const rule = rules[method];
-      if (rule === 'open' || rule === 'by-permission') return [method, handler];
-      const { responseStream = false, requestStream = false } = methods[method] ?? {};
-      const generates = responseStream && !requestStream;
-      return [method, generates ? guardedStream(handler, rule, gatekeeper) : guardedCall(handler, rule, gatekeeper)];
-    }),
-  ) as unknown as Handlers;
-}
-
-function guardedCall(handler: AnyHandler, rule: DemandedRule, gatekeeper: Gatekeeper): AnyHandler {
-  return async (...args) => {
-    await demandAccess(gatekeeper, rule, args.at(-1) as CallContext);
-    return handler(...args);
-  };
-}
-
-function guardedStream(handler: AnyHandler, rule: DemandedRule, gatekeeper: Gatekeeper): AnyHandler {
-  return async function* (...args) {
-    await demandAccess(gatekeeper, rule, args.at(-1) as CallContext);
-    yield* handler(...args) as AsyncIterable<unknown>;
-  };
+  return intercepted<Name, Handlers>(name, handlers, (method) => {
+    const rule = rules[method];
+    if (rule === 'open' || rule === 'by-permission') return undefined;
+    return (_, context) => ({ before: () => demandAccess(gatekeeper, rule, context) });
+  });
 }
 
 /** Access rule to check before the handler runs. A method without a rule (`undefined`) needs the root role. */

@@ -5,13 +5,12 @@ import { Authenticator } from './authenticator';
 import type { AccessCheck } from '../auth/gatekeeper';
 import type { Passwords } from '../auth/passwords';
 import { ROOT, type AuthCommand } from '../state/auth/auth-commands';
-import type { Access, Permission } from '../state/auth/auth-space';
+import { type Access, encodePermission, type Permission } from '../state/auth/auth-space';
 import { EtcdError } from '../state/errors';
 import { callerOf } from './caller-of';
 import type { ServedMember } from './member';
 
 const ACCESSES: Readonly<Record<string, Access>> = { READ: 'read', WRITE: 'write', READWRITE: 'readwrite' };
-const PERMISSION_TYPES = { read: 'READ', write: 'WRITE', readwrite: 'READWRITE' } as const;
 /** Full-access permission shown by the API for the root role. It is never stored, because root's access is implicit. */
 const EVERYTHING: Permission = { access: 'readwrite', key: Buffer.alloc(0), rangeEnd: Buffer.from([0]) };
 
@@ -28,7 +27,7 @@ export function authService(member: ServedMember, passwords: Passwords): Service
   /** Hashes a new password. First checks that the caller may set passwords, because hashing is expensive. */
   const hashFor = async (context: CallContext, password: string): Promise<string> => {
     if (host.gatekeeper.enabled) await host.directory(() => undefined, callerOf(context), ADMINISTRATOR);
-    return passwords.hash(password);
+    return passwords.hash(password, context.peer);
   };
   return {
     AuthEnable: (_, context) => administer(context, () => ({ kind: 'auth-enable' })),
@@ -40,7 +39,7 @@ export function authService(member: ServedMember, passwords: Passwords): Service
       }),
     Authenticate: ({ name, password }, context) =>
       member.answer(context, async () => {
-        const token = await authenticator.authenticate(name, password);
+        const token = await authenticator.authenticate(name, password, context.peer);
         return { header: header(), token };
       }),
     UserAdd: ({ name: user, password, options }, context) =>
@@ -123,8 +122,4 @@ function decodePermission(perm: Permissions | null): Permission {
     throw new SynodError('invalid-argument', 'a permission is of a type that this release does not know');
   }
   return { access, key: perm.key, rangeEnd: perm.rangeEnd };
-}
-
-function encodePermission({ access, key, rangeEnd }: Permission): Permissions {
-  return { permType: PERMISSION_TYPES[access], key, rangeEnd };
 }

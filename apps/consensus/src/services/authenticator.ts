@@ -12,18 +12,20 @@ export class Authenticator {
 
   /**
    * Logs a user in.
+   * @param peer address of the caller
    * @returns a token that is valid on every member
    * @throws {EtcdError} `auth-failed`, `auth-not-enabled`
    */
-  async authenticate(name: string, password: string): Promise<string> {
-    const { tokens } = this.host.gatekeeper;
+  async authenticate(name: string, password: string, peer: string): Promise<string> {
+    const { tokens, secure } = this.host.gatekeeper;
     for (;;) {
       const { enabled, revision, user } = await this.host.directory(
         (space, store) => ({ ...space.meta(store), user: space.user(store, name) }),
         'service',
       );
-      if (!enabled) throw new EtcdError('auth-not-enabled');
-      if (!(await this.passwords.matches(password, user?.passwordHash))) throw new EtcdError('auth-failed');
+      // A secure cluster is about to enable authentication, so the caller should try again.
+      if (!enabled) throw new EtcdError(secure ? 'no-leader' : 'auth-not-enabled');
+      if (!(await this.passwords.matches(password, user?.passwordHash, peer))) throw new EtcdError('auth-failed');
       const token = tokens.issue(name, revision);
       if (token === undefined) {
         throw new SynodError(

@@ -1,9 +1,12 @@
 import type { CallContext } from '@synod/rpc';
-import type { Caller } from '../auth/caller';
+import type { RemoteCaller } from '../auth/caller';
 
-/** Returns the caller of a gRPC method. Its `identity` comes from unverified call metadata, so any client can pose as a Synod service. */
-export function callerOf(context: CallContext): Caller & object {
-  const identity = context.metadata('synod-identity') === 'service' ? 'service' : 'client';
-  const token = context.metadata('token') ?? context.metadata('authorization')?.replace(/^Bearer /i, '');
-  return { identity, token, certified: () => context.commonName };
+/**
+ * Returns the caller of a gRPC method. A node that sends a token acts for the token's user, and so counts as a client. A caller without a
+ * node certificate can claim to be a service; a secure cluster refuses that claim.
+ */
+export function callerOf(context: CallContext): RemoteCaller {
+  const { node, token } = context;
+  const isService = node === undefined ? context.metadata('synod-identity') === 'service' : token === undefined;
+  return { identity: isService ? 'service' : 'client', token, node, certified: () => context.commonName };
 }

@@ -1,6 +1,7 @@
 import type { GrpcServer, ServiceHandlers, ServiceOptions } from '@synod/rpc';
 import type { Passwords } from '../auth/passwords';
 import type { ConsensusNode } from '../node';
+import { accessService } from './access';
 import { guarded, type ServedService } from './access-rules';
 import { authService } from './auth';
 import { clusterService } from './cluster';
@@ -12,6 +13,7 @@ import { withLearnerCheck } from './learning';
 import { lockService } from './lock';
 import { maintenanceService } from './maintenance';
 import { ServedMember } from './member';
+import { secured } from './secure-calls';
 import { timestampOracleService } from './timestamp-oracle';
 import { undecodable } from './undecodable';
 import { watchService } from './watch';
@@ -28,13 +30,20 @@ export function addEtcdServices(
   passwords: Passwords,
 ): void {
   const member = new ServedMember(node);
-  const { gatekeeper, limits } = node.host;
+  const { gatekeeper, limits, security } = node.host;
   const etcds: ServiceOptions = { messageBytesMax: limits.requestBytesMax + OVERHEAD_BYTES, undecodable };
+  const checked = <Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
+    name: Name,
+    handlers: Handlers,
+  ): Handlers =>
+    security === undefined
+      ? guarded<Name, Handlers>(name, handlers, gatekeeper)
+      : secured<Name, Handlers>(name, handlers, node.host, security);
   // Add the access check to every handler here, so that no service can lack it.
   const behindRules = <Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
     name: Name,
     handlers: Handlers,
-  ): Handlers => withLearnerCheck<Name, Handlers>(name, guarded<Name, Handlers>(name, handlers, gatekeeper), member);
+  ): Handlers => withLearnerCheck<Name, Handlers>(name, checked<Name, Handlers>(name, handlers), member);
   const add = <Name extends ServedService>(name: Name, handlers: ServiceHandlers<Name>, options = etcds): void =>
     server.addService(name, behindRules(name, handlers), options);
   const kv = behindRules('etcdserverpb.KV', kvService(member));
@@ -48,9 +57,10 @@ export function addEtcdServices(
   add('v3electionpb.Election', electionService(member), { ...etcds, ...WAITING });
   // This service does not exist in etcd. Every member forwards its requests to the leader.
   const oracle = 'synod.consensus.v1.TimestampOracle';
-  server.addService(oracle, guarded(oracle, timestampOracleService(member), gatekeeper));
+  server.addService(oracle, checked(oracle, timestampOracleService(member)));
   // This service does not exist in etcd. It carries many requests for keys on one stream. Each request follows the rules of the same
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
-  server.addService(stream, guarded(stream, kvStreamService(kv), gatekeeper));
+  server.addService(stream, checked(stream, kvStreamService(kv)));
+  if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), {});
 }

@@ -2,6 +2,7 @@ import { type etcdserverpb, serviceDefinition } from '@synod/messages';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import { EtcdError } from '../state/errors';
 import type { ServedService } from './access-rules';
+import { callerOf } from './caller-of';
 import { asStatus, type ServedMember } from './member';
 
 /** Handler of any gRPC method. */
@@ -35,7 +36,7 @@ export function withLearnerCheck<Name extends ServedService, Handlers extends Se
       const answered = ANSWERED[path];
       const check = (args: readonly unknown[]): void => {
         if (!member.isLearner || answered?.(args[0]) === true) return;
-        if ((args.at(-1) as CallContext).metadata('synod-identity') === 'service') return;
+        if (callerOf(args.at(-1) as CallContext).identity === 'service') return;
         throw asStatus(new EtcdError('learner-not-served'));
       };
       const call: AnyHandler = (...args) => {

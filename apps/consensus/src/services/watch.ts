@@ -46,7 +46,7 @@ async function serve(
   requests: AsyncIterable<etcdserverpb.WatchRequest__Output>,
   context: CallContext,
 ): Promise<void> {
-  const { gatekeeper } = member.host;
+  const { gatekeeper, security } = member.host;
   let authority: Authority = NOBODY;
   // After a change of permissions, end the watches whose users may no longer read the watched range. etcd lets such watches continue.
   const stopListening = gatekeeper.whenChanged(() =>
@@ -62,6 +62,8 @@ async function serve(
       if (request.kind === 'create' && gatekeeper.enabled) {
         const admitted = await admit(gatekeeper, callerOf(context), request);
         if (admitted instanceof EtcdError) {
+          const { method, peer } = context;
+          security?.refusals.note('watch', { method, peer, reason: admitted.message });
           stream.refuse(statusText(admitted));
           continue;
         }

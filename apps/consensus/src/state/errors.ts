@@ -29,6 +29,16 @@ export const ETCD_ERRORS = {
   'no-space': ['RESOURCE_EXHAUSTED', 'mvcc: database space exceeded'],
   'permission-denied': ['PERMISSION_DENIED', 'permission denied'],
   'invalid-auth-token': ['UNAUTHENTICATED', 'invalid auth token'],
+  // Only a secure cluster sends the next three errors. They do not exist in etcd.
+  'no-credential': [
+    'UNAUTHENTICATED',
+    'this cluster requires a user; connect with a password, a token or a user certificate',
+  ],
+  'unknown-certified-user': [
+    'UNAUTHENTICATED',
+    'the user in the certificate does not exist; an administrator can run `synod user add`',
+  ],
+  'auth-required': ['FAILED_PRECONDITION', 'a cluster that runs with --certs-dir cannot disable authentication'],
   'auth-not-enabled': ['FAILED_PRECONDITION', 'authentication is not enabled'],
   'auth-failed': ['INVALID_ARGUMENT', 'authentication failed, invalid user ID or password'],
   'auth-old-revision': ['INVALID_ARGUMENT', 'revision of auth store is old'],

@@ -1,6 +1,6 @@
 import { serviceDefinition } from '@synod/messages';
 import { statusOf } from '@synod/rpc';
-import type { Channels } from '@synod/runtime';
+import { type Channels, SynodError } from '@synod/runtime';
 
 /** User and password for the coordination store. */
 export interface PasswordCredentials {
@@ -13,6 +13,7 @@ export type EtcdCredentials = PasswordCredentials | { readonly token: string };
 
 const AUTH = serviceDefinition('etcdserverpb.Auth');
 const NOT_CHECKED = 'etcdserver: authentication is not enabled';
+const WRONG_PASSWORD = 'etcdserver: authentication failed, invalid user ID or password';
 /** Error messages from etcd for a missing or stale auth token. The rejected call had no effect. */
 const NEEDS_TOKEN = [
   'etcdserver: invalid auth token',
@@ -50,6 +51,8 @@ export class EtcdSession {
 
   /** Reports whether a failed call may succeed with a new access token. Always false without a password. */
   mayRenewAfter(error: unknown): boolean {
+    if (error instanceof SynodError && error.kind === 'unauthenticated')
+      return this.renewable && !isWrongPassword(error);
     return this.mayRenewOver(statusOf(error)?.details ?? '');
   }
 
@@ -60,7 +63,7 @@ export class EtcdSession {
 
   /**
    * Requests a new access token from a member.
-   * @throws {SynodError} `invalid-argument` if the user or the password is wrong; any other error of the call
+   * @throws {SynodError} `unauthenticated` if the user or the password is wrong; any other error of the call
    */
   async renew(address: string, deadlineMs: number): Promise<void> {
     if (this.credentials === undefined) return;
@@ -69,8 +72,13 @@ export class EtcdSession {
       const options = { deadlineMs, idempotent: true, metadata: this.fixed };
       this.current = (await this.channels.callUnary(address, AUTH.Authenticate, { name, password }, options)).token;
     } catch (error) {
+      if (isWrongPassword(error)) throw new SynodError('unauthenticated', error.message, { cause: error.cause });
       if (statusOf(error)?.details !== NOT_CHECKED) throw error;
       this.current = undefined;
     }
   }
+}
+
+function isWrongPassword(error: unknown): error is Error {
+  return statusOf(error)?.details === WRONG_PASSWORD;
 }

@@ -46,8 +46,10 @@ export class EtcdWatch {
         receive: (response) => {
           if (this.stream === stream && !this.ended) this.receive(response);
         },
-        closed: () => {
-          if (this.stream === stream) this.redial();
+        closed: (error) => {
+          if (this.stream !== stream) return;
+          if (this.session.mayRenewAfter(error)) void this.identify();
+          else this.redial();
         },
       },
       { idempotent: true, metadata: this.session.metadata },

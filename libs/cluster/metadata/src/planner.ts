@@ -27,6 +27,8 @@ export interface PlannerOptions {
   readonly replicas: number;
   /** Timeout for the remaining storage nodes to register, counted from the first registration. */
   readonly graceUs: number;
+  /** Called for each placement that the planner has stored. */
+  readonly placed?: (placement: ShardPlacement) => void;
 }
 
 export const PLANNER_DEFAULTS = { foundingNodes: 3, replicas: 3, graceUs: 15_000_000 } as const;
@@ -204,6 +206,7 @@ export class Planner {
     });
     if (!result.succeeded)
       return { state: 'waiting', reason: 'nodes or placements changed while founding; looking again' };
+    for (const placement of placements) this.options.placed?.(placement);
     this.ports.log.info('the cluster is founded', {
       clusterId: cluster.clusterId,
       shards: cluster.shardCount,

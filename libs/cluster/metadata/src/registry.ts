@@ -89,7 +89,8 @@ export class Registration {
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       // Try again after any error. It is safe to write the same registration twice.
-      if (error.kind === 'not-found') this.loseLease();
+      // A denial means that the lease has expired and another caller has taken its id.
+      if (error.kind === 'not-found' || error.kind === 'permission-denied') this.loseLease();
       this.ports.log.debug('the node could not be registered; trying again', { error: error.message });
       this.soon(RETRY_US);
     }
@@ -126,6 +127,8 @@ export class Registration {
 /** List of the running nodes of one service, or of all services. The list is a local copy and may be outdated. */
 export class NodeDirectory {
   private readonly mirror: RangeMirror;
+  /** Invalid entries that were already logged. */
+  private readonly reported = new WeakSet<CoordinationEntry>();
 
   constructor(
     private readonly ports: Omit<RegistryPorts, 'clock'>,
@@ -173,10 +176,14 @@ export class NodeDirectory {
    */
   private read(entry: CoordinationEntry): NodeRegistration | undefined {
     try {
-      return nodeCodec.decode(entry);
+      const node = nodeCodec.decode(entry);
+      // Permissions protect only the key. So a worker could describe itself as a storage node in the value.
+      if (entry.key.equals(nodeKey(node.service, node.nodeId))) return node;
+      throw new SynodError('corrupt', `metadata key ${JSON.stringify(entry.key.toString())} describes another node`);
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
-      this.ports.log.error(error.message);
+      if (!this.reported.has(entry)) this.ports.log.error(error.message);
+      this.reported.add(entry);
       return undefined;
     }
   }

@@ -1,3 +1,4 @@
+import { invariant } from '@synod/invariant';
 import { type ByteReader, type ByteWriter, SynodError } from '@synod/runtime';
 import type { AuthCommand } from './auth-commands';
 import { readPermission, writePermission } from './auth-space';
@@ -21,6 +22,8 @@ export const AUTH_KIND = {
 
 const AUTHORITY_MEMBER = 0;
 const AUTHORITY_USER = 1;
+const AUTHORITY_SECURE_USER = 2;
+const AUTHORITY_NODE = 3;
 
 const KINDS = new Map<number, AuthCommand['kind']>(
   Object.entries(AUTH_KIND).map(([kind, byte]) => [byte, kind as AuthCommand['kind']]),
@@ -104,13 +107,22 @@ export function readAuthCommand(fields: ByteReader, kind: AuthCommand['kind']): 
 }
 
 export function writeAuthority(fields: ByteWriter, authority: Exclude<Authority, { readonly kind: 'nobody' }>): void {
+  invariant(authority.kind !== 'job', 'jobs-propose-nothing');
   if (authority.kind === 'member') fields.byte(AUTHORITY_MEMBER);
-  else fields.byte(AUTHORITY_USER).blob(Buffer.from(authority.name)).int64(authority.revision);
+  else if (authority.kind === 'node') {
+    fields.byte(AUTHORITY_NODE).blob(Buffer.from(authority.role)).blob(Buffer.from(authority.nodeId));
+  } else {
+    fields.byte(authority.secure ? AUTHORITY_SECURE_USER : AUTHORITY_USER);
+    fields.blob(Buffer.from(authority.name)).int64(authority.revision);
+  }
 }
 
 export function readAuthority(fields: ByteReader): Authority {
   const kind = fields.byte();
+  const text = (): string => fields.blob().toString();
   if (kind === AUTHORITY_MEMBER) return MEMBER;
-  if (kind === AUTHORITY_USER) return { kind: 'user', name: fields.blob().toString(), revision: fields.int64() };
+  if (kind === AUTHORITY_USER) return { kind: 'user', name: text(), revision: fields.int64() };
+  if (kind === AUTHORITY_SECURE_USER) return { kind: 'user', name: text(), revision: fields.int64(), secure: true };
+  if (kind === AUTHORITY_NODE) return { kind: 'node', role: text(), nodeId: text() };
   throw new SynodError('corrupt', `a coordination command names an authority of the unknown kind ${kind}`);
 }

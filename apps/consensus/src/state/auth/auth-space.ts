@@ -1,4 +1,6 @@
+import type { EtcdPermission } from '@synod/access';
 import { ByteReader, ByteWriter, prefixEnd, type StoreReader, type StoreTransaction } from '@synod/runtime';
+import { KEY_BYTES_MAX } from '../key-space';
 
 /** Number of changes to users, roles and permissions so far. A new store starts at 1. */
 export type AuthRevision = bigint;
@@ -38,6 +40,7 @@ const ROLE = Buffer.from('r');
 const USER = Buffer.from('u');
 // Kinds of access. The position in this list is the number in the log and in the store.
 const ACCESSES: readonly Access[] = ['read', 'write', 'readwrite'];
+const PERMISSION_TYPES = { read: 'READ', write: 'WRITE', readwrite: 'READWRITE' } as const;
 
 /**
  * Layout of users and roles in a node's store. Clients cannot access these records as keys. Each record's key starts with the group's
@@ -85,7 +88,7 @@ export class AuthSpace {
   }
 
   user(reader: StoreReader, name: string): User | undefined {
-    const bytes = reader.get(this.at(USER, Buffer.from(name)));
+    const bytes = this.record(reader, USER, name);
     return bytes === undefined ? undefined : decodeUser(name, bytes);
   }
 
@@ -106,7 +109,7 @@ export class AuthSpace {
   }
 
   role(reader: StoreReader, name: string): Role | undefined {
-    const bytes = reader.get(this.at(ROLE, Buffer.from(name)));
+    const bytes = this.record(reader, ROLE, name);
     return bytes === undefined ? undefined : decodeRole(name, bytes);
   }
 
@@ -125,6 +128,11 @@ export class AuthSpace {
     transaction.remove(this.at(ROLE, Buffer.from(name)));
   }
 
+  private record(reader: StoreReader, kind: Buffer, name: string): Buffer | undefined {
+    // A stranger chooses the name in a login, and the store throws on an overlong key.
+    return Buffer.byteLength(name) > KEY_BYTES_MAX ? undefined : reader.get(this.at(kind, Buffer.from(name)));
+  }
+
   private named<T>(reader: StoreReader, kind: Buffer, decode: (name: string, bytes: Buffer) => T): T[] {
     const start = this.at(kind);
     const end = prefixEnd(start) ?? start;
@@ -134,6 +142,11 @@ export class AuthSpace {
   private at(...parts: Buffer[]): Buffer {
     return Buffer.concat([this.prefix, ...parts]);
   }
+}
+
+/** Converts a permission to its form in etcd's API. */
+export function encodePermission({ access, key, rangeEnd }: Permission): EtcdPermission {
+  return { permType: PERMISSION_TYPES[access], key, rangeEnd };
 }
 
 export function writePermission(fields: ByteWriter, { access, key, rangeEnd }: Permission): void {

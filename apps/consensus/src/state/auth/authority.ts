@@ -1,12 +1,23 @@
 import { invariant } from '@synod/invariant';
+import { jobTokenCodec, jobTokenKey, type JobTokenRecord } from '@synod/metadata';
 import type { StoreReader } from '@synod/runtime';
 import type { Command } from '../command';
 import type { EtcdErrorName } from '../errors';
 import type { KeySpaces } from '../key-spaces';
-import type { LeaseId, OperationRequest, PutRequest, TxnRequest } from '../requests';
+import { readRange } from '../read';
+import { type LeaseId, type OperationRequest, type PutRequest, rangeRequest, type TxnRequest } from '../requests';
+import { isReserved } from '../reserved';
+import { spanOf } from '../span';
 import { ROOT } from './auth-commands';
 import type { AuthMeta, AuthRevision, AuthSpace } from './auth-space';
 import { Grants, type Use } from './grants';
+import {
+  grantsOfNode,
+  NODE_LEASE_SECONDS_MAX,
+  NODE_VALUE_BYTES_MAX,
+  type NodeName,
+  ROUTING_GRANTS,
+} from './metadata-grants';
 
 /** Caller whose permissions apply to a command or a read. */
 export type Authority =
@@ -16,9 +27,14 @@ export type Authority =
   | { readonly kind: 'member' }
   /**
    * User authenticated by a token or certificate at auth revision `revision`. After any change to users, roles or permissions, key access
-   * fails with `auth-old-revision`.
+   * fails with `auth-old-revision`. `secure` selects the rules of a secure cluster. The mark is part of the log entry, because the result of
+   * a command must not depend on the flags of the member that applies the command.
    */
-  | { readonly kind: 'user'; readonly name: string; readonly revision: AuthRevision };
+  | { readonly kind: 'user'; readonly name: string; readonly revision: AuthRevision; readonly secure?: true }
+  /** Node of a secure cluster. Its permissions follow from its role and id. */
+  | ({ readonly kind: 'node' } & NodeName)
+  /** Running job that the user `name` has submitted to a secure cluster. A job may only read the keys for routing. */
+  | { readonly kind: 'job'; readonly name: string; readonly job: string };
 
 export const NOBODY: Authority = { kind: 'nobody' };
 export const MEMBER: Authority = { kind: 'member' };
@@ -53,7 +69,8 @@ export class Authorities {
 
   /** Returns an error if the caller lacks permission for the command. */
   refuseCommand(reader: StoreReader, authority: Authority, command: Command): EtcdErrorName | undefined {
-    if (!this.meta(reader).enabled || authority.kind === 'member') return undefined;
+    if (this.isExempt(reader, authority)) return undefined;
+    if (authority.kind === 'job') return 'permission-denied';
     switch (command.kind) {
       case 'put':
       case 'delete-range':
@@ -62,6 +79,7 @@ export class Authorities {
       case 'lease-revoke':
         return this.refuseAnonymous(reader, authority) ?? this.refuseLease(reader, authority, command.id, 'write');
       case 'lease-grant':
+        if (authority.kind === 'node' && command.ttlSeconds > NODE_LEASE_SECONDS_MAX) return 'lease-ttl-too-large';
         return this.refuseAnonymous(reader, authority);
       // This command continues a compaction that was already permitted. Clients cannot send it.
       case 'compact-step':
@@ -72,10 +90,11 @@ export class Authorities {
       // The member that proposed this command has already checked the password.
       case 'authenticate':
         return undefined;
+      case 'auth-disable':
+        return this.refuseAdministration(reader, authority) ?? (isSecure(authority) ? 'auth-required' : undefined);
       case 'compact':
       case 'alarm':
       case 'auth-enable':
-      case 'auth-disable':
       case 'user-add':
       case 'user-delete':
       case 'user-change-password':
@@ -114,18 +133,21 @@ export class Authorities {
     key: Buffer,
     rangeEnd: Buffer,
   ): EtcdErrorName | undefined {
-    const { enabled, revision } = this.meta(reader);
-    if (!enabled || authority.kind === 'member') return undefined;
+    if (this.isExempt(reader, authority)) return undefined;
     if (authority.kind === 'nobody') return 'user-empty';
-    if (authority.revision < revision) return 'auth-old-revision';
+    const { revision } = this.meta(reader);
+    if (authority.kind === 'user' && authority.revision < revision) return 'auth-old-revision';
     invariant(this.space.meta(reader).revision === revision, 'permissions-as-of-apply');
-    return this.grantsOf(reader, authority.name)?.allow(use, key, rangeEnd) ? undefined : 'permission-denied';
+    return this.grantsFor(reader, authority, key, rangeEnd)?.allow(use, key, rangeEnd)
+      ? undefined
+      : 'permission-denied';
   }
 
   /** Returns an error if authentication is enabled and the caller lacks the root role. */
   refuseAdministration(reader: StoreReader, authority: Authority): EtcdErrorName | undefined {
-    if (!this.meta(reader).enabled || authority.kind === 'member') return undefined;
+    if (this.isExempt(reader, authority)) return undefined;
     if (authority.kind === 'nobody') return 'user-empty';
+    if (authority.kind !== 'user') return 'permission-denied';
     return this.grantsOf(reader, authority.name)?.administrator ? undefined : 'permission-denied';
   }
 
@@ -136,6 +158,7 @@ export class Authorities {
 
   /** Returns an error unless the caller has permission for every key attached to the lease. */
   refuseLease(reader: StoreReader, authority: Authority, lease: LeaseId, use: Use): EtcdErrorName | undefined {
+    if (isSecure(authority) && this.isForeignLease(reader, authority, lease)) return 'permission-denied';
     return this.refuseKeys(reader, authority, use, this.keySpaces.attachedKeys(reader, lease));
   }
 
@@ -153,8 +176,52 @@ export class Authorities {
     return authority.kind === 'user' && this.space.user(reader, authority.name)?.roles.includes(role) === true;
   }
 
+  /** Returns the combined permissions of a user's roles, or undefined for an unknown user. */
+  grantsOf(reader: StoreReader, name: string): Grants | undefined {
+    const remembered = this.grants.get(name);
+    if (remembered !== undefined) return remembered;
+    const user = this.space.user(reader, name);
+    if (user === undefined) return undefined;
+    const permissions = user.roles.flatMap((role) => this.space.role(reader, role)?.permissions ?? []);
+    const grants = new Grants(user.roles.includes(ROOT), permissions);
+    this.grants.set(name, grants);
+    return grants;
+  }
+
+  /** Returns the job that a token belongs to, or undefined if the job has ended. @throws {SynodError} `corrupt` */
+  jobOf(reader: StoreReader, token: string): JobTokenRecord | undefined {
+    const request = rangeRequest(jobTokenKey(token), POINT);
+    const result = readRange(this.keySpaces.usedBy(reader, request), reader, request);
+    const entry = 'error' in result ? undefined : result.entries[0];
+    return entry && jobTokenCodec.decode(entry);
+  }
+
+  /** Reports whether a caller needs no permissions. Callers of a secure cluster are checked even before authentication is enabled. */
+  private isExempt(reader: StoreReader, authority: Authority): boolean {
+    return authority.kind === 'member' || (!this.meta(reader).enabled && !isSecure(authority));
+  }
+
+  /** Returns the permissions that decide about a caller's use of a range. */
+  private grantsFor(reader: StoreReader, authority: Authority, key: Buffer, rangeEnd: Buffer): Grants | undefined {
+    if (authority.kind === 'node') return grantsOfNode(authority);
+    const grants = 'name' in authority ? this.grantsOf(reader, authority.name) : undefined;
+    if (grants === undefined || !isSecure(authority)) return grants;
+    if (authority.kind === 'job') return ROUTING_GRANTS;
+    // A permission for all keys does not extend to the cluster's own keys.
+    return !grants.administrator && isReserved(spanOf(key, rangeEnd)) ? ROUTING_GRANTS : grants;
+  }
+
+  /** Reports whether a node names a client's lease, or a client names a node's lease. */
+  private isForeignLease(reader: StoreReader, authority: Authority, lease: LeaseId): boolean {
+    const { keySpaces } = this;
+    const holders = keySpaces.withLease(reader, lease);
+    const own = authority.kind === 'node' && keySpaces.areSeparate(reader) ? keySpaces.cluster : keySpaces.clients;
+    return holders.length > 0 && !holders.includes(own);
+  }
+
   private refusePut(reader: StoreReader, authority: Authority, request: PutRequest): EtcdErrorName | undefined {
     const { key, lease, previous } = request;
+    if (authority.kind === 'node' && request.value.length > NODE_VALUE_BYTES_MAX) return 'permission-denied';
     return (
       this.refuseUse(reader, authority, 'write', key, POINT) ??
       // A user who attaches a key to a lease can also end the lease. This deletes all keys attached to it, so the user needs permission for
@@ -177,16 +244,9 @@ export class Authorities {
     }
     return undefined;
   }
+}
 
-  /** Returns the combined permissions of a user's roles, or undefined for an unknown user. */
-  private grantsOf(reader: StoreReader, name: string): Grants | undefined {
-    const remembered = this.grants.get(name);
-    if (remembered !== undefined) return remembered;
-    const user = this.space.user(reader, name);
-    if (user === undefined) return undefined;
-    const permissions = user.roles.flatMap((role) => this.space.role(reader, role)?.permissions ?? []);
-    const grants = new Grants(user.roles.includes(ROOT), permissions);
-    this.grants.set(name, grants);
-    return grants;
-  }
+/** Reports whether a member of a secure cluster has identified the caller. */
+export function isSecure(authority: Authority): boolean {
+  return authority.kind === 'user' ? authority.secure === true : authority.kind === 'node' || authority.kind === 'job';
 }

@@ -11,7 +11,7 @@ export class Grants {
   constructor(
     /** Whether the user has the root role, which permits everything. */
     readonly administrator: boolean,
-    permissions: readonly Permission[],
+    readonly permissions: readonly Permission[],
   ) {
     this.spans = { read: granted(permissions, 'read'), write: granted(permissions, 'write') };
   }

@@ -1,0 +1,73 @@
+import { EtcdError } from '../state/errors';
+
+interface Source {
+  readonly host: string;
+  /** Address of the connection, as `host:port`. */
+  readonly peer: string;
+}
+
+interface Waiter extends Source {
+  readonly start: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+/**
+ * Bounded queue for expensive work that strangers can ask for. A flood fills only the room that other callers leave free: a full queue
+ * drops a request of the busiest host, and there of the busiest connection.
+ * Source: McKenney, "Stochastic Fairness Queueing", INFOCOM 1990, on buffer stealing.
+ */
+export class FairQueue {
+  private running = 0;
+  private readonly waiting: Waiter[] = [];
+
+  constructor(private readonly limits: { readonly runningMax: number; readonly waitingMax: number }) {}
+
+  /**
+   * Waits for a turn, then runs `work`.
+   * @param peer address of the caller, as `host:port`
+   * @throws {EtcdError} `too-many-requests` if the request was dropped
+   */
+  async run<T>(peer: string, work: () => Promise<T>): Promise<T> {
+    const source = { peer, host: peer.replace(/:\d+$/, '') };
+    if (this.running < this.limits.runningMax) this.running++;
+    else await new Promise<void>((start, reject) => this.enqueue({ ...source, start, reject }));
+    try {
+      return await work();
+    } finally {
+      this.passTurn(source);
+    }
+  }
+
+  private enqueue(waiter: Waiter): void {
+    this.waiting.push(waiter);
+    if (this.waiting.length <= this.limits.waitingMax) return;
+    const dropped = largestGroup(largestGroup(this.waiting, 'host'), 'peer').at(-1) ?? waiter;
+    this.remove(dropped).reject(new EtcdError('too-many-requests'));
+  }
+
+  /** Starts the oldest waiter of another source, so that nobody waits behind a whole flood. */
+  private passTurn(from: Source): void {
+    const { waiting } = this;
+    const next =
+      waiting.find(({ host }) => host !== from.host) ?? waiting.find(({ peer }) => peer !== from.peer) ?? waiting[0];
+    if (next === undefined) this.running--;
+    else this.remove(next).start();
+  }
+
+  private remove(waiter: Waiter): Waiter {
+    this.waiting.splice(this.waiting.indexOf(waiter), 1);
+    return waiter;
+  }
+}
+
+/** Returns the waiters of the busiest source, oldest first. In a tie, the source with the newest waiter counts as the busiest. */
+function largestGroup(waiters: readonly Waiter[], by: keyof Source): Waiter[] {
+  const groups = new Map<string, Waiter[]>();
+  let largest: Waiter[] = [];
+  for (const waiter of waiters) {
+    const group = groups.get(waiter[by]) ?? [];
+    groups.set(waiter[by], group);
+    if (group.push(waiter) >= largest.length) largest = group;
+  }
+  return largest;
+}

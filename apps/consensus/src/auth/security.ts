@@ -1,0 +1,52 @@
+import type { Log, LogFields } from '@synod/runtime';
+import type { Authority } from '../state/auth/authority';
+
+/** Logs of a member of a secure cluster. */
+export interface Security {
+  readonly audit: AuditLog;
+  /** Rate-limited log of refused calls. */
+  readonly refusals: { note(kind: string, fields: LogFields): void };
+}
+
+export interface AuditEntry {
+  /** Name of the gRPC method, or of a change that the cluster makes by itself. */
+  readonly action: string;
+  /** Author of the change, such as `user root`. */
+  readonly by: string;
+  /** A `requested` entry without a later entry means the same as `unknown`: the change may have taken effect. */
+  readonly outcome: 'requested' | 'done' | 'failed' | 'unknown';
+}
+
+/** Record of the changes to users, roles, members and placement. Entries are log lines with the message `audit`. */
+export class AuditLog {
+  constructor(
+    private readonly log: Log,
+    private readonly nodeId: string,
+  ) {}
+
+  /** @param details objects of the change; never passwords, hashes or tokens */
+  record(entry: AuditEntry, details: LogFields): void {
+    this.log.info('audit', { ...entry, ...details });
+  }
+
+  /** Records a change that this member has made without a caller. */
+  recordOwn(action: string, details: LogFields): void {
+    this.record({ action, by: `consensus node ${this.nodeId}`, outcome: 'done' }, details);
+  }
+}
+
+/** Returns the name of a caller for logs. */
+export function nameOf(authority: Authority): string {
+  switch (authority.kind) {
+    case 'nobody':
+      return 'a stranger';
+    case 'member':
+      return 'this member';
+    case 'user':
+      return `user ${authority.name}`;
+    case 'job':
+      return `job ${authority.job} of user ${authority.name}`;
+    case 'node':
+      return `${authority.role} node ${authority.nodeId}`;
+  }
+}

@@ -1,0 +1,68 @@
+import { type Audience, type Credential, Rights, SecureGuard, type User } from '@synod/access';
+import { type Caller, type Clock, SynodError } from '@synod/runtime';
+import type { CoordinationHost } from '../coordination-host';
+import { EtcdError } from '../state/errors';
+import { resolveUser } from './resolve-user';
+import type { Security } from './security';
+
+/** Callers that may take timestamps. A worker is missing, because its jobs use their own tokens. */
+export const TIMESTAMP_CALLERS = [
+  'user',
+  'job',
+  'consensus',
+  'storage-shard',
+  'txn-coordinator',
+  'mapreduce-master',
+] as const satisfies readonly Audience[];
+
+/**
+ * Maximum number of timestamps for one user in one second. Every 2^18 timestamps use up one millisecond. Without a limit, a user could push
+ * the cluster's time far ahead of the clocks, and so expire everybody's snapshots and sessions.
+ */
+const USER_TIMESTAMPS_MAX = 2 ** 22;
+const PERIOD_US = 1_000_000;
+const METHOD = 'synod.consensus.v1.TimestampOracle/Exchange';
+
+/** Admits the requests on the timestamp streams of a secure cluster. */
+export class TimestampGuard {
+  private readonly guard: SecureGuard;
+  /** Number of timestamps that each user has requested in the current period. */
+  private readonly taken = new Map<string, number>();
+  private periodEndUs = 0;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly host: CoordinationHost,
+    { refusals }: Security,
+  ) {
+    this.guard = new SecureGuard({
+      clock,
+      resolve: (credential) => this.resolve(credential),
+      refused: ({ kind, message }, request) => refusals.note(kind, { ...request, reason: message }),
+    });
+  }
+
+  /** @throws {SynodError} the errors of `Guard.admit`; `overloaded` if the user has taken too many timestamps */
+  async admit(caller: Caller | undefined, count: number): Promise<void> {
+    const { user } = await this.guard.admit(caller, METHOD, TIMESTAMP_CALLERS);
+    if (user === undefined) return;
+    const nowUs = this.clock.monotonicUs();
+    if (nowUs >= this.periodEndUs) {
+      this.taken.clear();
+      this.periodEndUs = nowUs + PERIOD_US;
+    }
+    const taken = (this.taken.get(user.name) ?? 0) + count;
+    if (taken > USER_TIMESTAMPS_MAX) {
+      throw new SynodError('overloaded', `a user may take ${USER_TIMESTAMPS_MAX} timestamps per second; back off`);
+    }
+    this.taken.set(user.name, taken);
+  }
+
+  private async resolve(credential: Credential): Promise<User | undefined> {
+    const user = await resolveUser(this.host, credential).catch((cause: unknown) => {
+      throw cause instanceof EtcdError ? new SynodError('unavailable', cause.message, { cause }) : cause;
+    });
+    // Timestamps need no rights.
+    return user && { kind: 'user', name: user.name, job: user.job, rights: new Rights([]) };
+  }
+}

@@ -1,0 +1,17 @@
+import { permissionOf } from '@synod/access';
+import type { ServiceHandlers } from '@synod/rpc';
+import { resolveUser } from '../auth/resolve-user';
+import type { ServedMember } from './member';
+
+/** Serves the gRPC service `Access`, which tells the other services of a secure cluster who their callers are. */
+export function accessService(member: ServedMember): ServiceHandlers<'synod.consensus.v1.Access'> {
+  return {
+    Resolve: ({ credential, token = '', certifiedUser = '' }, context) =>
+      member.answer(context, async () => {
+        const user = await resolveUser(member.host, credential === 'token' ? { token } : { certifiedUser });
+        if (user === undefined) return {};
+        const { name, root, rights, job = '' } = user;
+        return { user: name, root, permissions: rights.map(permissionOf), job };
+      }),
+  };
+}

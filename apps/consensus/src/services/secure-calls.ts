@@ -1,0 +1,133 @@
+import { SERVICES, type Service } from '@synod/metadata';
+import type { ServiceTypes } from '@synod/messages';
+import { type CallContext, failureOf, type ServiceHandlers } from '@synod/rpc';
+import type { LogFields } from '@synod/runtime';
+import type { AccessCheck } from '../auth/gatekeeper';
+import { rightsOf } from '../auth/resolve-user';
+import { type AuditEntry, nameOf, type Security } from '../auth/security';
+import { TIMESTAMP_CALLERS } from '../auth/timestamp-guard';
+import type { CoordinationHost } from '../coordination-host';
+import { type Authority, NOBODY } from '../state/auth/authority';
+import { ETCD_ERRORS } from '../state/errors';
+import { ACCESS_RULES, type AccessRule, type ServedService } from './access-rules';
+import { auditDetails } from './audited-methods';
+import { callerOf } from './caller-of';
+import { intercepted, type Interception } from './interception';
+import { asStatus } from './member';
+
+/** Class of callers: the nodes of a service, running jobs, all users, or the users with a certain right. */
+type Audience = Service | 'job' | 'user' | 'operator' | 'administrator';
+
+const WRITERS = ['user', ...SERVICES] as const;
+const READERS = ['job', ...WRITERS] as const;
+
+/** Callers of each method in a secure cluster. A method that is not listed follows `ACCESS_RULES`, and admits neither nodes nor jobs. */
+const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof ServiceTypes[Name]]?: readonly Audience[] } } =
+  {
+    'etcdserverpb.KV': { Range: READERS, Put: WRITERS, DeleteRange: WRITERS, Txn: WRITERS },
+    'etcdserverpb.Watch': { Watch: READERS },
+    'etcdserverpb.Lease': { LeaseGrant: WRITERS, LeaseRevoke: WRITERS, LeaseKeepAlive: WRITERS },
+    'etcdserverpb.Maintenance': { Status: ['operator'] },
+    // The revision in the answer shows when users change.
+    'etcdserverpb.Auth': { AuthStatus: ['user'] },
+    'synod.consensus.v1.TimestampOracle': { GetTimestamp: TIMESTAMP_CALLERS },
+    'synod.consensus.v1.Access': { Resolve: ['storage-shard', 'txn-coordinator', 'mapreduce-master'] },
+  };
+
+/**
+ * Wraps the handlers of a service for a secure cluster. Each call is admitted before its handler runs, and refusals and changes are logged.
+ * The handlers still check the permissions for keys and leases.
+ */
+export function secured<Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
+  name: Name,
+  handlers: Handlers,
+  host: CoordinationHost,
+  security: Security,
+): Handlers {
+  return intercepted<Name, Handlers>(name, handlers, (method) => {
+    const audiences = audiencesOf(name, method);
+    return (request, context) =>
+      new SecureCall(host, security, { method, audiences, context, audited: auditDetails(name, method, request) });
+  });
+}
+
+/** Returns the callers of a method, or undefined if strangers may call the method too. */
+function audiencesOf(service: ServedService, method: string): readonly Audience[] | undefined {
+  const listed: Readonly<Record<string, readonly Audience[]>> = AUDIENCES[service] ?? {};
+  const rules: Readonly<Record<string, AccessRule>> = ACCESS_RULES[service];
+  if (service === 'etcdserverpb.Auth' && method === 'Authenticate') return undefined;
+  return listed[method] ?? [rules[method] === 'administrator' ? 'administrator' : 'user'];
+}
+
+/** Returns a check that passes if the caller belongs to one of the audiences. */
+function belongsTo(audiences: readonly string[]): AccessCheck {
+  return (authorities, store, authority) => {
+    if (audiences.includes(authority.kind === 'node' ? authority.role : authority.kind)) return undefined;
+    if (authority.kind !== 'user') return 'permission-denied';
+    const { root, rights } = rightsOf(authorities, store, authority.name);
+    if (audiences.includes('administrator') && root) return undefined;
+    if (audiences.includes('operator') && (root || rights.some(({ kind }) => kind === 'operate'))) return undefined;
+    return 'permission-denied';
+  };
+}
+
+interface Call {
+  readonly method: string;
+  readonly audiences: readonly Audience[] | undefined;
+  readonly context: CallContext;
+  /** Fields for the audit log; undefined if the call is not audited. */
+  readonly audited: LogFields | undefined;
+}
+
+class SecureCall implements Interception {
+  private authority: Authority = NOBODY;
+  private admitted = false;
+
+  constructor(
+    private readonly host: CoordinationHost,
+    private readonly security: Security,
+    private readonly call: Call,
+  ) {}
+
+  async before(): Promise<void> {
+    const { gatekeeper } = this.host;
+    const { method, audiences, context, audited } = this.call;
+    if (audiences === undefined) return;
+    try {
+      this.authority = await gatekeeper.authorityOf(callerOf(context));
+      // Changes of members are not checked again in the log, so a lagging member must not rely on a role that was just revoked. A snapshot
+      // must stay possible without a majority.
+      if (audited !== undefined && method !== 'Snapshot') await this.host.readBarrier();
+      // Only administrators get as far as the audit log, which has no rate limit.
+      await gatekeeper.confirm(this.authority, belongsTo(audited === undefined ? audiences : ['administrator']));
+    } catch (error) {
+      throw asStatus(error);
+    }
+    this.admitted = true;
+    this.audit('requested');
+  }
+
+  succeeded(): void {
+    this.audit('done');
+  }
+
+  failed(error: unknown): void {
+    const { context, audiences } = this.call;
+    const { kind = 'outcome-unknown', details: reason = 'internal error' } =
+      failureOf(error, { idempotent: false }) ?? {};
+    if (this.admitted) this.audit(kind === 'outcome-unknown' ? 'unknown' : 'failed', { reason });
+    // A failed login names no user, because people type passwords into that field by mistake.
+    const failedLogin =
+      audiences === undefined && (kind === 'overloaded' || reason.endsWith(ETCD_ERRORS['auth-failed'][1]));
+    if (!failedLogin && kind !== 'unauthenticated' && kind !== 'permission-denied') return;
+    const { method, peer } = context;
+    this.security.refusals.note(failedLogin ? 'login' : kind, { method, peer, by: nameOf(this.authority), reason });
+  }
+
+  private audit(outcome: AuditEntry['outcome'], more: LogFields = {}): void {
+    const { method: action, context, audited } = this.call;
+    if (audited === undefined) return;
+    const { peer, traceId } = context;
+    this.security.audit.record({ action, by: nameOf(this.authority), outcome }, { ...audited, ...more, peer, traceId });
+  }
+}

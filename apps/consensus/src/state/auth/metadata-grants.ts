@@ -1,0 +1,32 @@
+import { clusterKey, jobTokensPrefix, nodesPrefix, placementPrefix, prefixRange } from '@synod/metadata';
+import type { Permission } from './auth-space';
+import { Grants } from './grants';
+
+/** Node of a secure cluster, as its certificate names it. The role is the name of a service. */
+export interface NodeName {
+  readonly role: string;
+  readonly nodeId: string;
+}
+
+/** Maximum size of a value that a node writes. The cluster's keys are exempt from the storage quota. */
+export const NODE_VALUE_BYTES_MAX = 16 * 1024;
+/** Maximum time to live of a node's lease. Leases that were granted with a stolen key must not pile up. */
+export const NODE_LEASE_SECONDS_MAX = 120n;
+
+const POINT = Buffer.alloc(0);
+const ROUTING: readonly Permission[] = [
+  { access: 'read', key: clusterKey(), rangeEnd: POINT },
+  { access: 'read', ...prefixRange(nodesPrefix()) },
+  { access: 'read', ...prefixRange(placementPrefix()) },
+];
+
+/** Permissions of every identified caller of a secure cluster: reading the keys that lead to nodes and shards. */
+export const ROUTING_GRANTS = new Grants(false, ROUTING);
+
+/** Returns the permissions of a node: routing, its own registration and, for a MapReduce master, the tokens of jobs. */
+export function grantsOfNode({ role, nodeId }: NodeName): Grants {
+  const registration = Buffer.concat([nodesPrefix(), Buffer.from(`${role}/${nodeId}`)]);
+  const permissions: Permission[] = [...ROUTING, { access: 'write', key: registration, rangeEnd: POINT }];
+  if (role === 'mapreduce-master') permissions.push({ access: 'readwrite', ...prefixRange(jobTokensPrefix()) });
+  return new Grants(false, permissions);
+}
