@@ -9,6 +9,11 @@ export interface Caller {
   readonly token?: string | undefined;
 }
 
+/** Reports whether a node claims another id than its certificate names. Invariant `peer-is-certified`: such a node is refused. */
+export function posesAs(caller: Caller | undefined, claimedId: string): boolean {
+  return caller?.node !== undefined && caller.node.nodeId !== claimedId;
+}
+
 /** Source of a client's access token. */
 export interface TokenSource {
   /** Current token; undefined before the first login, and for a client that has only a certificate. */

@@ -440,3 +440,37 @@ describe('an error about a malformed value names the flag or variable that the v
     expect(errorOf(argv)).toContain(message);
   });
 });
+
+describe('--certs-dir', () => {
+  const SECURE = ['--node-id', 'c1', '--certs-dir', 'certs'];
+
+  it('every port has TLS, and certificates identify users', () => {
+    const { clients, peers, http, clientCertAuth, warnings } = read([
+      ...SECURE,
+      '--listen',
+      '10.0.0.1:1',
+      '--http-listen',
+      '10.0.0.1:2',
+    ]);
+    expect([...clients.listeners, ...peers.listeners, ...http].map(({ tls }) => tls)).toEqual([true, true, true]);
+    const node = { role: 'consensus', nodeId: 'c1' };
+    expect([clients.tls?.cluster, peers.tls?.cluster]).toEqual([
+      { node, port: 'client' },
+      { node, port: 'peer' },
+    ]);
+    expect([clientCertAuth, warnings]).toEqual([true, []]);
+  });
+
+  it.each([
+    '--listen-client-urls https://127.0.0.1:1,http://127.0.0.1:2',
+    '--listen-peer-urls http://127.0.0.1:1',
+    '--listen-metrics-urls http://127.0.0.1:1',
+    '--initial-cluster c1=http://127.0.0.1:1',
+    '--trusted-ca-file other.pem',
+    '--peer-auto-tls',
+    '--insecure-listen',
+  ])('%s is rejected', (text) => {
+    const flags = text.split(' ');
+    expect(errorOf([...SECURE, ...flags])).toMatch(new RegExp(`^${flags[0]} .*--certs-dir`));
+  });
+});

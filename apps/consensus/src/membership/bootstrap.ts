@@ -1,6 +1,14 @@
 import { invariant } from '@synod/invariant';
 import type { GroupConfiguration, Member, NodeId } from '@synod/groups';
-import { type Connection, type Log, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
+import {
+  type Connection,
+  type Log,
+  posesAs,
+  type Random,
+  SynodError,
+  type Timers,
+  type Transport,
+} from '@synod/runtime';
 import { bootstrapProtocol, type BootstrapReport, type JoiningReport } from './bootstrap-protocol';
 import type { BootstrapRecord, BootstrapStore } from './bootstrap-store';
 
@@ -51,6 +59,8 @@ export class Bootstrap {
   private readonly connections = new Set<Connection<BootstrapReport>>();
   /** Cluster id of each peer from a different cluster, kept so that each mismatch is logged only once. */
   private readonly foreignClusters = new Map<NodeId, string>();
+  /** Certified ids of the peers that claimed another id, kept so that each peer is logged only once. */
+  private readonly impostors = new Set<NodeId | undefined>();
   private record: BootstrapRecord | undefined;
   /** Whether the bootstrap record is being written to disk. Meanwhile, the node ignores incoming bootstrap records. */
   private isWriting = false;
@@ -106,11 +116,21 @@ export class Bootstrap {
     connection.send(this.report());
     return {
       receive: (report) => {
-        if (report.joinsAt === undefined) this.receive(report);
+        if (posesAs(connection.caller, report.nodeId)) this.refuseImpostor(connection);
+        else if (report.joinsAt === undefined) this.receive(report);
         else void this.answerJoining(connection, { ...report, joinsAt: report.joinsAt });
       },
       closed: () => this.connections.delete(connection),
     };
+  }
+
+  private refuseImpostor(connection: Connection<BootstrapReport>): void {
+    const certified = connection.caller?.node?.nodeId;
+    if (!this.impostors.has(certified))
+      this.options.ports.log.warn('rejecting a peer whose certificate names another node', { certified });
+    this.impostors.add(certified);
+    this.connections.delete(connection);
+    connection.close();
   }
 
   private dial(member: InitialMember): void {

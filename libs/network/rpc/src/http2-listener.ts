@@ -95,12 +95,13 @@ export class Http2Listener {
   /** Creates a TLS server. Each new connection uses the current certificates. */
   private secured(tls: TlsMaterial): Server {
     const server = createTlsServer({
-      allowHalfOpen: true,
       ...tls.serverOptions,
       ALPNProtocols: this.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'],
     });
     server.on('secureConnection', (socket: TLSSocket) => {
       if (socket.destroyed) return;
+// Only now: a client that hangs up during the handshake must not leave a socket behind.
+socket.allowHalfOpen = true;
       if (socket.alpnProtocol === 'h2') this.serveHttp2(socket);
       else this.serveUnlessHttp1(socket);
     });

@@ -1,4 +1,4 @@
-import { type ConnectionHandler, silentLog, type Transport } from '@synod/runtime';
+import { type Caller, type Connection, type ConnectionHandler, silentLog, type Transport } from '@synod/runtime';
 import { PeerLinks, type Peer } from './peer-link';
 import { peerProtocol } from './peer-codec';
 import type { PeerMessage, PeerRelease } from './peer-messages';
@@ -7,14 +7,14 @@ const HELLO = { kind: 'hello', clusterId: 'c', nodeId: 'n2', incarnation: 'd2', 
 
 /** Returns a test node that accepts connections from other nodes. */
 function servingNode(release?: PeerRelease): {
-  deliver(message: PeerMessage): void;
+  deliver(message: PeerMessage, caller?: Caller): void;
   readonly links: PeerLinks;
   readonly connected: Peer[];
   readonly log: string[];
   closed: number;
 } {
   const seen = { connected: [] as Peer[], log: [] as string[], closed: 0 };
-  let accept!: (connection: { send(): boolean; close(): void }) => ConnectionHandler<PeerMessage>;
+  let accept!: (connection: Connection<PeerMessage>) => ConnectionHandler<PeerMessage>;
   const transport = { connect: () => undefined, serve: (_: unknown, handler: typeof accept) => (accept = handler) };
   const links = new PeerLinks(
     { clusterId: 'c', nodeId: 'n1', incarnation: 'd1' },
@@ -28,8 +28,8 @@ function servingNode(release?: PeerRelease): {
     { connected: (peer) => seen.connected.push(peer), received: () => undefined, processEnded: () => undefined },
     release,
   );
-  const deliver = (message: PeerMessage): void =>
-    accept({ send: () => true, close: () => seen.closed++ }).receive(message);
+  const deliver = (message: PeerMessage, caller?: Caller): void =>
+    accept({ caller, send: () => true, close: () => seen.closed++ }).receive(message);
   return Object.assign(seen, { deliver, links });
 }
 
@@ -69,4 +69,14 @@ it('a service can demand a newer protocol version than the default', () => {
   expect(node.connected).toEqual([]);
   node.deliver({ ...HELLO, speaks: 3, understands: 3 });
   expect(node.connected).toHaveLength(1);
+});
+
+// Invariant `peer-is-certified`.
+it('a peer cannot take over the connection of another peer', () => {
+  const node = servingNode();
+  const certified = (nodeId: string): Caller => ({ peer: 'host:1', node: { role: 'storage-shard', nodeId } });
+  node.deliver(HELLO, certified('n2'));
+  node.deliver({ ...HELLO, speaks: 2 }, certified('n3'));
+  expect([node.connected.length, node.closed, node.links.versionOf('n2')]).toEqual([1, 1, 1]);
+  expect(node.log).toEqual(['rejecting a peer whose certificate names another node']);
 });

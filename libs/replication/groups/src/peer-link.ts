@@ -1,4 +1,14 @@
-import type { Cancel, Connection, Log, Protocol, Random, Timers, Traffic, Transport } from '@synod/runtime';
+import {
+  type Cancel,
+  type Connection,
+  type Log,
+  posesAs,
+  type Protocol,
+  type Random,
+  type Timers,
+  type Traffic,
+  type Transport,
+} from '@synod/runtime';
 import type { NodeId } from './api';
 import type { PeerMessage, PeerRelease } from './peer-messages';
 
@@ -256,7 +266,9 @@ export class PeerLinks {
 
   /** Accepts a hello message if it comes from the expected peer. Otherwise logs the reason for the rejection. */
   private acceptHello(open: Open, expected: NodeId, message: PeerMessage & { kind: 'hello' }): boolean {
-    const rejection = this.rejectionOf(message, expected);
+    const rejection = posesAs(open.connection.caller, message.nodeId)
+      ? 'rejecting a peer whose certificate names another node'
+      : this.rejectionOf(message, expected);
     if (rejection !== undefined) {
       if (this.rejections.get(message.nodeId) !== rejection) {
         this.ports.log.warn(rejection, {

@@ -1,11 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { request, type RequestOptions } from 'node:https';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { TlsMaterial } from '@synod/rpc';
+import { CertsFolder, type Holder } from '@synod/certificates';
+import { nodeTlsFiles, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 import { TestAuthority } from '@synod/test-authority';
 import { Metrics } from './metrics';
+import { countedRefusals, openTls } from './node-tls';
 import { StatusServer } from './status-server';
 
 async function withStatus(ready: () => string | undefined, scenario: (url: string, metrics: Metrics) => Promise<void>) {
@@ -99,6 +101,36 @@ describe('StatusServer', () => {
       await server.stop();
       tls.close();
       rmSync(folder, { recursive: true });
+    }
+  });
+
+  it('a secure node answers probes of anybody, and hides its metrics from strangers and workers', async () => {
+    const certs = new CertsFolder(mkdtempSync(path.join(tmpdir(), 'synod-status-')));
+    const worker = { kind: 'node', role: 'mapreduce-worker', name: 'w1', hosts: ['localhost', '127.0.0.1'] } as const;
+    const user = { kind: 'user', name: 'prometheus' } as const;
+    await certs.ensure([worker, user]);
+    const metrics = new Metrics({ service: 'test', node: 'w1' });
+    const clients = nodeTlsFiles(certs.path, { role: worker.role, nodeId: 'w1' }, 'client');
+    const tls = openTls({ clients }, { log: silentLog, metrics, refusals: countedRefusals(silentLog, metrics) });
+    const server = new StatusServer(metrics, () => undefined, tls.clients);
+    try {
+      const { port } = await server.listen('127.0.0.1:0', tls.clients);
+      const ask = (page: string, holder?: Holder) => {
+        const files = holder && certs.filesOf(holder);
+        const identity = files && { cert: readFileSync(files.cert), key: readFileSync(files.key) };
+        return getSecure({ port, path: page, ca: readFileSync(certs.authorityFiles.cert), ...identity });
+      };
+      expect(await ask('/readyz')).toMatchObject({ status: 200 });
+      expect(await ask('/metrics')).toMatchObject({ status: 403 });
+      expect(await ask('/metrics', worker)).toMatchObject({ status: 403 });
+      const { text } = await ask('/metrics', user);
+      const expiry = Number(certs.list().find(({ holder }) => holder.name === 'w1')?.notAfter) / 1_000;
+      expect(text).toMatch(/^synod_refusals_total\{kind="metrics".*\} 2$/m);
+      expect(text).toMatch(new RegExp(`^synod_certificate_expiry_timestamp_seconds.* ${expiry}$`, 'm'));
+    } finally {
+      await server.stop();
+      tls.close();
+      rmSync(certs.path, { recursive: true });
     }
   });
 

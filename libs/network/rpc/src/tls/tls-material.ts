@@ -9,7 +9,7 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { type Log, type NodeRole, RefusalLog, systemClock } from '@synod/runtime';
-import type { Address } from '../address';
+import { type Address, formatAddress } from '../address';
 import { chainOf, expiryMsOf, leadsTo } from './certificate-chain';
 import { describeIdentity, identityIn } from './certified-identity';
 import { roleServing } from './channel-tls';
@@ -97,7 +97,13 @@ export class TlsMaterial {
         return checkServerIdentity(host, certificate) ?? (objection === undefined ? undefined : new Error(objection));
       },
     });
-    return socket;
+    return socket.once('error', () => {
+      if (!socket.authorizationError || this.files.acceptsAnyServer === true) return;
+      this.refusals.note('server-certificate', {
+        server: formatAddress(target),
+        reason: String(socket.authorizationError),
+      });
+    });
   }
 
   /** Checks a client after the handshake. Closes the connection if the client is refused. */
