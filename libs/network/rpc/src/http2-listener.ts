@@ -100,8 +100,8 @@ export class Http2Listener {
     });
     server.on('secureConnection', (socket: TLSSocket) => {
       if (socket.destroyed) return;
-// Only now: a client that hangs up during the handshake must not leave a socket behind.
-socket.allowHalfOpen = true;
+      // Only now: a client that hangs up during the handshake must not leave a socket behind.
+      socket.allowHalfOpen = true;
       if (socket.alpnProtocol === 'h2') this.serveHttp2(socket);
       else this.serveUnlessHttp1(socket);
     });
