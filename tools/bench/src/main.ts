@@ -1,5 +1,6 @@
 import { consensusArea } from './consensus/area';
 import { rpcArea } from './rpc/area';
+import { secureArea } from './store/secure-area';
 import { storeArea } from './store/store-area';
 import { txnArea } from './store/txn-area';
 
@@ -8,6 +9,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, only: RegExp)
   rpc: rpcArea,
   consensus: consensusArea,
   store: storeArea,
+  secure: secureArea,
   txn: txnArea,
 };
 

@@ -6,13 +6,13 @@ import { type Draw, fill, uniform, zipf } from './keys';
 import { startRedis } from './peers';
 import { startSynod, type SynodCluster } from './synod-cluster';
 
-const KEYS = 100_000;
+export const KEYS = 100_000;
 const MANY_KEYS = 3_000_000;
 const INFLIGHT = [1, 64, 256, 1_024];
 const VALUE_BYTES = 100;
-const LARGE_VALUE_BYTES = 10 << 10;
+export const LARGE_VALUE_BYTES = 10 << 10;
 /** Duration of the warm-up. V8 needs this long to optimize eight processes on two cores. */
-const WARM_UP_SECONDS = 30;
+export const WARM_UP_SECONDS = 30;
 const STARTING = 'put after a start, 256 in flight';
 const GROWN = 'put, 256 in flight, 3 million keys';
 
@@ -106,7 +106,7 @@ async function compareGrown(comparison: Comparison, say: (text: string) => void)
   }
 }
 
-function putter({ synod }: SynodCluster, draw: Draw, size = VALUE_BYTES): () => Promise<void> {
+export function putter({ synod }: SynodCluster, draw: Draw, size = VALUE_BYTES): () => Promise<void> {
   return () => synod.kv.put(keyOf(draw()), valueOf(size));
 }
 

@@ -8,9 +8,11 @@ import {
   listedPorts,
   planCluster,
   portCount,
+  securePlan,
   Supervisor,
 } from '@synod/launcher';
 import { connect, type Synod } from '@synod/sdk';
+import { addBenchUser } from './bench-user';
 import type { System } from './system';
 
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
@@ -22,9 +24,13 @@ export interface SynodCluster extends System {
 }
 
 /** Starts the same cluster as `synod up`, without MapReduce, and connects the SDK to it. */
-export async function startSynod(say: (text: string) => void): Promise<SynodCluster> {
+export async function startSynod(
+  say: (text: string) => void,
+  mode: 'plain' | 'secure' = 'plain',
+): Promise<SynodCluster> {
   const folder = await mkdtemp(path.join(tmpdir(), 'synod-bench-'));
-  const plan = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  const plain = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  const plan = mode === 'secure' ? await securePlan(plain, folder) : plain;
   const programs = path.resolve(__dirname, '../../apps');
   const supervisor = new Supervisor({
     plan,
@@ -36,7 +42,8 @@ export async function startSynod(say: (text: string) => void): Promise<SynodClus
   await supervisor.start();
   await supervisor.ready(READY_MS);
   const endpoints = addressesOf(plan, 'consensus');
-  const synod = await connect({ endpoints });
+  const user = plan.security && (await addBenchUser(endpoints[0] ?? '', plan.security.certsDir));
+  const synod = await connect({ endpoints, ...user });
   return {
     synod,
     endpoints,
