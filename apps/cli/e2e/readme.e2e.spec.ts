@@ -1,19 +1,10 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { eventually, finished, msUntilGone, descendantsOf, whereInstalled, WORKSPACE } from '@synod/harness';
-import { DEFAULT_PORT_BASE, fixedPorts, loadOrCreatePlan, planCluster } from '@synod/launcher';
+import { eventually, msUntilGone, descendantsOf, whereInstalled, WORKSPACE } from '@synod/harness';
+import { fixedPorts, loadOrCreatePlan, planCluster } from '@synod/launcher';
+import { blocks, runCommands } from './readme-commands';
 import { Place } from './test-cluster';
-
-const README = readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8');
-
-/** Returns the code blocks in the given language from one section of the README. */
-function blocks(heading: string, language = 'sh'): string[] {
-  const [, section] = README.split(`\n### ${heading}\n`);
-  if (section === undefined) throw new Error(`the README has no heading ${heading}`);
-  const fences = section.split(/^##/m)[0]?.matchAll(/^```(\w+)\n(.*?)^```$/gms) ?? [];
-  return [...fences].filter(([, tag]) => tag === language).map(([, , code = '']) => code);
-}
 
 let place: Place;
 /** Path of the scratch copy of the repository, where the README's commands run. */
@@ -21,20 +12,7 @@ let repository: string;
 let nx: ChildProcess;
 let printed = '';
 
-/**
- * Runs shell commands from the README in a copy of the repository. Rewrites their ports and `/tmp/` paths to the ones reserved for this
- * test.
- */
-async function run(commands: string): Promise<string> {
-  const shift = place.portBase - DEFAULT_PORT_BASE;
-  const here = commands
-    .replaceAll(/(?<=127\.0\.0\.1:)\d+/g, (port) => String(Number(port) + shift))
-    .replaceAll('/tmp/', `${place.folder}/`);
-  const env = { SYNOD_ENDPOINTS: place.endpoint, ETCDCTL_ENDPOINTS: place.endpoint };
-  const { code, output } = await finished('sh', ['-euc', here], { cwd: repository, env });
-  if (code !== 0) throw new Error(`${here}\nended with ${code}: ${output}`);
-  return output;
-}
+const run = (commands: string): Promise<string> => runCommands(place, repository, commands);
 
 beforeAll(async () => {
   place = await Place.find();

@@ -1,4 +1,3 @@
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isatty } from 'node:tty';
 import type { Service } from '@synod/metadata';
@@ -10,11 +9,6 @@ export const PROGRAMS = path.resolve(__dirname, '..');
 
 /** Default data folder of a cluster, relative to the working folder. */
 export const DEFAULT_FOLDER = '.synod';
-
-/** Returns the folders that the jobs of a local secure cluster may use by default. */
-export function defaultJobFolders(): string[] {
-  return [process.cwd(), tmpdir()];
-}
 
 /** Returns the name of a service's lock file. The lock stops two commands from running the service in the same data folder. */
 export function serviceLock(service: Service): string {

@@ -33,6 +33,11 @@ describe('synod', () => {
       ['snapshot', 'restore', 'x', '--data', '/nowhere', '--members', 'a,b'],
       'error: a cluster has 1, 3, 5 or 7 members with different names\n',
     ],
+    ['a grant without a right', ['role', 'grant', 'shop'], /^error: name a right/],
+    ['a password as an argument', ['user', 'add', 'ann', 'secret'], /^error: too many arguments(?!.*secret)/],
+    ['job folders without --secure', ['up', '--job-folders', 'a'], 'error: --job-folders needs --secure\n'],
+    ['a name with a password', ['user', 'add', 'ann:secret'], /^error: a user name has no colon(?!.*secret)/],
+    ['a --user with a password', ['status', '--user', 'ann:secret'], /^error: a user name has no colon(?!.*secret)/],
     ['an unknown service', ['serve', 'frob', '--data', '/nowhere'], /^error: unknown service frob; one of .*\n$/],
     [
       'an unknown program',

@@ -14,6 +14,10 @@ import { statusCommand } from './commands/status';
 import { txnCommand } from './commands/txn';
 import { upCommand } from './commands/up';
 import { watchCommand } from './commands/watch';
+import { certsCommand } from './security/certs';
+import { roleCommand } from './security/role';
+import { tokenCommand } from './security/token';
+import { userCommand } from './security/user';
 
 const HELP = 'Get help';
 
@@ -24,6 +28,7 @@ const COMMANDS = {
   'Use the sharded store': () => [kvCommand(), txnCommand()],
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
+  'Secure a cluster': () => [certsCommand(), userCommand(), roleCommand(), tokenCommand()],
   [HELP]: () => [completionCommand()],
 };
 

@@ -1,10 +1,14 @@
-import type { Command } from 'commander';
+import { isatty } from 'node:tty';
+import { type Command, Option } from 'commander';
 import { connect, type SynodClient } from '@synod/client';
-import { type PasswordCredentials, readCredentials } from '@synod/metadata';
-import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
-import { listening, parseAddress, type TlsFiles } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
+import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, loadPlan, planCluster } from '@synod/launcher';
+import type { EtcdCoordination } from '@synod/metadata';
+import { channelTls, GrpcChannels, listening, parseAddress, TlsMaterial } from '@synod/rpc';
+import { silentLog, SynodError } from '@synod/runtime';
 import { UsageError } from './failure';
+import { DEFAULT_FOLDER } from './foreground';
+import { type Identity, identityOf, type IdentityOptions } from './security/identity';
+import { askPassword } from './security/password';
 import { SYNOD } from './terminal';
 
 /** Addresses of the consensus members in a local cluster with the default ports. */
@@ -14,12 +18,13 @@ export const DEFAULT_ENDPOINTS = addressesOf(planCluster(DEFAULT_SHAPE, fixedPor
 export const CONNECTION_OPTIONS = 'Connection:';
 
 /** Options that all client commands share: addresses, certificates and credentials for the cluster. */
-export interface EndpointOptions {
+export interface EndpointOptions extends IdentityOptions {
   readonly endpoints?: string;
-  readonly credentials?: string;
-  readonly cacert?: string;
-  readonly cert?: string;
-  readonly key?: string;
+}
+
+/** Running consensus members, and the identity with which a command calls the cluster. */
+export interface Target extends Identity {
+  readonly endpoints: readonly string[];
 }
 
 export function withEndpoints(command: Command): Command {
@@ -29,31 +34,54 @@ export function withEndpoints(command: Command): Command {
       '--endpoints <addresses>',
       'consensus members, host:port,… (default: SYNOD_ENDPOINTS, or the cluster on this machine)',
     )
+    .addOption(
+      new Option(
+        '--certs-dir <folder>',
+        `certificates of a secure cluster (default: SYNOD_CERTS_DIR, or those in ${DEFAULT_FOLDER})`,
+      ).conflicts('cacert'),
+    )
+    .addOption(
+      new Option(
+        '--user <name>',
+        'user with a certificate or SYNOD_PASSWORD (default: SYNOD_TOKEN, SYNOD_USER, or root)',
+      ).conflicts('credentials'),
+    )
     .option(
       '--credentials <file>',
       'file with user:password, for a cluster that checks users (default: SYNOD_CREDENTIALS)',
     )
-    .option('--cacert <file>', 'certificate authority of the consensus members; turns on TLS')
-    .option('--cert <file>', 'client certificate')
+    .option('--cacert <file>', "certificate authority of consensus members that run with etcd's TLS flags")
+    .option('--cert <file>', 'with --cacert: client certificate')
     .option('--key <file>', 'private key of the client certificate')
     .optionsGroup('Options:');
 }
 
-/** Returns the TLS certificates that the options specify; undefined if TLS is off. */
-export function tlsOf({ cacert, cert, key }: EndpointOptions): TlsFiles | undefined {
-  const alone = cert === undefined ? key : key === undefined || cacert === undefined ? cert : undefined;
-  if (alone !== undefined) throw new UsageError('--cert needs --key and --cacert, and --key needs the other two');
-  if (cacert === undefined) return undefined;
-  const ca = { path: cacert, name: '--cacert' };
-  if (cert === undefined || key === undefined) return { ca };
-  return { ca, identity: { cert: { path: cert, name: '--cert' }, key: { path: key, name: '--key' } } };
+/**
+ * Finds the cluster, and chooses the identity. May ask for a password.
+ * @throws {SynodError} `unavailable` if no member accepts a connection
+ */
+export async function targetOf(options: EndpointOptions): Promise<Target> {
+  const identity = await identityOf(options, {
+    env: process.env,
+    localCertsDir: await localCertsDir(namedEndpoints(options).addresses),
+    askPassword: isatty(0) ? (user) => askPassword(`Password of ${user}`) : undefined,
+  });
+  return { ...identity, endpoints: await endpointsOf(options) };
+}
+
+/** Returns the certificate folder of the cluster in the default data folder, if one of the addresses belongs to that cluster. */
+async function localCertsDir(addresses: readonly string[]): Promise<string | undefined> {
+  // An unreadable local folder must not stop a command that addresses another cluster.
+  const plan = await loadPlan(DEFAULT_FOLDER).catch(() => undefined);
+  const isAddressed = plan !== undefined && addressesOf(plan, 'consensus').some((member) => addresses.includes(member));
+  return isAddressed ? plan.security?.certsDir : undefined;
 }
 
 /**
  * Returns the addresses of the consensus members that accept connections. The members come from the options, the environment or the default.
  * @throws {SynodError} `unavailable` if no member accepts a connection
  */
-export async function endpointsOf(options: EndpointOptions): Promise<string[]> {
+async function endpointsOf(options: EndpointOptions): Promise<string[]> {
   const { addresses, source } = namedEndpoints(options);
   const running = await listening(addresses);
   if (running.length > 0) return running;
@@ -82,31 +110,35 @@ function namedEndpoints({ endpoints }: EndpointOptions): { addresses: readonly s
   return { addresses, source };
 }
 
-/** Reads the user and password from the credentials file. Returns undefined if no file is specified. */
-export function credentialsOf({ credentials }: EndpointOptions): PasswordCredentials | undefined {
-  const file = credentials ?? process.env['SYNOD_CREDENTIALS'];
-  if (file === undefined || file === '') return undefined;
-  try {
-    return readCredentials(file);
-  } catch (error) {
-    throw new UsageError((error as Error).message);
-  }
-}
-
 /**
  * Connects to the cluster, runs `work` with the client, and closes the client.
  * @throws {SynodError} `unavailable` if no consensus member answers; the message contains the addresses
  */
-export async function withClient<T>(options: EndpointOptions, work: (client: SynodClient) => Promise<T>): Promise<T> {
-  const tls = tlsOf(options);
-  const client = await connect({
-    endpoints: await endpointsOf(options),
-    credentials: credentialsOf(options),
-    ...(tls === undefined ? {} : { tls }),
-  });
+export async function withClient<T>(
+  options: EndpointOptions,
+  work: (client: SynodClient<EtcdCoordination>, target: Target) => Promise<T>,
+): Promise<T> {
+  const target = await targetOf(options);
+  const client = await connect(target);
   try {
-    return await work(client);
+    return await work(client, target);
+  } catch (error) {
+    if (options.cacert === undefined || !(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
+    const hint = '--cacert covers only the consensus members, so use --certs-dir for a secure cluster';
+    throw new SynodError('unavailable', `${error.message}; ${hint}`, { cause: error });
   } finally {
     client.close();
+  }
+}
+
+/** Runs `work` with channels for direct gRPC calls, and closes the channels. */
+export async function withChannels<T>({ tls }: Identity, work: (channels: GrpcChannels) => Promise<T>): Promise<T> {
+  const material = tls && new TlsMaterial(tls, silentLog);
+  const channels = new GrpcChannels({}, channelTls(material));
+  try {
+    return await work(channels);
+  } finally {
+    channels.close();
+    material?.close();
   }
 }

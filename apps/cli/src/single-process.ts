@@ -2,7 +2,15 @@ import { createWriteStream } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { startConsensus } from '@synod/consensus';
-import { addressOf, type ClusterPlan, flagsOf, isReady, type ProcessPlan, type RunningProcess } from '@synod/launcher';
+import {
+  addressOf,
+  type ClusterPlan,
+  flagsOf,
+  isReady,
+  nodeEnvironment,
+  type ProcessPlan,
+  type RunningProcess,
+} from '@synod/launcher';
 import { startMapReduceMaster } from '@synod/mapreduce-master';
 import { startMapReduceWorker } from '@synod/mapreduce-worker';
 import type { Service } from '@synod/metadata';
@@ -105,7 +113,7 @@ export class SingleProcess implements ForegroundCluster {
     try {
       const service = await START[plan.service]({
         argv: flagsOf(cluster, plan, this.folderOf(plan)),
-        env: process.env,
+        env: nodeEnvironment(),
         output: createWriteStream(this.logOf(plan), { flags: 'a' }),
         end: (error) => fail('cannot continue', error),
       });

@@ -9,6 +9,8 @@ import path from 'node:path';
 export interface TestCluster {
   /** Addresses of the cluster, for `connect({ endpoints })` and for `SYNOD_ENDPOINTS`. */
   readonly endpoints: readonly string[];
+  /** Certificate folder, for `connect({ endpoints, certsDir })`. Only a secure cluster has the folder. */
+  readonly certsDir?: string;
   /**
    * Stops the cluster and deletes its data.
    * @throws {Error} if the cluster had already ended by itself; the message contains the reason
@@ -22,6 +24,8 @@ export interface TestCluster {
 export interface TestClusterOptions {
   /** Path of the `synod` executable. Defaults to `main.js` next to this module. */
   readonly program?: string;
+  /** Whether the cluster requires TLS and users, as with `synod up --secure`. Defaults to false. */
+  readonly secure?: boolean;
 }
 
 /** Range from which a cluster's base port is chosen. All ports are below the operating system's ephemeral port range. */
@@ -47,14 +51,14 @@ const STOP_MS = 5_000;
  * ```
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const { program = path.join(__dirname, 'main.js') } = options;
+  const { program = path.join(__dirname, 'main.js'), secure = false } = options;
   for (let attempt = 1; ; attempt++) {
     const folder = await mkdtemp(path.join(tmpdir(), 'synod-test-'));
-    const running = new ClusterProcess(program, folder);
+    const running = new ClusterProcess(program, folder, secure);
     try {
-      const endpoints = await running.ready();
+      const location = await running.ready();
       const stop = (): Promise<void> => running.stop();
-      return { endpoints, stop, [Symbol.asyncDispose]: stop };
+      return { ...location, stop, [Symbol.asyncDispose]: stop };
     } catch (error) {
       await rm(folder, { recursive: true, force: true });
       if (attempt === ATTEMPTS_MAX || !PORT_TAKEN.test(String(error))) throw error;
@@ -72,9 +76,11 @@ class ClusterProcess {
   constructor(
     program: string,
     private readonly folder: string,
+    secure: boolean,
   ) {
     const portBase = PORT_BASES.first + Math.floor(Math.random() * (PORT_BASES.end - PORT_BASES.first));
     const args = [program, 'up', '--single', '--data', folder, '--port-base', String(portBase)];
+    if (secure) args.push('--secure');
     this.child = spawn(process.execPath, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, SYNOD_PARENT_PID: String(process.pid) },
@@ -83,8 +89,8 @@ class ClusterProcess {
     this.closed = once(this.child, 'close').then(() => undefined);
   }
 
-  /** Waits for the line of JSON that `synod up` prints when the cluster is ready. Returns the endpoints. */
-  async ready(): Promise<string[]> {
+  /** Waits for the line of JSON that `synod up` prints when the cluster is ready. */
+  async ready(): Promise<Pick<TestCluster, 'endpoints' | 'certsDir'>> {
     let output = '';
     const line = new Promise<string>((resolve) => {
       this.child.stdout?.setEncoding('utf8').on('data', (text: string) => {
@@ -94,7 +100,8 @@ class ClusterProcess {
     });
     const printed = await Promise.race([line, this.closed]);
     if (printed === undefined) throw this.failure('does not start');
-    return (JSON.parse(printed) as { consensus: string[] }).consensus;
+    const { consensus, certsDir } = JSON.parse(printed) as { consensus: string[]; certsDir?: string };
+    return { endpoints: consensus, ...(certsDir === undefined ? {} : { certsDir }) };
   }
 
   stop(): Promise<void> {

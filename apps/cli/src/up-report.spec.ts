@@ -17,6 +17,12 @@ describe('the summary of synod up', () => {
     expect(text).not.toContain('SYNOD_ENDPOINTS');
   });
 
+  it('quotes the certificate folder of a secure cluster for the shell', () => {
+    const text = summaryOf({ ...CLUSTER, certsDir: "/ann's data/certs" }, '/data', {});
+    expect(text).toContain("export SYNOD_CERTS_DIR='/ann'\\''s data/certs'\n");
+    expect(text).toContain('grpcurl --cacert "$SYNOD_CERTS_DIR"/ca.pem');
+  });
+
   it('is coloured only on a terminal with colours', () => {
     const coloured = (stream: object): boolean => summaryOf(CLUSTER, '/data', stream).includes('\u001b[');
     expect(coloured({ isTTY: true, hasColors: () => true })).toBe(true);

@@ -1,3 +1,4 @@
+import { CertsFolder } from '@synod/certificates';
 import type { ClusterPlan, RunningProcess } from '@synod/launcher';
 import { table } from './format';
 import { DEFAULT_ENDPOINTS } from './session';
@@ -43,12 +44,33 @@ export function summaryOf(cluster: ReadyCluster, folder: string, stream: TextStr
   if (!DEFAULT_ENDPOINTS.includes(cluster.consensus[0] ?? '')) {
     commands.unshift(`export SYNOD_ENDPOINTS=${cluster.consensus.join(',')}`);
   }
+  const { certsDir } = cluster;
+  if (certsDir !== undefined) commands.unshift(`export SYNOD_CERTS_DIR=${shellWord(certsDir)}`);
+  const section = (title: string, lines: readonly string[]): string[] => [
+    `${bold(title)}\n`,
+    indented(lines.map((line) => `${cyan(line)}\n`).join('')),
+  ];
   return [
     `${green('Synod is ready.')} Ctrl-C stops it. The next start continues with the same data.\n`,
     indented(table([...rows, ['data', folder]])),
-    `${bold('Try in another terminal:')}\n`,
-    indented(commands.map((command) => `${cyan(command)}\n`).join('')),
+    ...section('Try in another terminal:', commands),
+    ...(certsDir === undefined
+      ? []
+      : section('Every port requires TLS. Other clients need these flags:', otherClients(cluster))),
   ].join('\n');
+}
+
+/** Returns commands with which etcdctl and grpcurl call a secure cluster as root. */
+function otherClients({ consensus: [member = ''] }: ReadyCluster): string[] {
+  const certs = new CertsFolder('"$SYNOD_CERTS_DIR"');
+  const { cert, key } = certs.filesOf({ kind: 'user', name: 'root' });
+  const flags = `--cacert ${certs.authorityFiles.cert} \\\n  --cert ${cert} --key ${key}`;
+  return [`etcdctl --endpoints https://${member} ${flags} member list`, `grpcurl ${flags} ${member} list`];
+}
+
+/** Quotes a text for a shell, if necessary. */
+function shellWord(text: string): string {
+  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function indented(lines: string): string {

@@ -1,5 +1,6 @@
 import { serviceDefinition } from '@synod/messages';
-import { GrpcChannels } from '@synod/rpc';
+import type { GrpcChannels } from '@synod/rpc';
+import type { DemoCluster } from './demo-cluster';
 import { Latencies, speed } from './latencies';
 import type { Report } from './report';
 
@@ -8,11 +9,9 @@ const PUTS = 200;
 const PUTS_AT_ONCE = 16;
 
 /** Demonstrates the etcd API: put, get, watch, lease and lock. */
-export async function showCoordination(
-  report: Report,
-  endpoints: readonly string[],
-): Promise<Record<string, number | string>> {
-  const channels = new GrpcChannels();
+export async function showCoordination(report: Report, cluster: DemoCluster): Promise<Record<string, number | string>> {
+  const channels = cluster.channels();
+  const endpoints = cluster.addresses('consensus');
   const endpoint = endpoints[0] ?? '';
   const kv = serviceDefinition('etcdserverpb.KV');
   const lease = serviceDefinition('etcdserverpb.Lease');

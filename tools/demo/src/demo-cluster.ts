@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { connect, type SynodClient } from '@synod/client';
 import {
   addressesOf,
   type ClusterPlan,
@@ -9,21 +10,30 @@ import {
   listedPorts,
   planCluster,
   portCount,
+  securePlan,
   Supervisor,
 } from '@synod/launcher';
-import type { Service } from '@synod/metadata';
+import type { EtcdCoordination, EtcdCredentials, Service } from '@synod/metadata';
+import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
+import { silentLog } from '@synod/runtime';
 
 /** A cluster of processes on free loopback ports, with its data in a temporary folder. */
 export class DemoCluster {
+  /** Certificate of the user root, in a secure cluster. */
+  private readonly rootTls: TlsMaterial | undefined;
+
   private constructor(
     readonly folder: string,
     readonly plan: ClusterPlan,
     readonly supervisor: Supervisor,
-  ) {}
+  ) {
+    this.rootTls = plan.security && new TlsMaterial(clientTlsFiles(plan.security.certsDir, 'root'), silentLog);
+  }
 
-  static async create(say: (text: string) => void): Promise<DemoCluster> {
+  static async create(secure: boolean, say: (text: string) => void): Promise<DemoCluster> {
     const folder = await mkdtemp(path.join(tmpdir(), 'synod-demo-'));
-    const plan = planCluster(DEFAULT_SHAPE, listedPorts(await freePorts(portCount(DEFAULT_SHAPE))));
+    const plain = planCluster(DEFAULT_SHAPE, listedPorts(await freePorts(portCount(DEFAULT_SHAPE))));
+    const plan = secure ? await securePlan(plain, folder, [folder]) : plain;
     const supervisor = new Supervisor({
       plan,
       folder,
@@ -40,6 +50,18 @@ export class DemoCluster {
     return addressesOf(this.plan, service);
   }
 
+  /** Connects a client. In a secure cluster, a client without credentials presents the certificate of root. */
+  connect(credentials?: EtcdCredentials): Promise<SynodClient<EtcdCoordination>> {
+    const { security } = this.plan;
+    const tls = security && clientTlsFiles(security.certsDir, credentials === undefined ? 'root' : undefined);
+    return connect({ endpoints: this.addresses('consensus'), credentials, tls });
+  }
+
+  /** Returns new channels for direct gRPC calls as root. The caller closes the channels. */
+  channels(): GrpcChannels {
+    return new GrpcChannels({}, channelTls(this.rootTls));
+  }
+
   /** Returns the ids of the processes that are down. */
   dead(): string[] {
     const running = new Set(this.supervisor.running().map(({ id }) => id));
@@ -48,6 +70,7 @@ export class DemoCluster {
 
   /** Stops all processes and removes the folder. */
   async remove(): Promise<void> {
+    this.rootTls?.close();
     await this.supervisor.stop();
     await rm(this.folder, { recursive: true, force: true });
   }

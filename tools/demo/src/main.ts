@@ -1,6 +1,5 @@
 import path from 'node:path';
 import { Command } from 'commander';
-import { connect } from '@synod/client';
 import { showCoordination } from './coordination';
 import { collectCorpus } from './corpus';
 import { DemoCluster } from './demo-cluster';
@@ -8,14 +7,16 @@ import { loadText } from './load';
 import { showMapReduce } from './map-reduce';
 import { Report } from './report';
 import { Screen } from './screen';
-import { COORDINATION, LOAD, MAP_REDUCE, OPENING, START, STOPPING, TRANSFERS } from './story';
-import { showTransfers } from './transfers';
+import { COORDINATION, LOAD, MAP_REDUCE, OPENING, START, STOPPING, TRANSFERS, USERS } from './story';
+import { ACCOUNT_PREFIX, showTransfers } from './transfers';
+import { addUser, showUsers } from './users';
 
 const READY_MS = 90_000;
 
 interface Options {
   readonly json?: boolean;
   readonly input?: string;
+  readonly secure?: boolean;
 }
 
 /** Starts a cluster, runs every feature while processes are killed, and checks the results. */
@@ -24,6 +25,7 @@ async function main(): Promise<void> {
     .description('Runs a whole cluster on real input while nodes are killed, and checks every result.')
     .option('--json', 'one line of JSON on standard output; progress goes to standard error')
     .option('--input <folder>', 'use these files instead of the texts below node_modules')
+    .option('--secure', 'run with TLS and users on every port')
     // Commander exits with 1 for wrong arguments. Here 1 means that a check failed.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
     .parse();
@@ -31,7 +33,7 @@ async function main(): Promise<void> {
   const screen = new Screen(options.json === true ? process.stderr : process.stdout);
   const report = new Report(screen);
   screen.print(OPENING);
-  const cluster = await DemoCluster.create((text) => report.say(text));
+  const cluster = await DemoCluster.create(options.secure === true, (text) => report.say(text));
   const removed = removeOnEnd(cluster, screen);
   try {
     await run(report, cluster, options.input);
@@ -61,16 +63,19 @@ async function run(report: Report, cluster: DemoCluster, input: string | undefin
     report.say(`${running.length} processes started in ${((performance.now() - startedAt) / 1000).toFixed(1)} s.`);
     return { processes: running.length };
   });
-  await report.phase(COORDINATION, () => showCoordination(report, cluster.addresses('consensus')));
-  const client = await connect({ endpoints: cluster.addresses('consensus') });
+  await report.phase(COORDINATION, () => showCoordination(report, cluster));
+  const client = await cluster.connect();
   try {
+    const secure = cluster.plan.security !== undefined;
+    if (secure) await report.phase(USERS, () => showUsers(report, cluster, client.coordination));
     let stored: Awaited<ReturnType<typeof loadText>>['stored'] = [];
     await report.phase(LOAD, async () => {
       const loaded = await loadText(report, client, { folder: corpus, names });
       stored = loaded.stored;
       return loaded.figures;
     });
-    await report.phase(TRANSFERS, () => showTransfers(report, cluster));
+    const teller = secure ? await addUser(client.coordination, 'teller', ACCOUNT_PREFIX) : undefined;
+    await report.phase(TRANSFERS, () => showTransfers(report, cluster, teller));
     await report.phase(MAP_REDUCE, () => showMapReduce(report, cluster, { folder: corpus, names, stored }));
   } finally {
     client.close();

@@ -1,7 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { type JobProgress, MapReduceClient, runJob } from '@synod/client';
-import { GrpcChannels } from '@synod/rpc';
+import { type JobProgress, MapReduceClient } from '@synod/client';
 import { readCorpus } from './corpus';
 import type { DemoCluster } from './demo-cluster';
 import { rounded } from './latencies';
@@ -41,7 +40,7 @@ export async function showMapReduce(
       let latest: JobProgress | undefined;
       const onProgress = (progress: JobProgress): void => void (latest = progress);
       const running = killed
-        ? runJob({ ...request, masters: cluster.addresses('mapreduce-master') }, { onProgress })
+        ? runJob(cluster, request, onProgress)
         : runKillingAWorker(report, cluster, request, onProgress);
       const job = await report.during(running, () => tasksOf(`${program} over the ${name}`, latest));
       killed = true;
@@ -64,7 +63,13 @@ export async function showMapReduce(
   return { jobs: 4, maps, mapsPerSecond: rounded(maps / seconds) };
 }
 
-type Request = Omit<Parameters<typeof runJob>[0], 'masters'>;
+type Request = Parameters<MapReduceClient['run']>[0];
+
+function runJob(cluster: DemoCluster, request: Request, onProgress: (job: JobProgress) => void): Promise<JobProgress> {
+  const channels = cluster.channels();
+  const client = new MapReduceClient(channels, () => cluster.addresses('mapreduce-master'));
+  return client.run(request, { onProgress }).finally(() => channels.close());
+}
 
 /** Runs a job, and kills a worker whose map outputs are still needed. */
 async function runKillingAWorker(
@@ -73,7 +78,7 @@ async function runKillingAWorker(
   request: Request,
   onProgress: (job: JobProgress) => void,
 ): Promise<JobProgress> {
-  const channels = new GrpcChannels();
+  const channels = cluster.channels();
   const client = new MapReduceClient(channels, () => cluster.addresses('mapreduce-master'));
   const { master, jobId } = await client.submit(request);
   let victim: { readonly id: string; readonly at: JobProgress; readonly unfetched: number } | undefined;

@@ -24,6 +24,13 @@ member returns the latest value. A watch reports each change, a lease deletes
 the keys of a lost client, and a lock has one holder.`,
 };
 
+export const USERS: Chapter = {
+  name: 'Users and their rights',
+  introduction: `
+Every connection uses TLS, and every node checks who calls. A role grants keys
+by prefix. The transfers below run as a user who may touch only the accounts.`,
+};
+
 export const LOAD: Chapter = {
   name: 'Loading text into the sharded store',
   introduction: `

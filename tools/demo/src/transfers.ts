@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect, OutcomeUnknownError, type SynodClient } from '@synod/client';
-import { GrpcChannels } from '@synod/rpc';
+import { OutcomeUnknownError, type SynodClient } from '@synod/client';
+import type { EtcdCredentials } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { consensusLeader } from './consensus-leader';
 import type { DemoCluster } from './demo-cluster';
@@ -8,6 +8,7 @@ import { Latencies, speed } from './latencies';
 import type { Report } from './report';
 import type { Progress } from './screen';
 
+export const ACCOUNT_PREFIX = 'account/';
 const TRANSFERS = 4_000;
 const CLIENTS = 16;
 const ACCOUNTS = 200;
@@ -32,9 +33,12 @@ interface Ledger {
 }
 
 /** Runs concurrent cross-shard bank transfers while killing the consensus leader and a storage node. */
-export async function showTransfers(report: Report, cluster: DemoCluster): Promise<Record<string, number | string>> {
-  const endpoints = cluster.addresses('consensus');
-  const clients = await Promise.all(Array.from({ length: CLIENTS }, () => connect({ endpoints })));
+export async function showTransfers(
+  report: Report,
+  cluster: DemoCluster,
+  credentials?: EtcdCredentials,
+): Promise<Record<string, number | string>> {
+  const clients = await Promise.all(Array.from({ length: CLIENTS }, () => cluster.connect(credentials)));
   const first = clients[0] as SynodClient;
   const accounts = await spreadAccounts(first);
   const ledger: Ledger = {
@@ -106,7 +110,7 @@ async function spreadAccounts(client: SynodClient): Promise<Account[]> {
   const perShard = new Map<number, number>();
   const accounts: Account[] = [];
   for (let number = 1; accounts.length < ACCOUNTS; number++) {
-    const name = `account/${number}`;
+    const name = `${ACCOUNT_PREFIX}${number}`;
     const shard = client.routing.shardOf(Buffer.from(name));
     const have = perShard.get(shard) ?? 0;
     // Every shard gets one account before any shard gets a second one.
@@ -213,7 +217,7 @@ async function trouble(
   };
 
   await reached(LEADER_DIES);
-  const channels = new GrpcChannels();
+  const channels = cluster.channels();
   const old = await consensusLeader(cluster, channels);
   const leaderDiedAt = { ...ledger, time: performance.now() };
   const killing = cluster.supervisor.kill(old);

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { Command } from 'commander';
 import { SynodError } from '@synod/runtime';
-import { connect, type Lock } from '@synod/sdk';
-import { credentialsOf, endpointsOf, tlsOf, withEndpoints, type EndpointOptions } from '../session';
+import { connect, type ConnectOptions, type Lock } from '@synod/sdk';
+import { targetOf, type Target, withEndpoints, type EndpointOptions } from '../session';
 
 /** Delay before telling the user that the command is waiting for the lock. */
 const PATIENCE_MS = 1_000;
@@ -29,7 +29,7 @@ async function lock(name: string, command: readonly string[], options: EndpointO
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => interruption.abort(new Error(`${signal} ended the wait for the lock ${name}`)));
   }
-  const synod = await connect({ endpoints: await endpointsOf(options), ...identityOf(options) });
+  const synod = await connect(sdkOptionsOf(await targetOf(options)));
   const report = setTimeout(() => {
     if (process.stderr.isTTY) process.stderr.write(`Waiting for the lock ${name} …\n`);
   }, PATIENCE_MS);
@@ -71,19 +71,10 @@ function run([program = '', ...args]: readonly string[], { fencingToken, signal:
   });
 }
 
-/** Converts command-line options to the credentials and TLS settings for `connect`. */
-function identityOf(options: EndpointOptions): Pick<Parameters<typeof connect>[0] & object, 'credentials' | 'tls'> {
-  const credentials = credentialsOf(options);
-  const tls = tlsOf(options);
-  return {
-    ...(credentials === undefined ? {} : { credentials }),
-    ...(tls?.ca === undefined
-      ? {}
-      : {
-          tls: {
-            ca: tls.ca.path,
-            ...(tls.identity && { cert: tls.identity.cert.path, key: tls.identity.key.path }),
-          },
-        }),
-  };
+function sdkOptionsOf({ endpoints, certsDir, certifiedUser, credentials, tls }: Target): ConnectOptions {
+  const caller = { endpoints, ...(certifiedUser === undefined ? credentials : { user: certifiedUser }) };
+  if (certsDir !== undefined) return { ...caller, certsDir };
+  if (tls?.ca === undefined) return caller;
+  const identity = tls.identity && { cert: tls.identity.cert.path, key: tls.identity.key.path };
+  return { ...caller, tls: { ca: tls.ca.path, ...identity } };
 }

@@ -2,11 +2,10 @@ import path from 'node:path';
 import { SingleBar } from 'cli-progress';
 import { Command } from 'commander';
 import { bundleProgram, type JobProgress, type JobState, MapReduceClient } from '@synod/client';
-import { GrpcChannels } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import { UsageError } from '../failure';
 import { table } from '../format';
-import { withClient, withEndpoints, type EndpointOptions } from '../session';
+import { withChannels, withClient, withEndpoints, type EndpointOptions } from '../session';
 import { colorsOf, SYNOD } from '../terminal';
 
 interface RunOptions extends EndpointOptions {
@@ -73,7 +72,9 @@ async function list(options: EndpointOptions & { readonly json?: boolean }): Pro
 function jobTable(jobs: readonly JobProgress[]): string {
   const { bold, green, red, yellow } = colorsOf(process.stdout);
   const colors: Partial<Record<JobState, (text: string) => string>> = { succeeded: green, failed: red, cancelled: red };
-  const rows = jobs.map(({ jobId, state, program, maps, reduces, elapsedMs, output }) => [
+  // Jobs have owners only in a secure cluster.
+  const ownerHeading = jobs.some(({ owner }) => owner) ? bold('owner') : '';
+  const rows = jobs.map(({ jobId, owner, state, program, maps, reduces, elapsedMs, output }) => [
     jobId,
     (colors[state] ?? yellow)(state),
     program,
@@ -81,8 +82,12 @@ function jobTable(jobs: readonly JobProgress[]): string {
     `${reduces.completed}/${reduces.total}`,
     `${(elapsedMs / 1_000).toFixed(1)} s`,
     output,
+    owner,
   ]);
-  return table([['job', 'state', 'program', 'maps', 'reduces', 'time', 'output'].map(bold), ...rows]);
+  return table([
+    [...['job', 'state', 'program', 'maps', 'reduces', 'time', 'output'].map(bold), ownerHeading],
+    ...rows,
+  ]);
 }
 
 async function cancel(jobId: string, options: EndpointOptions): Promise<void> {
@@ -103,18 +108,15 @@ async function withMasters<T>(
   options: EndpointOptions,
   work: (client: MapReduceClient, masters: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  const masters = await withClient(options, async (client) => {
-    await client.routing.ready();
-    return client.routing.nodes('mapreduce-master').map(({ address }) => address);
+  return withClient(options, async ({ routing, coordination }, target) => {
+    await routing.ready();
+    const masters = routing.nodes('mapreduce-master').map(({ address }) => address);
+    if (masters.length === 0)
+      throw new SynodError('unavailable', `no MapReduce master is running; start one with "${SYNOD} up"`);
+    // Outside a secure cluster, calls to masters are not encrypted and must not carry the token.
+    const tokens = target.certsDir === undefined ? undefined : coordination;
+    return withChannels(target, (channels) => work(new MapReduceClient(channels, () => masters, tokens), masters));
   });
-  if (masters.length === 0)
-    throw new SynodError('unavailable', `no MapReduce master is running; start one with "${SYNOD} up"`);
-  const channels = new GrpcChannels();
-  try {
-    return await work(new MapReduceClient(channels, () => masters), masters);
-  } finally {
-    channels.close();
-  }
 }
 
 async function programOf(name: string): Promise<'wordcount' | 'index' | Awaited<ReturnType<typeof bundleProgram>>> {

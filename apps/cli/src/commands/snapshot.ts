@@ -5,13 +5,13 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { serviceDefinition } from '@synod/messages';
-import { GrpcChannels, statusOf, TlsMaterial } from '@synod/rpc';
-import { silentLog, SynodError } from '@synod/runtime';
+import { type GrpcChannels, statusOf } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
 import { NODE_ID } from '@synod/service-kit';
 import { UsageError } from '../failure';
 import { PROGRAMS } from '../foreground';
 import { table } from '../format';
-import { credentialsOf, endpointsOf, tlsOf, withEndpoints, type EndpointOptions } from '../session';
+import { targetOf, type Target, withChannels, withEndpoints, type EndpointOptions } from '../session';
 
 const DIGEST_BYTES = 32;
 
@@ -52,7 +52,7 @@ export function snapshotCommand(): Command {
         new Option(
           '--data-dir <folder>',
           'of a consensus member that does not run, in place of one that does: when a majority is gone for good',
-        ).conflicts(['endpoints', 'credentials', 'cacert', 'cert', 'key']),
+        ).conflicts(['endpoints', 'certsDir', 'user', 'credentials', 'cacert', 'cert', 'key']),
       )
       .option('--without-log', 'with --data-dir: save the store alone, if the log is corrupt')
       .action((file: string, options: SaveOptions) => save(file, options)),
@@ -117,13 +117,15 @@ async function whole<T>(file: string, fill: (handle: FileHandle, part: string) =
 }
 
 async function saveServed(handle: FileHandle, options: EndpointOptions): Promise<string> {
-  const [endpoint = ''] = await endpointsOf(options);
+  const target = await targetOf(options);
+  return withChannels(target, (channels) => download(handle, channels, target));
+}
+
+async function download(handle: FileHandle, channels: GrpcChannels, target: Target): Promise<string> {
+  const [endpoint = ''] = target.endpoints;
   const { Snapshot } = serviceDefinition('etcdserverpb.Maintenance');
-  const files = tlsOf(options);
-  const material = files && new TlsMaterial(files, silentLog);
-  const channels = new GrpcChannels({}, material && { material });
   try {
-    const metadata = await tokenFor(channels, endpoint, options);
+    const metadata = await tokenFor(channels, endpoint, target);
     const digest = createHash('sha256');
     let held = Buffer.alloc(0);
     let size = 0;
@@ -143,9 +145,6 @@ async function saveServed(handle: FileHandle, options: EndpointOptions): Promise
     throw failure === undefined
       ? error
       : new SynodError('unavailable', `${endpoint}: ${failure.details}`, { cause: error });
-  } finally {
-    channels.close();
-    material?.close();
   }
 }
 
@@ -163,10 +162,10 @@ async function saveFolder(file: string, folder: string, withoutLog: boolean): Pr
 async function tokenFor(
   channels: GrpcChannels,
   endpoint: string,
-  options: EndpointOptions,
+  { credentials }: Target,
 ): Promise<Readonly<Record<string, string>>> {
-  const credentials = credentialsOf(options);
   if (credentials === undefined) return {};
+  if ('token' in credentials) return { token: credentials.token };
   const { Authenticate } = serviceDefinition('etcdserverpb.Auth');
   const { user: name, password } = credentials;
   try {

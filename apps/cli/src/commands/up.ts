@@ -1,3 +1,4 @@
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type Service, SERVICES } from '@synod/metadata';
@@ -11,7 +12,7 @@ import {
   planCluster,
   loadOrCreatePlan,
   checkPortsAreFree,
-  isSecure,
+  savePlan,
   securePlan,
   SINGLE_SHAPE,
   Supervisor,
@@ -19,7 +20,6 @@ import {
 import { lineOf, UsageError } from '../failure';
 import {
   DEFAULT_FOLDER,
-  defaultJobFolders,
   type ForegroundCluster,
   PROGRAMS,
   reportEvent,
@@ -44,7 +44,7 @@ interface UpOptions {
   readonly json?: boolean;
   readonly single?: boolean;
   readonly secure?: boolean;
-  readonly jobFolders?: string;
+  readonly jobFolders?: readonly string[];
 }
 
 export function upCommand(): Command {
@@ -70,6 +70,7 @@ export function upCommand(): Command {
     .option(
       '--job-folders <folders>',
       'with --secure: folders a,b,… that jobs may use (default: the working and the temporary folder)',
+      (text) => text.split(',').filter((each) => each !== ''),
     )
     .option('--no-restart', 'do not restart processes that die')
     .option('--json', 'print the ready cluster as one JSON object, as if the output were not a terminal')
@@ -78,8 +79,7 @@ export function upCommand(): Command {
 
 async function up(options: UpOptions, command: Command): Promise<void> {
   const folder = path.resolve(options.data);
-  const secure = options.secure === true || isSecure(folder);
-  if (!secure && options.jobFolders !== undefined) throw new UsageError('--job-folders needs --secure');
+  if (options.secure !== true && options.jobFolders !== undefined) throw new UsageError('--job-folders needs --secure');
   const locks = await lockCluster(folder);
   try {
     const fresh = freshPlan(options);
@@ -91,7 +91,7 @@ async function up(options: UpOptions, command: Command): Promise<void> {
     if (options.single === true) checkSingle(folder, plan);
     warnOfIgnoredFlags(folder, plan, fresh, command);
     await checkPortsAreFree(plan.processes);
-    if (secure) plan = await securePlan(plan, folder, options.jobFolders?.split(',') ?? defaultJobFolders());
+    plan = await withSecurity(plan, folder, options);
     const { single = false, json = false } = options;
     if (isSingle(plan)) process.stderr.write(unreplicated(folder));
     if (!single) announceStart(plan, json);
@@ -103,6 +103,15 @@ async function up(options: UpOptions, command: Command): Promise<void> {
   } finally {
     await Promise.all(locks.map((lock) => lock.release()));
   }
+}
+
+/** Applies `--secure`, and saves the choice. A secure cluster stays secure, so that a forgotten flag does not open the cluster. */
+async function withSecurity(plan: ClusterPlan, folder: string, options: UpOptions): Promise<ClusterPlan> {
+  if (options.secure !== true && plan.security === undefined) return plan;
+  const jobFolders = options.jobFolders ?? plan.security?.jobFolders ?? [process.cwd(), tmpdir()];
+  const secured = await securePlan(plan, folder, jobFolders);
+  await savePlan(folder, secured);
+  return secured;
 }
 
 /** Reports whether the plan has one node per service, and so can run in a single process. */

@@ -4,6 +4,7 @@ import { type Log, silentLog, SynodError, systemClock, systemRandom, systemTimer
 import { checkOption } from './limits';
 import type { CacheOptions } from './recent-reader';
 import { SynodClient } from './synod-client';
+import { tlsMismatch } from './tls-mismatch';
 
 export interface ConnectOptions extends CacheOptions {
   /** Addresses of consensus members as `host:port`, at least one. The client finds all other nodes through these members. */
@@ -18,6 +19,8 @@ export interface ConnectOptions extends CacheOptions {
 }
 
 const TIMEOUT_MS = 8_000;
+/** Time without an answer after which the client checks whether its TLS settings fit the members. */
+const PROBE_AFTER_US = 1_000_000;
 
 /**
  * Connects to a cluster over gRPC. Call `close` on the client when you no longer need it.
@@ -51,7 +54,7 @@ export async function connect({
     await coordination.range(clusterKey());
   };
   try {
-    await withinMs(timeoutMs, greet(), endpoints);
+    await withinMs(timeoutMs, unlessTlsDiffers(greet(), endpoints, tls), endpoints);
   } catch (error) {
     release();
     throw error;
@@ -79,6 +82,21 @@ async function withinMs(timeoutMs: number, answer: Promise<unknown>, endpoints: 
   } finally {
     cancel();
   }
+}
+
+/**
+ * Waits for `answer`, but gives up early if the TLS settings rule out an answer.
+ * @throws {SynodError} `unavailable`, with the setting to correct
+ */
+function unlessTlsDiffers<T>(answer: Promise<T>, endpoints: readonly string[], tls: TlsFiles | undefined): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const cancel = systemTimers.after(PROBE_AFTER_US, () => {
+      tlsMismatch(endpoints, tls).then((mismatch) => {
+        if (mismatch !== undefined) reject(new SynodError('unavailable', mismatch));
+      }, reject);
+    });
+    answer.finally(cancel).then(resolve, reject);
+  });
 }
 
 /** Throws an uncaught exception, which normally ends the process. Called only if this library has a bug. */

@@ -29,7 +29,6 @@ export { readTimestamp } from './read-timestamp';
 export {
   lastOf,
   MapReduceClient,
-  runJob,
   type JobProgress,
   type JobRequest,
   type JobState,

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { type mapreduceV1, serviceDefinition } from '@synod/messages';
-import { GrpcChannels } from '@synod/rpc';
+import type { GrpcChannels } from '@synod/rpc';
 import {
   type CalledMethod,
   type CallOptions,
@@ -264,19 +264,6 @@ export async function lastOf<T>(states: AsyncIterable<T>, onProgress?: (progress
     onProgress?.(state);
   }
   return last as T;
-}
-
-/** Runs a job on new connections and waits for its end. Throws the same errors as `MapReduceClient.run`. */
-export async function runJob(
-  request: JobRequest & { readonly masters: readonly string[] },
-  options: RunOptions = {},
-): Promise<JobProgress> {
-  const channels = new GrpcChannels();
-  try {
-    return await new MapReduceClient(channels, () => request.masters).run(request, options);
-  } finally {
-    channels.close();
-  }
 }
 
 const STORE = 'store:';

@@ -131,6 +131,14 @@ export class EtcdCoordination implements Coordination {
     return this.call(method, request, IDEMPOTENT);
   }
 
+  /** Calls a unary gRPC method that changes state, such as `Auth/UserAdd`. Never repeats a call that may have taken effect. */
+  write<Request extends MessageShape, Response extends MessageShape>(
+    method: MethodDefinition<Request, Response>,
+    request: Request['input'],
+  ): Promise<Response['output']> {
+    return this.call(method, request, ONCE);
+  }
+
   /**
    * Calls a blocking gRPC method, such as `Lock`. The client retries on another member after a disconnect, so `method` must keep the
    * caller's queue position across retries.

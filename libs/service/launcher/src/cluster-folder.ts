@@ -1,4 +1,4 @@
-import { link, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { link, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import * as z from 'zod';
 import { SERVICES } from '@synod/metadata';
@@ -18,7 +18,13 @@ const clusterFile = z.object({
       ports: z.object({ client: portSchema, peer: portSchema.optional(), http: portSchema }),
     }),
   ),
+  security: z.object({ jobFolders: z.array(z.string()) }).optional(),
 });
+
+/** Returns the path of the certificates of the cluster in `folder`. */
+export function certsDirOf(folder: string): string {
+  return path.resolve(folder, 'certs');
+}
 
 /**
  * Returns the plan of the cluster in `folder`. The first start creates the plan with `first()` and saves it in `cluster.json`. If several
@@ -28,17 +34,16 @@ const clusterFile = z.object({
 export async function loadOrCreatePlan(folder: string, first: () => Promise<ClusterPlan>): Promise<ClusterPlan> {
   await mkdir(folder, { recursive: true });
   const file = path.join(folder, FILE);
-  const existing = await read(file);
+  const existing = await loadPlan(folder);
   if (existing !== undefined) return existing;
   const plan = await first();
-  const draft = `${file}.${process.pid}`;
-  await writeFile(draft, `${JSON.stringify({ format: FORMAT, ...plan }, null, 2)}\n`, { flush: true });
+  const draft = await writeDraft(file, plan);
   try {
     // Use a link instead of a rename: a link fails if another process has created the file in the meantime.
     await link(draft, file);
     return plan;
   } catch (error) {
-    const winner = await read(file);
+    const winner = await loadPlan(folder);
     if (winner === undefined) throw error;
     return winner;
   } finally {
@@ -46,7 +51,26 @@ export async function loadOrCreatePlan(folder: string, first: () => Promise<Clus
   }
 }
 
-async function read(file: string): Promise<ClusterPlan | undefined> {
+/** Replaces the saved plan atomically. The caller must have locked the folder. */
+export async function savePlan(folder: string, plan: ClusterPlan): Promise<void> {
+  const file = path.join(folder, FILE);
+  await rename(await writeDraft(file, plan), file);
+}
+
+/** Writes a plan to a temporary file, and returns the path. Omits the path of the certificates, so that the cluster's folder can be moved. */
+async function writeDraft(file: string, { processes, security }: ClusterPlan): Promise<string> {
+  const draft = `${file}.${process.pid}`;
+  const content = { format: FORMAT, processes, security: security && { jobFolders: security.jobFolders } };
+  await writeFile(draft, `${JSON.stringify(content, null, 2)}\n`, { flush: true });
+  return draft;
+}
+
+/**
+ * Returns the saved plan; undefined if `folder` has no cluster.
+ * @throws {SynodError} `failed-precondition` if this release cannot read the file
+ */
+export async function loadPlan(folder: string): Promise<ClusterPlan | undefined> {
+  const file = path.join(folder, FILE);
   let text: string;
   try {
     text = await readFile(file, 'utf8');
@@ -62,8 +86,10 @@ async function read(file: string): Promise<ClusterPlan | undefined> {
       `${file} is not a cluster file of format ${FORMAT} (${issue?.path.join('.') ?? ''}: ${issue?.message ?? ''}); use another --data folder or the release that wrote it`,
     );
   }
+  const { processes, security } = parsed.data;
   return {
-    processes: parsed.data.processes.map(({ service, id, ports: { client, peer, http } }) => ({
+    ...(security && { security: { ...security, certsDir: certsDirOf(folder) } }),
+    processes: processes.map(({ service, id, ports: { client, peer, http } }) => ({
       service,
       id,
       ports: { client, http, ...(peer === undefined ? {} : { peer }) },

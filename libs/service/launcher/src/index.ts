@@ -16,10 +16,11 @@ export {
   type Ports,
   type ProcessPlan,
 } from './cluster-plan';
-export { loadOrCreatePlan } from './cluster-folder';
-export { certsDirOf, isSecure, LOCAL_HOSTS, securePlan } from './secure-plan';
+export { certsDirOf, loadOrCreatePlan, loadPlan, savePlan } from './cluster-folder';
+export { holdersOf, securePlan } from './secure-plan';
 export { freePorts, checkPortsAreFree } from './free-ports';
 // Functions and types for running the processes of a cluster.
+export { nodeEnvironment } from './node-environment';
 export { NODE_FLAGS } from './node-flags';
 export { isReady } from './readiness';
 export { Supervisor, type RunningProcess, type SupervisorEvent, type SupervisorOptions } from './supervisor';

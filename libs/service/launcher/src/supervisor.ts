@@ -4,6 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { SynodError } from '@synod/runtime';
 import { addressOf, flagsOf, type ClusterPlan, type ProcessPlan } from './cluster-plan';
+import { nodeEnvironment } from './node-environment';
 import { NODE_FLAGS } from './node-flags';
 import { isReady } from './readiness';
 
@@ -214,7 +215,7 @@ export class Supervisor {
         // Detach the process from the terminal, so that Ctrl-C and the end of the terminal reach only the supervisor. The supervisor then
         // stops the processes in order.
         detached: true,
-        env: { ...process.env, ...options.environment, SYNOD_PARENT_PID: String(process.pid) },
+        env: { ...nodeEnvironment(), ...options.environment, SYNOD_PARENT_PID: String(process.pid) },
       },
     );
     supervised.child = child;

@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { finished, WORKSPACE } from '@synod/harness';
+import { DEFAULT_PORT_BASE } from '@synod/launcher';
+import type { Place } from './test-cluster';
+
+const README = readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8');
+
+/** Returns the code blocks in the given language from one section of the README. */
+export function blocks(heading: string, language = 'sh'): string[] {
+  const [, section] = README.split(`\n### ${heading}\n`);
+  if (section === undefined) throw new Error(`the README has no heading ${heading}`);
+  const fences = section.split(/^##/m)[0]?.matchAll(/^```(\w+)\n(.*?)^```$/gms) ?? [];
+  return [...fences].filter(([, tag]) => tag === language).map(([, , code = '']) => code);
+}
+
+/** Runs shell commands from the README in the folder `cwd`. Rewrites their ports and `/tmp/` paths to those of `place`. */
+export async function runCommands(place: Place, cwd: string, commands: string): Promise<string> {
+  const shift = place.portBase - DEFAULT_PORT_BASE;
+  const here = commands
+    .replaceAll(/(?<=127\.0\.0\.1:)\d+/g, (port) => String(Number(port) + shift))
+    .replaceAll('/tmp/', `${place.folder}/`);
+  const env = { SYNOD_ENDPOINTS: place.endpoint, ETCDCTL_ENDPOINTS: place.endpoint };
+  const { code, output } = await finished('sh', ['-euc', here], { cwd, env });
+  if (code !== 0) throw new Error(`${here}\nended with ${code}: ${output}`);
+  return output;
+}
+

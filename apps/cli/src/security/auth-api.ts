@@ -1,0 +1,40 @@
+import { serviceDefinition } from '@synod/messages';
+import type { EtcdCoordination } from '@synod/metadata';
+import { statusOf } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
+import { type EndpointOptions, withClient } from '../session';
+import { SYNOD } from '../terminal';
+
+/** Methods of etcd's API for users and roles. */
+export const AUTH = serviceDefinition('etcdserverpb.Auth');
+/** Name of the role that has all rights. The role needs no definition. */
+export const ROOT = 'root';
+
+/** Explanations of etcd's error texts. */
+const EXPLANATIONS = new Map([
+  ['etcdserver: user name not found', `there is no such user; see "${SYNOD} user list"`],
+  ['etcdserver: role name not found', `there is no such role; see "${SYNOD} role list"`],
+  ['etcdserver: user name already exists', `the user exists already; see "${SYNOD} user list"`],
+  ['etcdserver: role name already exists', `the role exists already; add rights with "${SYNOD} role grant"`],
+  ['etcdserver: role is not granted to the user', `the user does not have the role; see "${SYNOD} user list"`],
+  ['etcdserver: invalid auth management', 'the user root and its role root cannot be removed'],
+  ['etcdserver: permission denied', 'permission denied: managing users and roles needs the role root'],
+]);
+
+/** Runs `work`, which reads or changes users and roles. Explains etcd's errors, and warns if the cluster is not secure. */
+export function administer<T>(options: EndpointOptions, work: (auth: EtcdCoordination) => Promise<T>): Promise<T> {
+  return withClient(options, async ({ coordination }, { certsDir }) => {
+    if (certsDir === undefined) {
+      process.stderr.write(
+        `warning: the store and jobs check users only in a secure cluster; see "${SYNOD} up --help"\n`,
+      );
+    }
+    try {
+      return await work(coordination);
+    } catch (error) {
+      const explanation = EXPLANATIONS.get(statusOf(error)?.details ?? '');
+      if (explanation === undefined || !(error instanceof SynodError)) throw error;
+      throw new SynodError(error.kind, explanation, { cause: error });
+    }
+  });
+}

@@ -1,0 +1,166 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { CertsFolder, DAY_MS, type Holder, LIFETIME_DAYS, type ListedCertificate, validFor } from '@synod/certificates';
+import { certsDirOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, holdersOf, planCluster } from '@synod/launcher';
+import { SERVICES } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import { NODE_ID } from '@synod/service-kit';
+import { UsageError } from '../failure';
+import { DEFAULT_FOLDER } from '../foreground';
+import { table } from '../format';
+import { colorsOf, SYNOD } from '../terminal';
+import { repeated } from './repeated';
+
+interface FolderOptions {
+  readonly certsDir?: string;
+}
+
+interface IssueOptions extends FolderOptions {
+  readonly days: number;
+}
+
+interface AddOptions extends IssueOptions {
+  readonly replace?: boolean;
+}
+
+/** Returns the `certs` command. Its subcommands work on files and need no running cluster. */
+export function certsCommand(): Command {
+  const certs = new Command('certs').description('Create and renew the certificates of a secure cluster.');
+  issuing(certs.command('create'))
+    .description('Create an authority, and certificates for the user root and for the nodes of "synod up".')
+    .option('--no-nodes', 'leave out the nodes, for a cluster on several machines')
+    .action(create);
+  const addCommand = certs.command('add').description('Create the certificate of a node or a user.');
+  adding(addCommand.command('node <id>'))
+    .description('Create the certificate of the node with the given --node-id.')
+    .addOption(new Option('--service <service>', 'role of the node').choices(SERVICES).makeOptionMandatory())
+    .requiredOption('--host <host>', 'name or IP address at which others reach the node; may be repeated', repeated)
+    .action(addNode);
+  adding(addCommand.command('user <name>'))
+    .description('Create the certificate of a user. The cluster must know the user too: see "synod user add".')
+    .action((name: string, options: AddOptions) => add({ kind: 'user', name }, options));
+  inFolder(certs.command('list'))
+    .description('Show the certificates, and when they expire.')
+    .option('--json', 'one JSON object for each certificate')
+    .action(list);
+  issuing(certs.command('renew'))
+    .description('Replace certificates and their keys. Running nodes need no restart.')
+    .argument('[names...]', 'node ids and user names (default: all)')
+    .action(renew);
+  inFolder(certs.command('rotate')).description('Add a new authority. The old authority stays trusted.').action(rotate);
+  inFolder(certs.command('retire')).description('End a rotation: trust only the newest authority.').action(retire);
+  return certs;
+}
+
+function inFolder(command: Command): Command {
+  return command.option(
+    '--certs-dir <folder>',
+    `certificate folder (default: SYNOD_CERTS_DIR, or ${DEFAULT_FOLDER}/certs)`,
+  );
+}
+
+function issuing(command: Command): Command {
+  return inFolder(command).option('--days <count>', 'lifetime of the certificates', days, LIFETIME_DAYS.holder);
+}
+
+function adding(command: Command): Command {
+  return issuing(command).option('--replace', 'overwrite an existing certificate of the same name');
+}
+
+function folderOf({ certsDir }: FolderOptions): CertsFolder {
+  return new CertsFolder(
+    certsDir ?? (process.env['SYNOD_CERTS_DIR'] || path.relative('.', certsDirOf(DEFAULT_FOLDER))),
+  );
+}
+
+async function create(options: IssueOptions & { readonly nodes: boolean }): Promise<void> {
+  const folder = folderOf(options);
+  await folder.create();
+  const plan = options.nodes ? planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)) : { processes: [] };
+  await issue(holdersOf(plan), options);
+  const { cert, key } = folder.authorityFiles;
+  process.stdout.write(`Every machine needs ${cert}. No node needs ${key}: keep the key secret.\n`);
+}
+
+function addNode(
+  name: string,
+  options: AddOptions & { readonly service: string; readonly host: string[] },
+): Promise<void> {
+  if (!NODE_ID.test(name)) throw new UsageError(`"${name}" is not a node id; use a name such as storage-shard-4`);
+  return add({ kind: 'node', name, role: options.service, hosts: options.host }, options);
+}
+
+async function add(holder: Holder, options: AddOptions): Promise<void> {
+  const { cert } = folderOf(options).filesOf(holder);
+  if (existsSync(cert) && options.replace !== true) {
+    throw new SynodError('already-exists', `${cert} exists already; use "${SYNOD} certs renew", or --replace`);
+  }
+  await issue([holder], options);
+}
+
+async function renew(names: readonly string[], options: IssueOptions): Promise<void> {
+  const holders: Holder[] = [];
+  for (const { holder, file, state } of folderOf(options).list()) {
+    if (holder.kind === 'authority' || (names.length > 0 && !names.includes(holder.name))) continue;
+    // A renewal would make a planted certificate genuine.
+    if (state === 'foreign') {
+      throw new SynodError('failed-precondition', `${file} is from another authority; delete the file, and try again`);
+    }
+    holders.push(holder);
+  }
+  const unknown = names.find((name) => !holders.some((holder) => holder.name === name));
+  if (unknown !== undefined)
+    throw new SynodError('not-found', `${unknown} has no certificate; see "${SYNOD} certs list"`);
+  await issue(holders, options);
+}
+
+async function issue(holders: readonly Holder[], options: IssueOptions): Promise<void> {
+  for (const holder of holders) {
+    const { cert, key } = await folderOf(options).issue(holder, validFor(options.days * DAY_MS));
+    process.stdout.write(`wrote ${cert} and ${path.basename(key)}\n`);
+  }
+}
+
+async function rotate(options: FolderOptions): Promise<void> {
+  const folder = folderOf(options);
+  await folder.rotate();
+  process.stdout.write(`Added a new authority. Continue in this order:
+  1. Copy ${folder.authorityFiles.cert} to all nodes and clients.
+  2. Run "${SYNOD} certs renew", and copy the new files to their holders.
+  3. Run "${SYNOD} certs retire".
+`);
+}
+
+function retire(options: FolderOptions): void {
+  const folder = folderOf(options);
+  folder.retire();
+  process.stdout.write(
+    `Only the newest authority remains. Copy ${folder.authorityFiles.cert} to all nodes and clients.\n`,
+  );
+}
+
+function list(options: FolderOptions & { readonly json?: boolean }): void {
+  const certificates = folderOf(options).list();
+  if (options.json === true) {
+    for (const { holder, ...rest } of certificates) process.stdout.write(`${JSON.stringify({ ...holder, ...rest })}\n`);
+  } else process.stdout.write(certificateTable(certificates));
+}
+
+function certificateTable(certificates: readonly ListedCertificate[]): string {
+  const { bold, green, red } = colorsOf(process.stdout);
+  const rows = certificates.map(({ holder, notAfter, state }) => [
+    holder.name,
+    holder.kind === 'node' ? holder.role : holder.kind,
+    notAfter.toISOString().slice(0, 'YYYY-MM-DD'.length),
+    (state === 'valid' ? green : red)(state),
+    holder.kind === 'node' ? holder.hosts.join(' ') : '',
+  ]);
+  return table([['name', 'kind', 'expires', 'state', 'hosts'].map(bold), ...rows]);
+}
+
+function days(text: string): number {
+  const value = Number(text);
+  if (Number.isInteger(value) && value >= 1 && value < LIFETIME_DAYS.authority) return value;
+  throw new InvalidArgumentError(`expected a whole number from 1 to ${LIFETIME_DAYS.authority - 1}`);
+}

@@ -1,0 +1,104 @@
+import { existsSync } from 'node:fs';
+import { CertsFolder } from '@synod/certificates';
+import { type EtcdCredentials, readCredentials } from '@synod/metadata';
+import { clientTlsFiles, type TlsFiles } from '@synod/rpc';
+import { UsageError } from '../failure';
+
+/** Command-line options that choose certificates and the user. No option takes a secret, because process lists show arguments. */
+export interface IdentityOptions {
+  readonly certsDir?: string;
+  readonly user?: string;
+  readonly credentials?: string;
+  readonly cacert?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/** Sources of an identity other than the options. */
+export interface IdentitySources {
+  readonly env: NodeJS.ProcessEnv;
+  /** Certificate folder of the local cluster, if the command addresses that cluster and the cluster is secure. */
+  readonly localCertsDir?: string | undefined;
+  /** Asks for a user's password. Absent without a terminal. */
+  readonly askPassword?: ((user: string) => Promise<string>) | undefined;
+}
+
+/** Certificates and credentials with which a command calls the cluster. */
+export interface Identity {
+  readonly tls?: TlsFiles;
+  readonly credentials?: EtcdCredentials;
+  /** Certificate folder of a secure cluster. */
+  readonly certsDir?: string;
+  /** User whose certificate in `certsDir` is presented. Never set together with `credentials`. */
+  readonly certifiedUser?: string;
+}
+
+/**
+ * Chooses the identity of a command. Options take precedence over variables. If neither names a user, the certificate of root is used.
+ * @throws {UsageError} if the settings are incomplete
+ */
+export async function identityOf(options: IdentityOptions, sources: IdentitySources): Promise<Identity> {
+  const { env, localCertsDir, askPassword } = sources;
+  const user = options.user ?? (env['SYNOD_USER'] || undefined);
+  if (user !== undefined) checkUserName(user);
+  const certsDir = options.certsDir ?? (env['SYNOD_CERTS_DIR'] || localCertsDir);
+  const etcdTls = etcdTlsOf(options);
+  if (certsDir === undefined || etcdTls !== undefined) {
+    if (options.user !== undefined) throw new UsageError('--user needs the --certs-dir of a secure cluster');
+    // SYNOD_PASSWORD and SYNOD_TOKEN are not sent: the secrets of a secure cluster must not travel in the clear.
+    const file = options.credentials ?? env['SYNOD_CREDENTIALS'];
+    return { ...(etcdTls && { tls: etcdTls }), ...(file ? { credentials: credentialsIn(file) } : {}) };
+  }
+
+  const secured = { certsDir, tls: clientTlsFiles(certsDir) };
+  const credentials = credentialsOf(options, env, user);
+  if (credentials !== undefined) return { ...secured, credentials };
+
+  const certifiedUser = user ?? 'root';
+  const { key } = new CertsFolder(certsDir).filesOf({ kind: 'user', name: certifiedUser });
+  if (existsSync(key)) return { certsDir, certifiedUser, tls: clientTlsFiles(certsDir, certifiedUser) };
+  if (user === undefined)
+    throw new UsageError(`${key} does not exist; give --user, set SYNOD_TOKEN, or correct --certs-dir`);
+  if (askPassword === undefined) throw new UsageError(`${key} does not exist; set SYNOD_PASSWORD for the user ${user}`);
+  return { ...secured, credentials: { user, password: await askPassword(user) } };
+}
+
+/** Rejects the form `user:password` of etcdctl. Otherwise the password would appear as a user's name in errors and logs. */
+export function checkUserName(name: string): void {
+  if (name.includes(':')) throw new UsageError('a user name has no colon; give the name without the password');
+}
+
+/** Returns the password or token for a secure cluster; undefined if none is given. */
+function credentialsOf(options: IdentityOptions, env: NodeJS.ProcessEnv, user?: string): EtcdCredentials | undefined {
+  const { SYNOD_TOKEN: token, SYNOD_CREDENTIALS: file, SYNOD_PASSWORD: password } = env;
+  if (options.credentials !== undefined) return credentialsIn(options.credentials);
+  if (options.user === undefined) {
+    // After a failed `SYNOD_TOKEN=$(synod token)`, a script must not continue as root.
+    if (token === '') throw new UsageError('SYNOD_TOKEN is empty; set a token, or unset the variable');
+    if (token !== undefined) return { token };
+    if (file) return credentialsIn(file);
+  }
+  if (!password) return undefined;
+  if (user === undefined) throw new UsageError('SYNOD_PASSWORD needs --user or SYNOD_USER');
+  return { user, password };
+}
+
+function credentialsIn(file: string): EtcdCredentials {
+  try {
+    return readCredentials(file);
+  } catch (error) {
+    throw new UsageError((error as Error).message);
+  }
+}
+
+/** Returns the certificates for consensus members that were started with etcd's TLS flags; undefined without `--cacert`. */
+function etcdTlsOf({ cacert, cert, key }: IdentityOptions): TlsFiles | undefined {
+  if (cert === undefined && key === undefined) {
+    return cacert === undefined ? undefined : { ca: { path: cacert, name: '--cacert' } };
+  }
+  if (cacert === undefined || cert === undefined || key === undefined) {
+    throw new UsageError('--cert needs --key and --cacert, and --key needs the other two');
+  }
+  const identity = { cert: { path: cert, name: '--cert' }, key: { path: key, name: '--key' } };
+  return { ca: { path: cacert, name: '--cacert' }, identity };
+}

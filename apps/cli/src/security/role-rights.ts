@@ -1,0 +1,92 @@
+import { type EtcdPermission, type KeyUse, permissionOf, rightOf } from '@synod/access';
+import { prefixEnd, SynodError } from '@synod/runtime';
+import { UsageError } from '../failure';
+import { escapeBytes } from '../format';
+import { SYNOD } from '../terminal';
+
+/** Command-line options that name rights. */
+export interface RightOptions {
+  readonly read?: readonly string[];
+  readonly write?: readonly string[];
+  /** Whether the prefixes name coordination keys instead of keys of the sharded store. */
+  readonly coordination?: boolean;
+  readonly jobs?: boolean;
+  readonly operate?: boolean;
+}
+
+/** New state of one key range in a role. Without a `permType`, the role loses the range. */
+export type PermissionChange = EtcdPermission | Omit<EtcdPermission, 'permType'>;
+
+const USES = { READ: 'read', WRITE: 'write', READWRITE: 'read and write' };
+/** Key and range end that together mean all keys in etcd's API. */
+const ALL = Buffer.alloc(1);
+
+/** Returns the permissions that the options name, with one permission for each key range. */
+export function permissionsIn({ read = [], write = [], coordination, jobs, operate }: RightOptions): EtcdPermission[] {
+  const permissions = [...new Set([...read, ...write])].map((prefix) => {
+    const onlyUse: KeyUse = read.includes(prefix) ? 'read' : 'write';
+    const use = read.includes(prefix) && write.includes(prefix) ? 'read-write' : onlyUse;
+    const permission = permissionOf({ kind: 'store', prefix: Buffer.from(prefix), use });
+    return coordination === true ? { ...permission, ...coordinationRange(prefix) } : permission;
+  });
+  if (jobs === true) permissions.push(permissionOf({ kind: 'jobs' }));
+  if (operate === true) permissions.push(permissionOf({ kind: 'operate' }));
+  return permissions;
+}
+
+/** Returns the change that adds a permission. A role has one permission for each range, so granting writes must preserve reads. */
+export function granting(held: readonly EtcdPermission[], added: EtcdPermission): PermissionChange {
+  const before = typeOfRange(held, added);
+  return before === undefined || before === added.permType ? added : { ...added, permType: 'READWRITE' };
+}
+
+/**
+ * Returns the change that removes a permission. Revoking writes preserves reads, and the other way round.
+ * @throws {SynodError} `not-found` if the role has no such permission for exactly the same range
+ */
+export function revoking(held: readonly EtcdPermission[], removed: EtcdPermission): PermissionChange {
+  const { permType, ...range } = removed;
+  const before = typeOfRange(held, removed);
+  if (before === permType || (before !== undefined && permType === 'READWRITE')) return range;
+  if (before === 'READWRITE') return { ...range, permType: permType === 'READ' ? 'WRITE' : 'READ' };
+  throw new SynodError(
+    'not-found',
+    `the role has no entry to ${describePermission(removed)}; name a right exactly as "${SYNOD} role list" does`,
+  );
+}
+
+/** Describes a permission for people, such as `read store prefix "app/"`. */
+export function describePermission(permission: EtcdPermission): string {
+  const right = rightOf(permission);
+  if (right?.kind === 'jobs') return 'run jobs';
+  if (right?.kind === 'operate') return 'operate the cluster';
+  const keys =
+    right === undefined ? `coordination ${describeRange(permission)}` : `store prefix ${quoted(right.prefix)}`;
+  return `${USES[permission.permType]} ${keys}`;
+}
+
+function describeRange({ key, rangeEnd }: EtcdPermission): string {
+  if (rangeEnd.length === 0) return `key ${quoted(key)}`;
+  if (rangeEnd.equals(ALL)) return key.equals(ALL) ? 'prefix ""' : `keys from ${quoted(key)}`;
+  return prefixEnd(key)?.equals(rangeEnd)
+    ? `prefix ${quoted(key)}`
+    : `keys from ${quoted(key)} below ${quoted(rangeEnd)}`;
+}
+
+function quoted(key: Buffer): string {
+  return `"${escapeBytes(key)}"`;
+}
+
+function coordinationRange(prefix: string): { key: Buffer; rangeEnd: Buffer } {
+  if (prefix.startsWith('synod:'))
+    throw new UsageError('the prefix synod: is reserved for rights; choose another prefix');
+  const key = Buffer.from(prefix);
+  return { key: prefix === '' ? ALL : key, rangeEnd: prefixEnd(key) ?? ALL };
+}
+
+function typeOfRange(
+  held: readonly EtcdPermission[],
+  { key, rangeEnd }: EtcdPermission,
+): EtcdPermission['permType'] | undefined {
+  return held.find((each) => each.key.equals(key) && each.rangeEnd.equals(rangeEnd))?.permType;
+}

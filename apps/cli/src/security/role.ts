@@ -1,0 +1,99 @@
+import { Command } from 'commander';
+import type { EtcdCoordination } from '@synod/metadata';
+import { UsageError } from '../failure';
+import { table } from '../format';
+import { type EndpointOptions, withEndpoints } from '../session';
+import { colorsOf } from '../terminal';
+import { administer, AUTH, ROOT } from './auth-api';
+import { repeated } from './repeated';
+import {
+  describePermission,
+  granting,
+  type PermissionChange,
+  permissionsIn,
+  revoking,
+  type RightOptions,
+} from './role-rights';
+
+type RoleOptions = EndpointOptions & RightOptions;
+
+export function roleCommand(): Command {
+  const role = new Command('role').description(
+    'Define roles: which keys their users may use, and whether they may run jobs.',
+  );
+  const command = (usage: string, description: string): Command =>
+    withEndpoints(role.command(usage)).description(description);
+  withRights(command('add <role>', 'Add a role with the given rights.')).action(add);
+  command('remove <role>', 'Remove a role, also from its users.').action(remove);
+  command('list', 'Show the roles and their rights.').option('--json', 'one JSON object for each role').action(list);
+  withRights(command('grant <role>', 'Add rights to a role.')).action((name: string, options: RoleOptions) =>
+    change(name, options, granting),
+  );
+  withRights(command('revoke <role>', 'Take rights from a role.')).action((name: string, options: RoleOptions) =>
+    change(name, options, revoking),
+  );
+  return role;
+}
+
+function withRights(command: Command): Command {
+  return command
+    .option(
+      '--read <prefix>',
+      'read the keys of the store with a prefix, or all keys with ""; may be repeated',
+      repeated,
+    )
+    .option('--write <prefix>', 'write the keys of the store with a prefix; may be repeated', repeated)
+    .option('--coordination', 'apply --read and --write to coordination keys and lock names instead')
+    .option('--jobs', "run jobs, and so any code, on the workers; see and cancel one's own jobs")
+    .option('--operate', "see the status of nodes; see and cancel everybody's jobs");
+}
+
+async function add(name: string, options: RoleOptions): Promise<void> {
+  const permissions = permissionsIn(options);
+  await administer(options, async (auth) => {
+    await auth.write(AUTH.RoleAdd, { name });
+    await apply(auth, name, permissions);
+  });
+}
+
+async function remove(role: string, options: EndpointOptions): Promise<void> {
+  await administer(options, (auth) => auth.write(AUTH.RoleDelete, { role }));
+}
+
+/** Grants or revokes rights. Computes all changes first, so that a mistyped prefix changes nothing. */
+async function change(role: string, options: RoleOptions, changeOf: typeof granting): Promise<void> {
+  const named = permissionsIn(options);
+  if (named.length === 0) throw new UsageError('name a right: --read, --write, --jobs or --operate');
+  if (role === ROOT) throw new UsageError('the role root always has all rights; use another role');
+  await administer(options, async (auth) => {
+    const { perm: held } = await auth.read(AUTH.RoleGet, { role });
+    const changes = named.map((permission) => changeOf(held, permission));
+    await apply(auth, role, changes);
+  });
+}
+
+async function apply(auth: EtcdCoordination, role: string, changes: readonly PermissionChange[]): Promise<void> {
+  for (const each of changes) {
+    if ('permType' in each) await auth.write(AUTH.RoleGrantPermission, { name: role, perm: each });
+    else await auth.write(AUTH.RoleRevokePermission, { role, ...each });
+  }
+}
+
+async function list(options: EndpointOptions & { readonly json?: boolean }): Promise<void> {
+  const roles = [{ name: ROOT, rights: ['everything'] }];
+  await administer(options, async (auth) => {
+    for (const role of (await auth.read(AUTH.RoleList, {})).roles) {
+      if (role === ROOT) continue;
+      const { perm } = await auth.read(AUTH.RoleGet, { role });
+      roles.push({ name: role, rights: perm.map(describePermission) });
+    }
+  });
+  if (options.json === true) {
+    for (const role of roles) process.stdout.write(`${JSON.stringify(role)}\n`);
+    return;
+  }
+  const rows = roles.flatMap(({ name, rights }) =>
+    (rights.length === 0 ? ['none'] : rights).map((right) => [name, right]),
+  );
+  process.stdout.write(table([['role', 'right'].map(colorsOf(process.stdout).bold), ...rows]));
+}

@@ -1,0 +1,52 @@
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:tls';
+import { parseAddress, type TlsFiles } from '@synod/rpc';
+
+/** Time limit for the handshake of a probe. */
+const PROBE_MS = 2_000;
+/** Error codes of OpenSSL for an answer that is not TLS. */
+const NOT_TLS = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
+const SETTING = 'the certificate folder (--certs-dir, SYNOD_CERTS_DIR)';
+
+/**
+ * Finds out whether the client's TLS settings explain why no member answers. The probes send no credentials, and the client never changes
+ * its settings because of the result.
+ * @returns the explanation; undefined if some member might accept the settings, or if no member runs
+ */
+export async function tlsMismatch(
+  endpoints: readonly string[],
+  tls: TlsFiles | undefined,
+): Promise<string | undefined> {
+  const findings = await Promise.all(endpoints.map((address) => probe(address, tls)));
+  if (findings.includes('inconclusive')) return undefined;
+  return findings.find((finding) => typeof finding === 'object')?.mismatch;
+}
+
+type Finding = 'down' | 'inconclusive' | { readonly mismatch: string };
+
+function probe(address: string, tls: TlsFiles | undefined): Promise<Finding> {
+  return new Promise((resolve) => {
+    const ca = tls?.ca && readFileSync(tls.ca.path);
+    const socket = connect({ ...parseAddress(address), ca, rejectUnauthorized: false, timeout: PROBE_MS }).unref();
+    const end = (finding: Finding): void => {
+      socket.destroy();
+      resolve(finding);
+    };
+    socket.on('timeout', () => end('inconclusive'));
+    socket.on('secureConnect', () => {
+      if (tls === undefined) return end({ mismatch: `${address} requires TLS; give ${SETTING}` });
+      if (socket.authorized || tls.acceptsAnyServer === true) return end('inconclusive');
+      const reason = String(socket.authorizationError);
+      end({
+        mismatch: `the certificate of ${address} is not accepted (${reason}); check the address and ${tls.ca?.path ?? SETTING}`,
+      });
+    });
+    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
+      if (code === 'ECONNREFUSED') return end('down');
+      if (tls === undefined || !NOT_TLS.includes(code)) return end('inconclusive');
+      end({
+        mismatch: `${address} does not use TLS, so it is not the cluster of ${tls.ca?.path ?? SETTING}; check the address, or connect without certificates`,
+      });
+    });
+  });
+}
