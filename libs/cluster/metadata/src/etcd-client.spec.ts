@@ -66,6 +66,13 @@ it('asks the next member when one is not there, or has no leader', async () => {
   expect(await coordination.transaction(putOnce)).toEqual({ revision: 8n, succeeded: true, ranges: [[]] });
 });
 
+it('a closed client does not ask the next member', async () => {
+  const coordination = client(await member(NO_LEADER), await member(answers));
+  const reading = coordination.range(key);
+  coordination.close();
+  await expect(reading).rejects.toThrow('the client was closed');
+});
+
 it('stays with the member that answered', async () => {
   let refused = 0;
   const refusing = await member({

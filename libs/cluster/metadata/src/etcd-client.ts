@@ -55,6 +55,7 @@ const ONCE: CallRules = { idempotent: false, callMs: CALL_MS, attemptMs: CALL_MS
 /** Client of the coordination store over the etcd v3 API. Works with Synod's consensus members and with etcd. */
 export class EtcdCoordination implements Coordination {
   private current: number;
+  private closed = false;
   private readonly session: EtcdSession;
   private readonly watches = new Set<EtcdWatch>();
   private login: Promise<void> | undefined;
@@ -171,8 +172,9 @@ export class EtcdCoordination implements Coordination {
     };
   }
 
-  /** Ends all watches. The connections stay open, because they belong to the caller. */
+  /** Ends all watches and retries. The connections stay open, because they belong to the caller. */
   close(): void {
+    this.closed = true;
     for (const watch of this.watches) watch.cancel();
     this.watches.clear();
   }
@@ -214,6 +216,8 @@ export class EtcdCoordination implements Coordination {
         }
       }
       await new Promise<void>((resolve) => timers.after(pauseUs, resolve));
+      // A retry would open the connections again, and keep the process alive.
+      if (this.closed) throw new SynodError('unavailable', 'the client was closed');
     }
   }
 
