@@ -1,13 +1,14 @@
-import { openGuard } from '@synod/access';
+import { openGuard, Rights } from '@synod/access';
+import { guardOf } from '@synod/access/testing';
 import { MemoryCluster } from '@synod/client/testing';
 import type { storageV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import { storageService } from './service';
 import { onePhaseOf } from './testing/requests';
 
-const context = { remainingMs: 5_000 } as CallContext;
+const context = { remainingMs: 5_000, token: 'ada' } as CallContext;
 
-async function served() {
+async function served(guard = openGuard) {
   const cluster = new MemoryCluster();
   const { routing, router, timestamps, direct, recent } = cluster.client();
   const desk = { nodeId: 's1', routing, router, direct, recent, timestamps };
@@ -27,7 +28,7 @@ async function served() {
       } as const,
     },
   ];
-  const { Get, Mutate, Scan, Status } = storageService({ ...desk, statuses }, openGuard);
+  const { Get, Mutate, Scan, Status } = storageService({ ...desk, statuses }, guard);
   if (Get === undefined || Mutate === undefined || Scan === undefined || Status === undefined)
     throw new Error('a call is not served');
   await cluster.time.until(routing.ready());
@@ -78,6 +79,20 @@ it('scans all shards in key order, page after page, from one snapshot', async ()
   expect(rest).toMatchObject({ more: false, readTs: first.readTs });
   expect((await scan({})).rows).toHaveLength(4);
   await expect(scan({ limit: 10_001 })).rejects.toMatchObject({ kind: 'invalid-argument' });
+});
+
+it('a reader of one prefix gets and scans only that prefix, wherever `after` lies', async () => {
+  const rights = new Rights([{ kind: 'store', prefix: Buffer.from('b'), use: 'read' }]);
+  const { get, scan, mutate, status } = await served(guardOf({ kind: 'user', name: 'ada', rights }));
+  expect(String((await get('b')).value)).toBe('of b');
+  expect((await scan({ prefix: 'b', after: 'a' })).rows?.map(({ key }) => String(key))).toEqual(['b']);
+  const forbidden = [
+    () => get('a/1'),
+    () => scan({ after: 'b' }),
+    () => mutate([{ key: Buffer.from('b'), change: 'delete', delete: {} }]),
+    () => status({}, context),
+  ];
+  for (const call of forbidden) await expect(call()).rejects.toMatchObject({ kind: 'permission-denied' });
 });
 
 it('shows the replicas of this node', async () => {

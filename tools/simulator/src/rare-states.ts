@@ -42,6 +42,7 @@ export const STORE_STATES: readonly string[] = [
   'answer-lost',
   'session-expired',
   'session-superseded',
+  'token-renewed',
 ];
 
 /** Rare states that the simulations of the consensus service must reach. */

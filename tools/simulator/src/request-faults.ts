@@ -27,18 +27,24 @@ export function withRequestFaults({ transport, random, timers, probes }: NodePor
     protocol: Protocol<Up, Down>,
     address: string,
     handler: ConnectionHandler<Down>,
+    token?: string,
   ): Connection<Up> {
-    if (protocol.name !== name) return transport.connect(protocol, address, handler);
+    if (protocol.name !== name) return transport.connect(protocol, address, handler, token);
     const timeOut = (message: Up | Down): void =>
       handler.receive({ id: (message as Numbered<unknown>).id, body: TIMED_OUT } as Down);
-    const connection = transport.connect(protocol, address, {
-      closed: (reason, refused) => handler.closed(reason, refused),
-      receive: (answer) => {
-        if (!strikes()) return handler.receive(answer);
-        probes.sometimes('answer-lost');
-        timers.after(delayUs(), () => timeOut(answer));
+    const connection = transport.connect(
+      protocol,
+      address,
+      {
+        closed: (reason, refused) => handler.closed(reason, refused),
+        receive: (answer) => {
+          if (!strikes()) return handler.receive(answer);
+          probes.sometimes('answer-lost');
+          timers.after(delayUs(), () => timeOut(answer));
+        },
       },
-    });
+      token,
+    );
     const send = (request: Up): boolean => {
       if (!strikes()) return connection.send(request);
       probes.sometimes('late-copy-sent');
@@ -82,14 +88,19 @@ export function withSecondCoordinator(
   active: () => boolean,
 ): Transport {
   const { name } = coordinatorProtocol();
-  function copy<Up, Down>(protocol: Protocol<Up, Down>, request: Up): void {
-    const connection = transport.connect(protocol, address, {
-      closed: () => undefined,
-      receive: () => {
-        probes.sometimes('second-coordinator-answered');
-        connection.close();
+  function copy<Up, Down>(protocol: Protocol<Up, Down>, request: Up, token: string | undefined): void {
+    const connection = transport.connect(
+      protocol,
+      address,
+      {
+        closed: () => undefined,
+        receive: () => {
+          probes.sometimes('second-coordinator-answered');
+          connection.close();
+        },
       },
-    });
+      token,
+    );
     connection.send(request);
   }
   return {
@@ -102,7 +113,7 @@ export function withSecondCoordinator(
           receive: (request) => {
             handler.receive(request);
             if (protocol.name !== name || !active() || random.below(COPY_ONE_IN) > 0) return;
-            timers.after(random.below(COPY_DELAY_US), () => copy(protocol, request));
+            timers.after(random.below(COPY_DELAY_US), () => copy(protocol, request, connection.caller?.token));
           },
         };
       }),

@@ -3,6 +3,7 @@ import { drawLogLimits } from './log-limits';
 import type { ClusterShape } from './simulated-cluster';
 import { Bank } from './workload/bank';
 import { CoordinationRegisters } from './workload/coordination-registers';
+import { Intruders } from './workload/intruders';
 import { KeyValueRegisters } from './workload/key-value-registers';
 import { ListAppend } from './workload/list-append';
 import { Phantoms } from './workload/phantoms';
@@ -53,10 +54,24 @@ export function clusterScenario(seed: number): Scenario {
   };
 }
 
-/** Returns a short run on two shards. The seed selects one of three kinds of load. */
+/** Returns a short run on two shards. The seed selects one of four kinds of load. */
 export function storeScenario(seed: number): Scenario {
+  if (seed % 16 === 10) return hostileScenario(seed);
   if (seed % 8 === 4) return overtakingScenario(seed);
   return seed % 8 === 0 ? laggingScenario(seed) : racingScenario(seed);
+}
+
+/** Returns a run of a secure cluster with hostile users and expiring tokens. The run outlasts the age limit of cached rights. */
+function hostileScenario(seed: number): Scenario {
+  const racing = racingScenario(seed);
+  return {
+    ...racing,
+    shape: { ...racing.shape, secure: true },
+    workUs: 14_000_000,
+    thinkUsMax: 300_000,
+    turbulent: seed % 32 > 16,
+    workloads: (context) => [new Intruders(context), new KeyValueRegisters(context, 3), new ListAppend(context, 4)],
+  };
 }
 
 /** Returns a run with quick writes and a lagging replica, to test the age limit of gets. */

@@ -15,6 +15,7 @@ import { withLag } from './lagging-node';
 import { ReplicaWatcher } from './replica-watcher';
 import { withLateTimestamps, withRequestFaults, withSecondCoordinator } from './request-faults';
 import { simulatedChannels, simulatedServer } from './simulated-calls';
+import { SimulatedUsers } from './simulated-users';
 import type { ClientHost } from './workload/workload';
 
 export interface ClusterShape {
@@ -27,6 +28,8 @@ export interface ClusterShape {
   /** Limits for the log of each node. */
   readonly logLimits: LogLimits;
   readonly sessionRetentionMs: number;
+  /** Whether storage nodes and coordinators check their callers. */
+  readonly secure?: boolean;
 }
 
 /** Returns the key prefix under which a group keeps its state. */
@@ -56,6 +59,7 @@ export class SimulatedCluster {
   turbulent = false;
   /** While true, one storage node that leads no shard hears late from the other storage nodes. */
   lagging = false;
+  private readonly users: SimulatedUsers | undefined;
   private readonly consensusAddresses: readonly string[];
   /** Cluster id on the disk of each machine. */
   private readonly joined = new Map<string, string>();
@@ -65,6 +69,7 @@ export class SimulatedCluster {
     readonly world: World,
     readonly shape: ClusterShape,
   ) {
+    this.users = shape.secure === true ? new SimulatedUsers(world) : undefined;
     const members = named('consensus', shape.consensus);
     this.consensusAddresses = members.map(addressOf);
     this.consensus = members.map((name) => world.addNode(name, (ports) => this.startConsensus(name, ports)));
@@ -165,7 +170,7 @@ export class SimulatedCluster {
       peerTransport: transport,
       clientTransport: withLateTimestamps({ ...ports, transport }, () => this.turbulent),
       coordination: this.coordination(ports, 'service'),
-      guard: openGuard,
+      guard: this.users?.guard(ports) ?? openGuard,
       consensus: this.consensusAddresses,
       failed: (error) => this.world.fail(error),
       observer: this.watcher,
@@ -200,7 +205,7 @@ export class SimulatedCluster {
     const node: CoordinatorNode = new CoordinatorNode({
       identity: { nodeId: name, incarnation: `${name}-disk`, address: addressOf(name) },
       ports: { ...ports, transport, coordination: this.coordination(ports, 'service') },
-      guard: openGuard,
+      guard: this.users?.guard(ports) ?? openGuard,
       oracle: this.consensusAddresses,
       fault: (error) => this.world.fail(error),
     });
@@ -211,8 +216,23 @@ export class SimulatedCluster {
   private startClient(ports: NodePorts): ClientHost {
     const coordination = this.coordination(ports, 'client');
     const transport = withRequestFaults(ports, () => this.turbulent);
-    const client = new SynodClient(coordination, () => this.consensusAddresses, { ...ports, transport });
-    return { client, coordination, timestamps: client.timestamps, random: ports.random, timers: ports.timers };
+    const { users } = this;
+    const connectAs = (user: string, over = transport): SynodClient =>
+      new SynodClient(coordination, () => this.consensusAddresses, {
+        ...ports,
+        transport: over,
+        tokens: users?.tokens(user, ports),
+      });
+    const client = connectAs('root', users?.tapped(transport));
+    const security = users && { users, connectAs };
+    return {
+      client,
+      security,
+      coordination,
+      timestamps: client.timestamps,
+      random: ports.random,
+      timers: ports.timers,
+    };
   }
 
   /** Creates the production coordination client on top of the simulated network. */

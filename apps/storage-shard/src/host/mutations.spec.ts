@@ -153,6 +153,14 @@ describe('a session', () => {
     expect(await ask(getOf('n', 'a'))).toEqual(['1', 'later']);
   });
 
+  it('is separate for each owner, also after a restart', async () => {
+    const batch = batchOf(increment('n'));
+    const batches = [undefined, 7n, -7n].map((owner) => ({ ...batch, owner }));
+    for (const [index, owned] of batches.entries()) expect(await ask(owned)).toEqual([index + 1]);
+    await bench.failOver(0);
+    for (const [index, owned] of batches.entries()) expect(await ask(owned)).toEqual([index + 1]);
+  });
+
   it('rejects a late copy of an earlier batch', async () => {
     const batch = batchOf(increment('n'));
     await ask(batch);

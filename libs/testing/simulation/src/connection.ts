@@ -1,5 +1,5 @@
 import { invariant, InvariantViolation } from '@synod/invariant';
-import type { Codec, Connection, ConnectionHandler, Protocol } from '@synod/runtime';
+import type { Caller, Codec, Connection, ConnectionHandler, Protocol } from '@synod/runtime';
 import type { Incarnation } from './incarnation';
 import type { Link } from './link';
 import type { MessageFaults } from './message-faults';
@@ -43,6 +43,7 @@ export class SimConnection {
     readonly up: Link,
     readonly down: Link,
     handler: ConnectionHandler<unknown>,
+    private readonly token: string | undefined,
   ) {
     this.dialler = new End(this, inc, up, protocol.up, 'dialling');
     this.dialler.handler = handler;
@@ -56,6 +57,7 @@ export class SimConnection {
   accept(inc: Incarnation, accept: (connection: Connection<unknown>) => ConnectionHandler<unknown>): void {
     const server = new End(this, inc, this.down, this.protocol.down, 'open');
     this.server = server;
+    server.caller = { peer: this.up.from, token: this.token };
     server.peer = this.dialler;
     this.dialler.peer = server;
     server.handler = accept(server);
@@ -83,6 +85,7 @@ export class SimConnection {
 export class End implements Connection<unknown> {
   handler: ConnectionHandler<unknown> | undefined;
   peer: End | undefined;
+  caller: Caller | undefined;
   private outbox: unknown[] = [];
   private readonly inTransit: Packet[] = [];
   /** Number of outgoing messages that are queued or in flight. */

@@ -56,8 +56,13 @@ export class Network {
   /** Returns the interface to the network for one process. */
   port(inc: Incarnation): Transport {
     return {
-      connect: <Up, Down>(protocol: Protocol<Up, Down>, address: string, handler: ConnectionHandler<Down>) => {
-        return this.connect(inc, protocol, address, handler);
+      connect: <Up, Down>(
+        protocol: Protocol<Up, Down>,
+        address: string,
+        handler: ConnectionHandler<Down>,
+        token?: string,
+      ) => {
+        return this.connect(inc, protocol, address, handler, token);
       },
       serve: <Up, Down>(
         protocol: Protocol<Up, Down>,
@@ -154,11 +159,12 @@ export class Network {
     protocol: AnyProtocol,
     address: string,
     handler: ConnectionHandler<unknown>,
+    token: string | undefined,
   ): Connection<unknown> {
     const target = address.slice(0, address.lastIndexOf(':'));
     const [up, down] = [this.link(inc.node, target), this.link(target, inc.node)];
     const id = ++this.connectionCount;
-    const connection = new SimConnection(this.context, id, protocol, inc, up, down, handler);
+    const connection = new SimConnection(this.context, id, protocol, inc, up, down, handler, token);
     this.connections.add(connection);
     if (inc.state === 'dead') return connection.dialler;
     this.time.schedule(this.time.shape.network.dialTimeoutUs, inc, () => {

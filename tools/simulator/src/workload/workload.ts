@@ -2,6 +2,7 @@ import type { SynodClient } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
 import { type Random, SynodError, type Timers } from '@synod/runtime';
 import type { Pending, Verdict, World } from '@synod/simulation';
+import type { SimulatedUsers } from '../simulated-users';
 
 /** Dependencies of a simulated client of the consensus service. */
 export interface CoordinationClient {
@@ -15,6 +16,8 @@ export interface CoordinationClient {
 export interface ClientHost extends CoordinationClient {
   readonly coordination: Coordination;
   readonly client: SynodClient;
+  /** Users of a secure cluster, in which `client` acts as root. */
+  readonly security?: { readonly users: SimulatedUsers; connectAs(user: string): SynodClient } | undefined;
 }
 
 /** Number of operations by outcome. */

@@ -45,7 +45,7 @@ export class MemoryNetwork {
   /** Returns the network transport of the node at `address`. */
   transport(address: string): Transport {
     return {
-      connect: (protocol, to, handler) => this.connect(protocol, address, to, handler),
+      connect: (protocol, to, handler, token) => this.connect(protocol, address, to, handler, token),
       serve: (protocol, accept) => {
         this.served.set(`${address} ${protocol.name}`, {
           protocol: protocol,
@@ -72,6 +72,7 @@ export class MemoryNetwork {
     client: string,
     server: string,
     handler: ConnectionHandler<Down>,
+    token: string | undefined,
   ): Connection<Up> {
     const link = new Link(client, server, this.time, () => this.links.delete(link));
     this.links.add(link);
@@ -88,7 +89,7 @@ export class MemoryNetwork {
       const down = link.end(served.protocol.down, (message) =>
         this.fate({ protocol: protocol.name, direction: 'down', server, message }),
       );
-      link.handlers.up = served.accept(down.connection('down'));
+      link.handlers.up = served.accept({ ...down.connection('down'), caller: { peer: client, token } });
       up.flush();
     });
     return up.connection('up');

@@ -1,0 +1,79 @@
+import { ownedTxnId, Permit, Rights } from '@synod/access';
+import { tenant } from '@synod/access/testing';
+import type { Mutation, StorageRequest } from '@synod/messages';
+import { authorize } from './request-access';
+import {
+  aborted,
+  committed,
+  decideOf,
+  onePhaseOf,
+  prepareOf,
+  readOf,
+  resolveOf,
+  scanOf,
+  type TxnSketch,
+} from './testing/requests';
+
+const ada = new Permit(tenant('ada'), () => undefined);
+const value = Buffer.from('v');
+const txnOf = (owner: string) => ({ id: ownedTxnId('1'.repeat(32), owner), anchor: 0 });
+const mutate = (...mutations: Mutation[]) =>
+  ({ kind: 'mutate', shard: 0, session: 1n, sequence: 1, wait: false, mutations }) as const;
+const commit = (sketch: Partial<TxnSketch>, owner = 'ada'): StorageRequest => ({
+  ...onePhaseOf(0, { txn: '', ...sketch }),
+  attempt: { txn: txnOf(owner), attempt: 1, priority: 1n },
+});
+
+function allows(request: StorageRequest, permit = ada): boolean {
+  try {
+    authorize(request, permit);
+    return true;
+  } catch (error) {
+    expect(error).toMatchObject({ kind: 'permission-denied' });
+    return false;
+  }
+}
+
+const OWN = Buffer.from('rw/own');
+const [READABLE, WRITABLE, BOTH] = [['r/k', 'rw/k'], ['w/k', 'rw/k'], ['rw/k']];
+
+it.each<[string, string[], (key: Buffer, name: string) => StorageRequest]>([
+  ['get', READABLE, (key) => ({ kind: 'get', shard: 0, keys: [OWN, key], wait: false })],
+  ['recent get', READABLE, (key) => ({ kind: 'get-recent', shard: 0, keys: [OWN, key], maxAgeUs: 1 })],
+  ['read of the past', READABLE, (_, name) => readOf(0, [name], 1n)],
+  ['scan', READABLE, (_, name) => scanOf(0, name, `${name}z`, 1n)],
+  ['put', WRITABLE, (key) => mutate({ kind: 'put', key: OWN, value }, { kind: 'put', key, value })],
+  ['compare-and-set', BOTH, (key) => mutate({ kind: 'compare-and-set', key, expected: value, value })],
+  ['increment', BOTH, (key) => mutate({ kind: 'increment', key, by: 0 })],
+  ['append', BOTH, (key) => mutate({ kind: 'append', key, value })],
+  ['committed read', READABLE, (_, name) => commit({ reads: { [name]: 0n } })],
+  ['committed write', WRITABLE, (_, name) => commit({ writes: { [name]: 'v' } })],
+  [
+    'committed range',
+    READABLE,
+    (start, name) => commit({ ranges: [{ start, end: Buffer.from(`${name}z`), readTs: 1n, rowCount: 0 }] }),
+  ],
+])('a user may send a %s only for %j', (_kind, allowed, requestOf) => {
+  const names = ['r/k', 'w/k', 'rw/k', 'rw', 'other'];
+  expect(names.filter((name) => allows(requestOf(Buffer.from(name), name)))).toEqual(allowed);
+});
+
+it('a scan may end at the end of the prefix, but not beyond', () => {
+  expect(['r0', 'r0\0', 'rw/z', ''].filter((end) => allows(scanOf(0, 'r/', end, 1n)))).toEqual(['r0']);
+});
+
+it('only its owner commits or aborts a transaction', () => {
+  expect(['ada', 'bob'].filter((owner) => allows(commit({}, owner)))).toEqual(['ada']);
+  expect(['ada', 'bob'].filter((owner) => allows(decideOf(txnOf(owner), aborted())))).toEqual(['ada']);
+});
+
+it('a user who may only read stores no decision record', () => {
+  const rights = new Rights([{ kind: 'store', prefix: Buffer.alloc(0), use: 'read' }]);
+  expect(allows(commit({}), new Permit({ ...tenant('ada'), rights }, () => undefined))).toBe(false);
+});
+
+it('not even root prepares or resolves', () => {
+  const root = new Permit({ kind: 'user', name: 'root', rights: Rights.ALL }, () => undefined);
+  expect(allows(prepareOf(0, { txn: 't' }), root)).toBe(false);
+  expect(allows(resolveOf(0, txnOf('root'), committed(9n)), root)).toBe(false);
+});

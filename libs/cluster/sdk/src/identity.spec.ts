@@ -1,0 +1,20 @@
+import type { ConnectOptions } from './api/synod';
+import { identityOf } from './identity';
+
+const ENVIRONMENT = { SYNOD_CERTS_DIR: '/certs' };
+
+it.each([
+  [{}, {}, '/certs/users/root.pem', undefined],
+  [{ user: 'ada' }, { SYNOD_TOKEN: 't' }, '/certs/users/ada.pem', undefined],
+  [{ token: 't' }, { SYNOD_USER: 'root', SYNOD_PASSWORD: 'p' }, undefined, { token: 't' }],
+  [{}, { SYNOD_USER: 'ada', SYNOD_PASSWORD: 'p' }, undefined, { user: 'ada', password: 'p' }],
+  [{ credentials: { user: 'ada', password: 'p' } }, {}, undefined, { user: 'ada', password: 'p' }],
+])('the options %j and the variables %j select one identity', (options, variables, certificate, credentials) => {
+  const identity = identityOf(options, { ...ENVIRONMENT, ...variables });
+  expect([identity.tls?.identity?.cert.path, identity.credentials]).toEqual([certificate, credentials]);
+});
+
+it.each([{ token: undefined }, { password: 'p' }, { user: 'ada', password: 'p', token: 't' }])(
+  'the options %p are rejected, and do not fall back to root',
+  (options) => expect(() => identityOf(options as ConnectOptions, ENVIRONMENT)).toThrow('give one'),
+);

@@ -1,0 +1,83 @@
+import { type Guard, Rights, SecureGuard, type User } from '@synod/access';
+import { storageProtocol, type StorageRequest } from '@synod/messages';
+import { type Caller, type Numbered, SynodError, type TokenSource, type Transport } from '@synod/runtime';
+import type { NodePorts, World } from '@synod/simulation';
+
+/** Only prefix of the store that the users other than root may read and write. */
+export const GUEST_PREFIX = 'guest/';
+const GUEST_RIGHTS = new Rights([{ kind: 'store', prefix: Buffer.from(GUEST_PREFIX), use: 'read-write' }]);
+/** Lifetime of root's tokens. It is short, so that tokens expire under requests in progress. */
+const ROOT_TOKEN_US = 1_500_000;
+const LOOKUP_US_MAX = 5_000;
+const ROLES: Readonly<Record<string, string>> = { storage: 'storage-shard', coordinator: 'txn-coordinator' };
+
+/**
+ * Model of the users of a secure cluster. Guards, checks and clients are production code. This class replaces only TLS and the user table of
+ * the coordination service.
+ */
+export class SimulatedUsers {
+  /** Latest request of each kind that root has sent to a shard. An intruder takes ids from these requests. */
+  readonly overheard = new Map<StorageRequest['kind'], StorageRequest>();
+  /** Users whose lookups fail, as if the coordination service were unreachable. */
+  readonly unverifiable = new Set<string>();
+
+  constructor(private readonly world: Pick<World, 'now'>) {}
+
+  /** Returns the guard of a node. The name of the calling machine stands for its certificate. */
+  guard({ clock, timers, random }: NodePorts): Guard {
+    const guard = new SecureGuard({
+      clock,
+      refused: () => undefined,
+      resolve: async (credential) => {
+        await new Promise<void>((resolve) => timers.after(random.below(LOOKUP_US_MAX), resolve));
+        return 'token' in credential ? this.userOf(credential.token) : undefined;
+      },
+    });
+    return { admit: (caller, ...request) => guard.admit(caller && certified(caller), ...request) };
+  }
+
+  tokens(user: string, { probes }: NodePorts): TokenSource {
+    const issue = (): string => `${user} ${user === 'root' ? this.world.now + ROOT_TOKEN_US : Infinity}`;
+    const source = {
+      token: issue(),
+      renewToken: (rejected?: string): Promise<string> => {
+        probes.sometimes('token-renewed');
+        if (rejected === source.token) source.token = issue();
+        return Promise.resolve(source.token);
+      },
+    };
+    return source;
+  }
+
+  /** Wraps a client's transport to fill `overheard`. */
+  tapped(transport: Transport): Transport {
+    const { name } = storageProtocol();
+    return {
+      serve: (protocol, accept) => transport.serve(protocol, accept),
+      connect: (protocol, ...rest) => {
+        const connection = transport.connect(protocol, ...rest);
+        if (protocol.name !== name) return connection;
+        return {
+          close: () => connection.close(),
+          send: (message) => {
+            const { body } = message as Numbered<StorageRequest>;
+            this.overheard.set(body.kind, body);
+            return connection.send(message);
+          },
+        };
+      },
+    };
+  }
+
+  private userOf(token: string): User | undefined {
+    const [name = '', expiresAtUs] = token.split(' ');
+    if (this.unverifiable.has(name)) throw new SynodError('unavailable', 'simulated outage');
+    if (this.world.now > Number(expiresAtUs)) return undefined;
+    return { kind: 'user', name, rights: name === 'root' ? Rights.ALL : GUEST_RIGHTS };
+  }
+}
+
+function certified(caller: Caller): Caller {
+  const role = ROLES[caller.peer.replace(/-\d+$/, '')];
+  return role === undefined ? caller : { ...caller, node: { role, nodeId: caller.peer } };
+}

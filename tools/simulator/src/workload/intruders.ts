@@ -1,0 +1,142 @@
+import { ownedTxnId, RIGHTS_AGE_US_MAX } from '@synod/access';
+import type { SynodClient } from '@synod/client';
+import { invariant } from '@synod/invariant';
+import { type ErrorKind, type Random, SynodError } from '@synod/runtime';
+import { verdictOf } from '@synod/simulation';
+import { GUEST_PREFIX, type SimulatedUsers } from '../simulated-users';
+import type { ClientHost, Workload, WorkloadContext } from './workload';
+
+const PROPERTIES = ['access-needs-a-right', 'ids-belong-to-their-owner', 'rights-are-recent'] as const;
+type Property = (typeof PROPERTIES)[number];
+
+/** Maximum real age of rights. The slowest tolerated clock loses 10 %. */
+const STALE_US = RIGHTS_AGE_US_MAX / 0.9;
+const TIMEOUT_US = 1_000_000;
+
+/**
+ * Two hostile users with rights to one prefix. Mallory reaches for other keys, uses root's sessions and transactions, and abandons locks. Eve
+ * keeps reading while no node can check her rights. The other workloads show that root's operations stay correct meanwhile.
+ */
+export class Intruders implements Workload {
+  readonly name = 'intruders';
+  readonly clients = 2;
+  private readonly connections = new Map<string, SynodClient>();
+  private readonly breaches: { readonly name: Property; readonly detail: string }[] = [];
+  private unverifiableSinceUs: number | undefined;
+
+  constructor(private readonly context: WorkloadContext) {}
+
+  async step({ security, random }: ClientHost, index: number): Promise<void> {
+    invariant(security !== undefined, 'access-needs-a-right', () => 'intruders need a secure cluster');
+    const user = index === 0 ? 'mallory' : 'eve';
+    const client = this.connections.get(user) ?? security.connectAs(user);
+    this.connections.set(user, client);
+    await client.routing.ready();
+    if (user === 'eve') return this.linger(client, security.users);
+    await Promise.all([
+      this.trespass(client),
+      this.hijackSession(client, security.users),
+      this.hijackTransaction(client, security.users),
+      abandonLocks(client, random),
+    ]);
+  }
+
+  check() {
+    const anomalies = this.breaches.map((breach) => ({ ...breach, operations: [] }));
+    return PROPERTIES.map((name) => ({ name, verdict: verdictOf(anomalies.filter((each) => each.name === name)) }));
+  }
+
+  private trespass(client: SynodClient): Promise<void> {
+    const writeBoth = (shard: number) =>
+      client.transaction(
+        async (transaction) => {
+          transaction.put(keyAt(client, 0, GUEST_PREFIX), '');
+          transaction.put(keyAt(client, shard, 'secret/'), '');
+        },
+        { timeoutUs: TIMEOUT_US, settleUs: TIMEOUT_US },
+      );
+    return this.forbid('access-needs-a-right', {
+      get: client.kv.get('secret/'),
+      put: client.kv.put('secret/', ''),
+      scan: client.kv.scan({ start: GUEST_PREFIX, end: 'z' }),
+      'commit at one shard': writeBoth(0),
+      'commit at a coordinator': writeBoth(1),
+    });
+  }
+
+  /** Uses root's session id and sequence number. Mallory's batches for a shard are all equal, so only root's batch can differ from them. */
+  private async hijackSession(client: SynodClient, { overheard }: SimulatedUsers): Promise<void> {
+    const batch = overheard.get('mutate');
+    if (batch?.kind !== 'mutate') return;
+    const mutations = [{ kind: 'put', key: keyAt(client, batch.shard, GUEST_PREFIX), value: undefined }] as const;
+    if ((await endOf(client.router.request(batch.shard, { ...batch, mutations }))) !== 'invalid-argument') return;
+    this.breaches.push({ name: 'ids-belong-to-their-owner', detail: `mallory met root's session ${batch.session}` });
+  }
+
+  private async hijackTransaction(client: SynodClient, { overheard }: SimulatedUsers): Promise<void> {
+    const commit = overheard.get('commit-one-phase');
+    if (commit?.kind !== 'commit-one-phase') return;
+    const { shard } = commit;
+    const { txn, attempt } = commit.attempt;
+    await this.forbid('ids-belong-to-their-owner', {
+      'forged commit': client.router.request(shard, { ...commit, reads: [], ranges: [], writes: [] }),
+      abort: client.router.request(shard, { kind: 'decide', shard, txn, proposal: { state: 'aborted', attempt } }),
+      outcome: client.outcome(txn, attempt, TIMEOUT_US),
+    });
+  }
+
+  private async linger(client: SynodClient, users: SimulatedUsers): Promise<void> {
+    const { world } = this.context;
+    const sentUs = world.now;
+    if ((await endOf(client.kv.get(GUEST_PREFIX))) !== 'done') return;
+    users.unverifiable.add('eve');
+    this.unverifiableSinceUs ??= world.now;
+    const ageUs = sentUs - this.unverifiableSinceUs;
+    if (ageUs > STALE_US)
+      this.breaches.push({ name: 'rights-are-recent', detail: `eve's rights were ${ageUs} µs old` });
+  }
+
+  /** Records a breach for each call that succeeds. */
+  private async forbid(name: Property, calls: Readonly<Record<string, Promise<unknown>>>): Promise<void> {
+    const ends = await Promise.all(Object.values(calls).map(endOf));
+    for (const [index, call] of Object.keys(calls).entries()) {
+      if (ends[index] === 'done') this.breaches.push({ name, detail: `mallory's ${call} succeeded` });
+    }
+  }
+}
+
+/** Locks a range with a commit that cannot finish, and never aborts. The check `no-orphan-intents` requires the shard to clean up. */
+function abandonLocks(client: SynodClient, random: Random): Promise<unknown> {
+  const id = ownedTxnId(random.bytes(16).toString('hex'), 'mallory');
+  const start = Buffer.from(`${GUEST_PREFIX}{${id}}`);
+  const shard = client.routing.shardOf(start);
+  return endOf(
+    client.router.request(shard, {
+      kind: 'commit-one-phase',
+      shard,
+      attempt: { txn: { id, anchor: shard }, attempt: 1, priority: 0n },
+      alone: true,
+      afterTs: 0n,
+      reads: [],
+      ranges: [{ start, end: Buffer.concat([start, Buffer.from('z')]), readTs: 0n, rowCount: 1 }],
+      writes: [{ key: start, value: undefined }],
+    }),
+  );
+}
+
+function keyAt({ routing }: SynodClient, shard: number, prefix: string): Buffer {
+  for (let suffix = 0; ; suffix++) {
+    const key = Buffer.from(`${prefix}${suffix}`);
+    if (routing.shardOf(key) === shard) return key;
+  }
+}
+
+async function endOf(call: Promise<unknown>): Promise<ErrorKind | 'done'> {
+  try {
+    await call;
+    return 'done';
+  } catch (error) {
+    if (error instanceof SynodError) return error.kind;
+    throw error;
+  }
+}
