@@ -18,3 +18,11 @@ it.each([{ token: undefined }, { password: 'p' }, { user: 'ada', password: 'p', 
   'the options %p are rejected, and do not fall back to root',
   (options) => expect(() => identityOf(options as ConnectOptions, ENVIRONMENT)).toThrow('give one'),
 );
+
+it('an empty SYNOD_TOKEN does not fall back to root', () => {
+  expect(() => identityOf({}, { ...ENVIRONMENT, SYNOD_TOKEN: '' })).toThrow('SYNOD_TOKEN is empty');
+});
+
+it('secrets from the environment are not sent without TLS', () => {
+  expect(identityOf({ endpoints: ['other:2379'] }, { SYNOD_TOKEN: 't' }).credentials).toBeUndefined();
+});

@@ -11,39 +11,51 @@ export interface Identity {
   readonly credentials: EtcdCredentials | undefined;
 }
 
+type Login = { readonly [Name in 'user' | 'password' | 'token']?: string | undefined };
+
 /**
- * Returns the identity for `connect`. If the options name a user or a token, the user, password and token in the environment are ignored.
+ * Returns the identity for `connect`. The user, password and token in the environment count only if the options have none of the three, and
+ * only with TLS.
  * @throws {SynodError} `invalid-argument` if the settings contradict each other or are incomplete
  */
 export function identityOf(options: ConnectOptions, environment: NodeJS.ProcessEnv): Identity {
-  const variable = (name: string): string | undefined => environment[`SYNOD_${name}`] || undefined;
-  const given = { ...options, ...options.credentials };
-  // A key that is present but undefined counts too. A missing secret must not turn into the identity of another user.
-  const named = ['user', 'password', 'token'].some((name) => name in given);
-  const { user, password, token } = named
-    ? given
-    : { user: variable('USER'), password: variable('PASSWORD'), token: variable('TOKEN') };
-  if (named && user === undefined && token === undefined) throw invalid('neither user nor token has a value; give one');
+  const { tls } = options;
+  if (tls !== undefined && options.certsDir !== undefined)
+    throw invalid('certsDir and tls exclude each other; give one');
+  const certsDir = certsDirOf(options, environment);
+  const encrypted = tls !== undefined || certsDir !== undefined;
+  const { user, password, token } = loginIn(options) ?? (encrypted ? loginInVariables(environment) : {});
   const credentials = credentialsOf(user, password, token);
-  if (options.tls !== undefined) {
-    if (options.certsDir !== undefined) throw invalid('certsDir and tls exclude each other; give one');
-    return { tls: tlsFiles(options.tls), credentials };
-  }
-  const isLocal = (options.endpoints ?? variable('ENDPOINTS')) === undefined;
-  const certsDir = options.certsDir ?? variable('CERTS_DIR') ?? (isLocal ? localCertsDir() : undefined);
-  if (certsDir !== undefined) {
+  if (tls === undefined && certsDir !== undefined) {
     return { tls: clientTlsFiles(certsDir, credentials === undefined ? (user ?? 'root') : undefined), credentials };
   }
   if (user !== undefined && credentials === undefined) {
     throw invalid(`user ${user} needs a password, or a certsDir with the user's certificate`);
   }
-  return { tls: undefined, credentials };
+  return { tls: tls && tlsFiles(tls), credentials };
 }
 
-/** Returns the certificate folder that `synod up --secure` has created in the working folder, if any. */
-function localCertsDir(): string | undefined {
-  const folder = path.resolve('.synod', 'certs');
-  return existsSync(path.join(folder, 'ca.pem')) ? folder : undefined;
+/** Returns the login that the options name. An option without a value is an error, because a missing secret must not select root. */
+function loginIn(options: ConnectOptions): Login | undefined {
+  const login = { ...options, ...options.credentials };
+  if (!['user', 'password', 'token'].some((name) => name in login)) return undefined;
+  if (!login.user && !login.token) throw invalid('neither user nor token has a value; give one');
+  return login;
+}
+
+function loginInVariables(environment: NodeJS.ProcessEnv): Login {
+  const [user, password, token] = ['SYNOD_USER', 'SYNOD_PASSWORD', 'SYNOD_TOKEN'].map((name) => {
+    if (environment[name] === '') throw invalid(`${name} is empty; give the variable a value, or unset it`);
+    return environment[name];
+  });
+  return { user, password, token };
+}
+
+/** Returns the certificate folder. For the local cluster, the default is the folder that `synod up --secure` has created. */
+function certsDirOf({ certsDir, endpoints }: ConnectOptions, environment: NodeJS.ProcessEnv): string | undefined {
+  const named = certsDir ?? (environment['SYNOD_CERTS_DIR'] || undefined);
+  if (named !== undefined || endpoints !== undefined || environment['SYNOD_ENDPOINTS']) return named;
+  return existsSync(path.resolve('.synod', 'secure')) ? path.resolve('.synod', 'certs') : undefined;
 }
 
 function credentialsOf(user?: string, password?: string, token?: string): EtcdCredentials | undefined {

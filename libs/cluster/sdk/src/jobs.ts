@@ -26,7 +26,7 @@ export class ClusterJobs implements Jobs {
   ) {
     this.material = tls?.cluster === undefined ? undefined : new TlsMaterial(tls, silentLog);
     this.channels = new GrpcChannels({}, channelTls(this.material));
-    this.client = new MapReduceClient(this.channels, () => this.masters());
+    this.client = new MapReduceClient(this.channels, () => this.masters(), this.material && synod.coordination);
   }
 
   async run(program: string, { input, output, reducers, ...options }: JobOptions): Promise<Job> {

@@ -1,6 +1,5 @@
 import { ownedTxnId, RIGHTS_AGE_US_MAX } from '@synod/access';
 import type { SynodClient } from '@synod/client';
-import { invariant } from '@synod/invariant';
 import { type ErrorKind, type Random, SynodError } from '@synod/runtime';
 import { verdictOf } from '@synod/simulation';
 import { GUEST_PREFIX, type SimulatedUsers } from '../simulated-users';
@@ -27,7 +26,7 @@ export class Intruders implements Workload {
   constructor(private readonly context: WorkloadContext) {}
 
   async step({ security, random }: ClientHost, index: number): Promise<void> {
-    invariant(security !== undefined, 'access-needs-a-right', () => 'intruders need a secure cluster');
+    if (security === undefined) throw new Error('intruders need a secure cluster');
     const user = index === 0 ? 'mallory' : 'eve';
     const client = this.connections.get(user) ?? security.connectAs(user);
     this.connections.set(user, client);
