@@ -2,6 +2,7 @@ import { ManualTime } from '@synod/metadata/testing';
 import type { BarrierResult, Group, GroupStatus, NodeId, ProposeResult, TransferResult } from '@synod/groups';
 import { noProbes, type Random, silentLog, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
+import type { Security } from '../auth/security';
 import type { TokenProvider } from '../auth/token-provider';
 import { BackgroundTasks } from '../background-task';
 import { CoordinationHost, type MaintenanceOptions } from '../coordination-host';
@@ -131,6 +132,7 @@ export class ClusterBench {
     /** Token provider for all members. By default, each member uses random tokens. */
     private readonly tokens?: TokenProvider,
     private readonly maintenance: (name: NodeId) => MaintenanceOptions = () => ({}),
+    private readonly security?: Security,
   ) {
     for (const name of names) this.addMember(name, names);
   }
@@ -200,7 +202,8 @@ export class ClusterBench {
       },
       link,
       maintenance: this.maintenance(name),
-      ...(this.tokens === undefined ? {} : { tokens: this.tokens }),
+      tokens: this.tokens,
+      security: this.security,
     });
     tasks.add({
       lead: () => void this.leaderships.push(`${name} leads`),

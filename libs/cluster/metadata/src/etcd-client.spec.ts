@@ -2,6 +2,7 @@ import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers, status, 
 import { silentLog, SynodError, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import { messageCodec } from '@synod/messages';
 import { EtcdCoordination } from './etcd-client';
+import type { EtcdCredentials } from './etcd-session';
 import { toOperation } from './etcd-messages';
 
 type Kv = ServiceHandlers<'etcdserverpb.KV'>;
@@ -16,6 +17,13 @@ afterEach(async () => {
 /** Starts a consensus member for tests. Returns the address of the member. */
 async function member(kv: Kv, watch?: Watch, keepAlive?: KeepAlive): Promise<string> {
   const server = new GrpcServer({ log: silentLog, fault: () => undefined });
+  let logins = 0;
+  server.addService('etcdserverpb.Auth', {
+    Authenticate: ({ password }) => {
+      if (password === 'right') return { token: `token-${++logins}` };
+      throw new StatusError(status.INVALID_ARGUMENT, 'etcdserver: authentication failed, invalid user ID or password');
+    },
+  });
   server.addService('etcdserverpb.KV', kv);
   server.addService('etcdserverpb.Watch', watch === undefined ? {} : { Watch: watch });
   server.addService('etcdserverpb.Lease', keepAlive === undefined ? {} : { LeaseKeepAlive: keepAlive });
@@ -25,11 +33,15 @@ async function member(kv: Kv, watch?: Watch, keepAlive?: KeepAlive): Promise<str
 }
 
 function client(...endpoints: string[]): EtcdCoordination {
+  return clientWith(undefined, ...endpoints);
+}
+
+function clientWith(credentials: EtcdCredentials | undefined, ...endpoints: string[]): EtcdCoordination {
   const channels = new GrpcChannels();
   // With this random number generator, the client always begins with the first member.
   const random = { ...systemRandom, below: () => 0 };
   const ports = { channels, clock: systemClock, timers: systemTimers, random };
-  const coordination = new EtcdCoordination(ports, { endpoints, identity: 'service' });
+  const coordination = new EtcdCoordination(ports, { endpoints, identity: 'service', credentials });
   cleanups.push(() => {
     coordination.close();
     channels.close();
@@ -210,4 +222,30 @@ describe('a watch', () => {
     cancel();
     expect(starts).toEqual(['5', '31']);
   });
+});
+
+it('callers that report the same rejected token share one login', async () => {
+  const coordination = clientWith({ user: 'ann', password: 'right' }, await member({}));
+  expect(await Promise.all([coordination.renewToken(), coordination.renewToken()])).toEqual(['token-1', 'token-1']);
+  expect(await coordination.renewToken('token-1')).toBe('token-2');
+  expect(await coordination.renewToken('token-1')).toBe('token-2');
+});
+
+it('a wrong password and a rejected token are definite refusals', async () => {
+  const address = await member(fails(status.UNAUTHENTICATED, 'a user is required'));
+  for (const credentials of [{ user: 'ann', password: 'wrong' }, { token: 'expired' }]) {
+    expect(await kindOf(clientWith(credentials, address).transaction(putOnce))).toBe('unauthenticated');
+  }
+});
+
+it('a watch logs in when a member refuses its stream', async () => {
+  let admit: (token: string) => void = () => undefined;
+  const admitted = new Promise<string>((resolve) => (admit = resolve));
+  const address = await member({}, (_requests, _responses, { token }) => {
+    if (token === undefined) throw new StatusError(status.UNAUTHENTICATED, 'a user is required');
+    return Promise.resolve(admit(token));
+  });
+  const handler = { events: () => undefined, compacted: () => undefined };
+  clientWith({ user: 'ann', password: 'right' }, address).watch({ key, startRevision: 1n }, handler);
+  expect(await admitted).toBe('token-1');
 });

@@ -133,6 +133,15 @@ describe('NodeDirectory', () => {
     expect(directory.nodes()).toEqual([s1]);
   });
 
+  it('hides a registration that describes another node than its key', async () => {
+    const { coordination, time, ports } = bench();
+    coordination.put(nodeKey('mapreduce-worker', 'w1'), nodeCodec.encode({ ...s1, address: 'evil:1' }));
+    coordination.put(nodeKey('storage-shard', 's1'), nodeCodec.encode(s1));
+    const directory = new NodeDirectory(ports);
+    await time.settle();
+    expect(directory.nodes('storage-shard')).toEqual([s1]);
+  });
+
   it('is ready only once it has read, and reads until it succeeds', async () => {
     const { coordination, time, ports } = bench();
     coordination.fate = () => 'lost-request';

@@ -1,0 +1,94 @@
+import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
+import { type CallContext, failureOf } from '@synod/rpc';
+import { type Caller, type LogFields, silentLog } from '@synod/runtime';
+import type { EtcdPermission } from '@synod/access';
+import { Passwords } from '../auth/passwords';
+import { AuditLog, type Security } from '../auth/security';
+import type { TokenProvider } from '../auth/token-provider';
+import type { ConsensusNode } from '../node';
+import { addEtcdServices } from '../services/etcd-services';
+import { ClusterBench } from './cluster-bench';
+
+const AUTH = serviceDefinition('etcdserverpb.Auth');
+
+/** Credentials of a call, and the member that receives the call (by default `n1`). */
+export type TestCaller = Partial<Caller> & { readonly at?: string; readonly metadata?: Record<string, string> };
+export const AS_ROOT: TestCaller = { commonName: 'root' };
+
+type Handler = (request: unknown, context: CallContext) => Promise<never>;
+
+/** The unary gRPC methods of a secure cluster with the members `n1` and `n2`. */
+export class SecureBench {
+  readonly audited: LogFields[] = [];
+  readonly refused: LogFields[] = [];
+  readonly security: Security = {
+    audit: new AuditLog({ ...silentLog, info: (_, fields = {}) => void this.audited.push(fields) }, 'n1'),
+    refusals: { note: (kind, fields) => void this.refused.push({ kind, ...fields }) },
+  };
+  readonly cluster: ClusterBench;
+  private readonly handlers = new Map<string, Handler>();
+
+  constructor(tokens?: TokenProvider) {
+    this.cluster = new ClusterBench(['n1', 'n2'], tokens, undefined, this.security);
+    for (const [name, { host }] of this.cluster.members) {
+      const node = { host, cluster: { clusterId: 'c' }, members: [] } as unknown as ConsensusNode;
+      const addService = (service: string, handlers: object): void => {
+        for (const [method, handler] of Object.entries(handlers)) {
+          this.handlers.set(`${name}/${service}/${method}`, handler as Handler);
+        }
+      };
+      addEtcdServices({ addService }, node, new Passwords(4));
+    }
+  }
+
+  /** Returns a cluster that `n1` leads and that has its first user. */
+  static async ready(tokens?: TokenProvider): Promise<SecureBench> {
+    const bench = new SecureBench(tokens);
+    await bench.cluster.lead('n1');
+    await bench.cluster.time.until(bench.cluster.host.serviceBarrier());
+    return bench;
+  }
+
+  /** Calls a method. The simulated clock stands still, so a call never times out while a password is hashed. */
+  async call<Request extends MessageShape, Response extends MessageShape>(
+    { at = 'n1', metadata = {}, ...caller }: TestCaller,
+    method: MethodDefinition<Request, Response>,
+    request: Request['input'],
+  ): Promise<Response['output']> {
+    const handler = this.handlers.get(at + method.path);
+    if (handler === undefined) throw new Error(`${at} does not serve ${method.path}`);
+    const context = { peer: '10.0.0.1:1', method: method.path, metadata: (key: string) => metadata[key], ...caller };
+    const answer = handler(method.requestDeserialize(method.requestSerialize(request)), context as CallContext);
+    const settled = Promise.allSettled([answer]).then(() => true);
+    while (!(await Promise.race([settled, new Promise((resolve) => setImmediate(resolve))]))) {
+      await this.cluster.time.settle();
+    }
+    return method.responseDeserialize(method.responseSerialize(await answer));
+  }
+
+  /** Calls a method, and returns `done` or the kind of the error. */
+  outcome<Request extends MessageShape, Response extends MessageShape>(
+    caller: TestCaller,
+    method: MethodDefinition<Request, Response>,
+    request: Request['input'],
+  ): Promise<unknown> {
+    return this.call(caller, method, request).then(
+      () => 'done',
+      (error: unknown) => failureOf(error, { idempotent: true })?.kind ?? error,
+    );
+  }
+
+  /** Adds a user with the password `<name>-secret` and a role of the same name. Returns the user's certificate. */
+  async addUser(name: string, ...permissions: readonly EtcdPermission[]): Promise<TestCaller> {
+    await this.call(AS_ROOT, AUTH.UserAdd, { name, password: `${name}-secret` });
+    await this.call(AS_ROOT, AUTH.RoleAdd, { name });
+    for (const perm of permissions) await this.call(AS_ROOT, AUTH.RoleGrantPermission, { name, perm });
+    await this.call(AS_ROOT, AUTH.UserGrantRole, { user: name, role: name });
+    return { commonName: name };
+  }
+
+  async logIn(name: string): Promise<{ readonly token: string }> {
+    const { token } = await this.call({}, AUTH.Authenticate, { name, password: `${name}-secret` });
+    return { token };
+  }
+}
