@@ -10,7 +10,7 @@ import { bin, check, checkNames, inSequence, jest, runLanes, simulator } from '.
 const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e: 'apps' };
 
 /** Number of simulated seeds for each area. */
-const SEEDS = { cluster: 40, store: 40, consensus: 120 };
+const SEEDS = { cluster: 40, store: 40, consensus: 120, users: 40 };
 /**
  * Highest seed that the `simulation` stage runs in every area. Up to this seed, the `mutants` stage can skip its baseline runs on
  * unmodified code.
@@ -29,7 +29,7 @@ const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
 const LANES = [
   {
     e2e: () => jest('e2e', ['--config', 'jest.e2e.config.cjs']),
-    simulation: inSequence(seedsOf('cluster'), seedsOf('store'), seedsOf('consensus')),
+    simulation: inSequence(...Object.keys(SEEDS).map(seedsOf)),
   },
   {
     lint: () => lint(),

@@ -4,9 +4,10 @@ import { CLUSTER_STATES, CONSENSUS_STATES, STORE_STATES } from './rare-states';
 import { clusterScenario, storeScenario } from './scenarios';
 import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
+import { runUsersSeed } from './users/users-area';
 
-/** Subject of a simulation: the whole cluster, the store under heavy load, or only the consensus service. */
-export type AreaName = 'cluster' | 'store' | 'consensus';
+/** Subject of a simulation: the whole cluster, the store under heavy load, only the consensus service, or its users in secure mode. */
+export type AreaName = 'cluster' | 'store' | 'consensus' | 'users';
 
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
@@ -29,4 +30,5 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStatesFromSeeds: 200,
   },
   consensus: { runSeed: runConsensusSeed, rareStates: CONSENSUS_STATES, rareStatesFromSeeds: 1000 },
+  users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },
 };

@@ -31,7 +31,7 @@ async function main(): Promise<void> {
     .addOption(
       new Option(
         '--area <area>',
-        'what to simulate: the whole cluster (default), the store under heavy load, or the consensus service alone; with --mutants, only the mutants of that area',
+        'what to simulate: the whole cluster (default), the store under heavy load, the consensus service alone, or its users in secure mode; with --mutants, only the mutants of that area',
       ).choices(Object.keys(AREAS)),
     )
     .option('--seeds <count>', 'number of seeds to run', positive, 200)

@@ -1,16 +1,20 @@
 import { serviceDefinition, type MessageShape, type MethodDefinition } from '@synod/messages';
 import { failureOf, type CallContext, type GrpcServer, type RequestFailure } from '@synod/rpc';
-import { SynodError, type Channels, type Protocol, type Timers, type Transport } from '@synod/runtime';
+import { SynodError, type Caller, type Channels, type Protocol, type Timers, type Transport } from '@synod/runtime';
 
 interface Ports {
   readonly transport: Transport;
   readonly timers: Timers;
 }
 
+/** Names in a caller's certificate. The simulation has no TLS, so the server believes the names. */
+export type Certificate = Pick<Caller, 'node' | 'commonName'>;
+
 /**
  * Message from client to server. The first one describes the call; the others carry the requests, in gRPC's encoding.
  */
-type Asked = { readonly metadata: Readonly<Record<string, string>>; readonly idempotent: boolean } | string;
+type Asked =
+  (Certificate & { readonly metadata: Readonly<Record<string, string>>; readonly idempotent: boolean }) | string;
 /** Message from server to client: a response, or the end of the call. */
 type Answered = string | { readonly failure?: RequestFailure };
 
@@ -22,7 +26,7 @@ type AnyHandler = (...args: unknown[]) => unknown;
 const QUEUE_FULL_US = 10_000;
 
 /** Returns a simulated counterpart of `GrpcChannels`. Each gRPC call opens its own connection. */
-export function simulatedChannels({ transport, timers }: Ports): Channels {
+export function simulatedChannels({ transport, timers }: Ports, certificate: Certificate = {}): Channels {
   const channels: Channels = {
     callUnary: (address, method, request, options) =>
       new Promise((resolve, reject) => {
@@ -63,7 +67,7 @@ export function simulatedChannels({ transport, timers }: Ports): Channels {
           handler.closed(new SynodError(kind, `${address}: ${reason}`));
         },
       });
-      connection.send({ metadata, idempotent });
+      connection.send({ metadata, idempotent, ...certificate });
       return {
         send: (message) => connection.send(method.requestSerialize(message).toString('base64')),
         close: () => connection.close(),
@@ -115,9 +119,11 @@ class ServedCall {
   }
 
   /** Runs the handler, and sends the answer. Rejects if the handler has a bug. */
-  private async run({ metadata, idempotent }: Exclude<Asked, string>): Promise<void> {
+  private async run({ metadata, idempotent, ...certificate }: Exclude<Asked, string>): Promise<void> {
     const { signal } = this.gone;
     const context = {
+      ...certificate,
+      token: metadata['token'],
       signal,
       get aborted() {
         return signal.aborted;

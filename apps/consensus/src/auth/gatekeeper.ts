@@ -29,7 +29,7 @@ type Holder = Extract<Authority, { readonly kind: 'user' | 'job' }>;
 
 /** Identifies the callers of one member and checks their permissions. While authentication is disabled, a check only reads one flag. */
 export class Gatekeeper implements BackgroundTask {
-  private readonly listeners = new Set<() => void>();
+  private readonly listeners = new Set<(tokens: Applied['tokens']) => void>();
 
   constructor(
     private readonly authorities: Authorities,
@@ -122,7 +122,7 @@ export class Gatekeeper implements BackgroundTask {
 
   applied({ tokens, authChanged }: Pick<Applied, 'tokens' | 'authChanged'>): void {
     for (const event of tokens) this.tokens.note(event);
-    if (authChanged) for (const listener of this.listeners) listener();
+    if (authChanged) for (const listener of this.listeners) listener(tokens);
   }
 
   reloaded(): void {
@@ -132,10 +132,10 @@ export class Gatekeeper implements BackgroundTask {
   }
 
   /**
-   * Registers a listener for changes of users and roles.
+   * Registers a listener for changes of users and roles. The listener receives the effects on tokens.
    * @returns a function that removes the listener
    */
-  whenChanged(listener: () => void): () => void {
+  whenChanged(listener: (tokens: Applied['tokens']) => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }

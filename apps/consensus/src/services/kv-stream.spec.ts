@@ -18,8 +18,7 @@ const put = (id: number, key: string, value = 'v'): consensusV1.KvRequest => ({
 /** In-memory test client for the key-value stream. Messages are still serialized and parsed, as they would be on a network. */
 class StreamBench {
   readonly messages: consensusV1.KvStreamExchangeResponse__Output[] = [];
-  readonly metadata = new Map<string, string>();
-  readonly context = { aborted: false, metadata: (key: string) => this.metadata.get(key) };
+  readonly context = { aborted: false, token: undefined as string | undefined, metadata: () => undefined };
   /** Whether the fake client consumes responses. Set it to false to simulate backpressure. */
   reads = true;
   private readonly sent: Buffer[] = [];
@@ -167,12 +166,12 @@ it('each request needs the permissions of the user whose token the stream carrie
     'etcdserver: user name is empty',
   ]);
   const forger = new StreamBench(kv, service);
-  forger.metadata.set('token', 'forged.1');
+  forger.context.token = 'forged.1';
   await cluster.time.until(forger.send(put(1, 'a')).end());
   expect(forger.answers[0]?.error).toMatchObject({
     code: status.UNAUTHENTICATED,
     message: 'etcdserver: invalid auth token',
-    kind: 'permission-denied',
+    kind: 'unauthenticated',
   });
 });
 

@@ -141,6 +141,18 @@ describe('a user', () => {
     expect(await bench.outcome(operator, MemberRemove, { ID: 1 })).toBe(DENIED);
   });
 
+  it('loses the watches of a token with the password, and all watches when removed', async () => {
+    const bench = await SecureBench.ready();
+    const byCertificate = await bench.watch(await bench.addUser('ann', ALL_KEYS), key);
+    const byToken = await bench.watch(await bench.logIn('ann'), key);
+    await bench.call(AS_ROOT, AUTH.UserChangePassword, { name: 'ann', password: 'new' });
+    await bench.call(AS_ROOT, KV.Put, { key });
+    await bench.call(AS_ROOT, AUTH.UserDelete, { name: 'ann' });
+    await bench.call(AS_ROOT, KV.Put, { key });
+    expect(byToken).toMatchObject([{ created: true }, { canceled: true }]);
+    expect(byCertificate).toMatchObject([{ created: true }, { events: [{}] }, { canceled: true }]);
+  });
+
   it('is judged by the latest roles at a lagging member', async () => {
     const bench = await SecureBench.ready();
     const [kept, removed] = [await bench.addUser('ann', ALL_KEYS), await bench.addUser('bob')];

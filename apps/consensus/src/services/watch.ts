@@ -49,12 +49,18 @@ async function serve(
   const { gatekeeper, security } = member.host;
   let authority: Authority = NOBODY;
   // After a change of permissions, end the watches whose users may no longer read the watched range. etcd lets such watches continue.
-  const stopListening = gatekeeper.whenChanged(() =>
+  const stopListening = gatekeeper.whenChanged((tokens) => {
+    // In a secure cluster, a new password also ends the watches that were opened with the old password.
+    const user =
+      gatekeeper.secure && authority.kind === 'user' && context.token !== undefined ? authority.name : undefined;
+    const revoked = tokens.some((event) => event.kind === 'revoked' && event.user === user);
     stream.cancelWhere((key, rangeEnd) => {
-      const refusal = gatekeeper.check(gatekeeper.renewed(authority), mayWatch(key, rangeEnd));
+      const refusal = revoked
+        ? 'invalid-auth-token'
+        : gatekeeper.check(gatekeeper.renewed(authority), mayWatch(key, rangeEnd));
       return refusal === undefined ? undefined : statusText(new EtcdError(refusal));
-    }),
-  );
+    });
+  });
   try {
     for await (const message of requests) {
       const request = decodeWatch(message);

@@ -1,6 +1,6 @@
-import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
+import { type etcdserverpb, type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import { type CallContext, failureOf } from '@synod/rpc';
-import { type Caller, type LogFields, silentLog } from '@synod/runtime';
+import { type Caller, type LogFields, silentLog, systemRandom } from '@synod/runtime';
 import type { EtcdPermission } from '@synod/access';
 import { Passwords } from '../auth/passwords';
 import { AuditLog, type Security } from '../auth/security';
@@ -15,9 +15,9 @@ const AUTH = serviceDefinition('etcdserverpb.Auth');
 export type TestCaller = Partial<Caller> & { readonly at?: string; readonly metadata?: Record<string, string> };
 export const AS_ROOT: TestCaller = { commonName: 'root' };
 
-type Handler = (request: unknown, context: CallContext) => Promise<never>;
+type Handler = (...args: [...unknown[], CallContext]) => Promise<never>;
 
-/** The unary gRPC methods of a secure cluster with the members `n1` and `n2`. */
+/** The gRPC methods of a secure cluster with the members `n1` and `n2`. */
 export class SecureBench {
   readonly audited: LogFields[] = [];
   readonly refused: LogFields[] = [];
@@ -30,8 +30,9 @@ export class SecureBench {
 
   constructor(tokens?: TokenProvider) {
     this.cluster = new ClusterBench(['n1', 'n2'], tokens, undefined, this.security);
+    const ports = { timers: this.cluster.time, random: systemRandom };
     for (const [name, { host }] of this.cluster.members) {
-      const node = { host, cluster: { clusterId: 'c' }, members: [] } as unknown as ConsensusNode;
+      const node = { host, cluster: { clusterId: 'c' }, members: [], ports } as unknown as ConsensusNode;
       const addService = (service: string, handlers: object): void => {
         for (const [method, handler] of Object.entries(handlers)) {
           this.handlers.set(`${name}/${service}/${method}`, handler as Handler);
@@ -76,6 +77,21 @@ export class SecureBench {
       () => 'done',
       (error: unknown) => failureOf(error, { idempotent: true })?.kind ?? error,
     );
+  }
+
+  /** Watches a key at `n1`. Returns a list that grows with each response. */
+  async watch(caller: TestCaller, key: Buffer): Promise<etcdserverpb.WatchResponse[]> {
+    const { Watch } = serviceDefinition('etcdserverpb.Watch');
+    const responses: etcdserverpb.WatchResponse[] = [];
+    async function* requests(): AsyncGenerator<unknown> {
+      yield Watch.requestDeserialize(Watch.requestSerialize({ createRequest: { key } }));
+      await new Promise(() => undefined);
+    }
+    const writer = { send: (response: etcdserverpb.WatchResponse) => responses.push(response) > 0 };
+    const context = { ...caller, signal: new AbortController().signal, metadata: () => undefined };
+    void this.handlers.get(`n1${Watch.path}`)?.(requests(), writer, context as unknown as CallContext);
+    await this.cluster.time.settle();
+    return responses;
   }
 
   /** Adds a user with the password `<name>-secret` and a role of the same name. Returns the user's certificate. */
