@@ -25,6 +25,7 @@ export const TINY_COUNT = 6;
 
 export interface ReadyLine {
   readonly ready: boolean;
+  readonly certsDir?: string;
   readonly consensus: readonly string[];
   readonly storage: readonly string[];
   readonly coordinators: readonly string[];

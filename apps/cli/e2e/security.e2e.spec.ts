@@ -1,0 +1,259 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { CertsFolder, DAY_MS } from '@synod/certificates';
+import { connect } from '@synod/client';
+import { descendantsOf, eventually, succeeds } from '@synod/harness';
+import {
+  fileDescriptors,
+  type MessageShape,
+  type MethodDefinition,
+  serviceDefinition,
+  type ServiceName,
+} from '@synod/messages';
+import { type Service, SERVICES } from '@synod/metadata';
+import { clientTlsFiles } from '@synod/rpc';
+import { PEER_SERVICES, type Probe, probeTable } from './security/probes';
+import type { RawCaller } from './security/raw-caller';
+import {
+  AUTH,
+  type Fixtures,
+  JOBS,
+  PASSWORD,
+  SECRET_KEY,
+  SecureCluster,
+  STORAGE,
+  SUSPECTS,
+} from './security/secure-cluster';
+import { judge } from './security/verdict';
+import { Place } from './test-cluster';
+
+type Method = MethodDefinition<MessageShape, MessageShape>;
+
+/** Every service in protos/. A new service or method fails this test until `probeTable` says who may call it. */
+const ALL_SERVICES = fileDescriptors().flatMap(({ services }) => services as ServiceName[]);
+const CLIENT_SERVICES = ALL_SERVICES.filter((name) => !PEER_SERVICES.some((peer) => peer === name));
+const methodsOf = (name: ServiceName) => Object.entries<Method>(serviceDefinition(name));
+const HEALTH = serviceDefinition('grpc.health.v1.Health').Check as Method;
+
+let place: Place;
+let cluster: SecureCluster;
+let fixtures: Fixtures;
+let table: Partial<Record<string, { at: Service | 'every node'; methods: Partial<Record<string, readonly Probe[]>> }>>;
+
+beforeAll(async () => {
+  place = await Place.find();
+  cluster = await SecureCluster.start(place);
+  fixtures = await cluster.populate();
+  table = probeTable(fixtures);
+});
+afterAll(async () => {
+  await cluster.stop();
+  await place.remove();
+});
+
+async function attempt(caller: RawCaller, port: number, method: Method, request: unknown = {}) {
+  const judged = judge(await caller.call(port, method, method.requestSerialize(request)), method.responseDeserialize);
+  cluster.errorTexts.push(judged.text);
+  return judged;
+}
+
+/** Sends a probe as each caller. Returns a line for each caller that was treated wrongly. */
+async function violations(node: Service, method: Method, { admits, request }: Probe): Promise<string[]> {
+  const found: string[] = [];
+  for (const name of SUSPECTS) {
+    const { verdict, text } = await attempt(cluster.callers[name], cluster.portsOf(node).client, method, request);
+    if (verdict !== (admits.includes(name) ? 'admitted' : 'refused')) found.push(`${name} was ${verdict}: ${text}`);
+  }
+  return found;
+}
+
+const serves = (node: Service, name: ServiceName): boolean => [node, 'every node'].includes(table[name]?.at ?? '');
+
+describe('every method of a secure cluster', () => {
+  it.each(CLIENT_SERVICES)('%s admits only its own callers', async (name) => {
+    const found: string[] = [];
+    for (const [methodName, method] of methodsOf(name)) {
+      const probes = table[name]?.methods[methodName] ?? [];
+      if (probes.length === 0) found.push(`${methodName} has no probe`);
+      for (const node of SERVICES.filter((each) => serves(each, name))) {
+        for (const [index, probe] of probes.entries()) {
+          found.push(...(await violations(node, method, probe)).map((line) => `${methodName}[${index}]: ${line}`));
+        }
+      }
+    }
+    expect(found).toEqual([]);
+  });
+
+  it.each([
+    ['synod.storage.v1.Storage', 'synod.storage.v1.Request.'],
+    ['synod.txn.v1.TransactionCoordinator', 'synod.txn.v1.Request.'],
+    ['synod.consensus.v1.KvStream', 'synod.consensus.v1.KvRequest.'],
+  ])('%s has a probe for each kind of request on its stream', (name, prefix) => {
+    const fields = fileDescriptors()
+      .flatMap(({ symbols }) => symbols.filter((symbol) => symbol.startsWith(prefix)))
+      .map((symbol) => symbol.slice(prefix.length).replaceAll('_', ''));
+    const probes = table[name]?.methods['Exchange'] as Probe<{ requests: object[] }>[];
+    const probed = probes.flatMap(({ request }) => request.requests.flatMap(Object.keys));
+    expect(new Set(['body', ...probed.map((field) => field.toLowerCase())])).toEqual(new Set(fields));
+  });
+
+  it.each(SERVICES)('the client port of %s serves nothing else', async (node) => {
+    for (const [, method] of ALL_SERVICES.filter((name) => !serves(node, name)).flatMap(methodsOf)) {
+      const { verdict } = await attempt(cluster.callers.root, cluster.portsOf(node).client, method);
+      expect([method.path, verdict]).toEqual([method.path, 'unimplemented']);
+    }
+  });
+
+  it.each([
+    ['consensus', 'consensus'],
+    ['storage-shard', 'storage'],
+  ] as const)('the peer port of %s hangs up on everybody but its own role', async (node, own) => {
+    const port = cluster.portsOf(node).peer ?? 0;
+    const methods = [HEALTH, ...PEER_SERVICES.flatMap(methodsOf).map(([, method]) => method)];
+    for (const name of [...SUSPECTS, 'consensus' as const].filter((each) => each !== own)) {
+      const results = await Promise.all(methods.map((method) => attempt(cluster.callers[name], port, method)));
+      expect([name, ...new Set(results.map(({ verdict }) => verdict))]).toEqual([name, 'disconnected']);
+    }
+    expect(await attempt(cluster.callers[own], port, HEALTH)).toMatchObject({ verdict: 'admitted' });
+  });
+
+  it('the JSON gateway shows a key to root alone', async () => {
+    const request = { key: Buffer.from(SECRET_KEY).toString('base64') };
+    for (const name of SUSPECTS) {
+      const { status } = await cluster.callers[name].http(cluster.portsOf('consensus').client, '/v3/kv/range', request);
+      expect([name, status === 200]).toEqual([name, name === 'root']);
+    }
+  });
+
+  it.each(SERVICES)('%s hides its metrics from strangers and workers', async (node) => {
+    const { http, client } = cluster.portsOf(node);
+    const { stranger, stolenWorkerKey } = cluster.callers;
+    expect(await stranger.http(http, '/healthz')).toMatchObject({ status: 200 });
+    for (const port of node === 'consensus' ? [http, client] : [http]) {
+      for (const caller of [stranger, stolenWorkerKey])
+        expect(await caller.http(port, '/metrics')).toMatchObject({ status: 403 });
+    }
+  });
+});
+
+describe('a secure cluster', () => {
+  const connectAs = (user: string) =>
+    connect({
+      endpoints: [place.endpoint],
+      tls: clientTlsFiles(cluster.certs.path),
+      credentials: { user, password: PASSWORD },
+    });
+  const endOf = (jobId: string) =>
+    eventually('the end of the job', async () => {
+      const { job } = await cluster.ask('root', 'mapreduce-master', JOBS.GetJob, { jobId });
+      return /SUCCEEDED|FAILED|CANCELLED/.test(job?.state ?? '') && job;
+    });
+
+  it('hangs up on expired, future and foreign certificates at every port', async () => {
+    const node = { kind: 'node', name: 'odd', role: 'storage-shard', hosts: ['127.0.0.1'] } as const;
+    const day = (offset: number): Date => new Date(Date.now() + offset * DAY_MS);
+    const foreign = new CertsFolder(cluster.file('foreign'));
+    await foreign.create();
+    const callers = {
+      expired: cluster.caller(await cluster.certs.issue(node, { notBefore: day(-2), notAfter: day(-1) })),
+      future: cluster.caller(await cluster.certs.issue(node, { notBefore: day(1), notAfter: day(2) })),
+      foreignNode: cluster.caller(await foreign.issue(node)),
+      foreignRoot: cluster.caller(await foreign.issue({ kind: 'user', name: 'root' })),
+    };
+    for (const [name, caller] of Object.entries(callers)) {
+      for (const { client, peer = client, http } of SERVICES.map((service) => cluster.portsOf(service))) {
+        for (const port of new Set([client, peer])) {
+          expect([name, port, (await attempt(caller, port, HEALTH)).verdict]).toEqual([name, port, 'disconnected']);
+        }
+        expect([name, http, await succeeds(caller.http(http, '/healthz'))]).toEqual([name, http, false]);
+      }
+    }
+  });
+
+  it('refuses an existing and a missing key or user in the same words', async () => {
+    const get = (key: string) =>
+      cluster.ask('ann', 'storage-shard', STORAGE.Get, { key: Buffer.from(key) }).catch(String);
+    expect(await get(SECRET_KEY)).toBe(await get('vault/none'));
+    const logIn = (name: string) =>
+      cluster.ask('stranger', 'consensus', AUTH.Authenticate, { name, password: `${PASSWORD}?` }).catch(String);
+    expect(await logIn('ann')).toBe(await logIn('absent'));
+    expect(await logIn('root')).toBe(await logIn('absent'));
+  });
+
+  it('lets a user log in during a flood of wrong passwords, and logs few of them', async () => {
+    const logIn = (caller: 'stranger' | 'ann', password: string) =>
+      succeeds(cluster.ask(caller, 'consensus', AUTH.Authenticate, { name: 'ann', password }));
+    const guesses = Array.from({ length: 500 }, (_, index) => logIn('stranger', `${PASSWORD}${index}`));
+    await Promise.race(guesses);
+    expect(await logIn('ann', PASSWORD)).toBe(true);
+    expect(await Promise.all(guesses)).not.toContain(true);
+    expect(cluster.logs().match(/"kind":"login"/g)?.length).toBeLessThan(guesses.length / 4);
+  });
+
+  it('refuses a scan that leaves the granted prefix', async () => {
+    const client = await connectAs('ann');
+    try {
+      expect((await client.kv.scan({ prefix: 'ann/' })).rows).toHaveLength(1);
+      await expect(client.kv.scan({ start: 'ann/', end: 'z' })).rejects.toMatchObject({ kind: 'permission-denied' });
+    } finally {
+      client.close();
+    }
+  });
+
+  it('stops serving the open stream of a removed user', async () => {
+    await cluster.addUser('eve', [{ kind: 'store', prefix: Buffer.from('eve/'), use: 'read-write' }]);
+    const client = await connectAs('eve');
+    try {
+      await client.kv.put('eve/1', 'before');
+      await cluster.ask('root', 'consensus', AUTH.UserDelete, { name: 'eve' });
+      await eventually('a refusal', async () => !(await succeeds(client.kv.get('eve/1'))));
+      await expect(client.kv.put('eve/1', 'after')).rejects.toMatchObject({ kind: 'unauthenticated' });
+    } finally {
+      client.close();
+    }
+  });
+
+  it.each([
+    ['files outside the job folders', () => __filename],
+    ['private keys', () => path.join(cluster.certs.path, '*.key')],
+    ['the files of a storage node', () => path.join(place.data, 'storage-shard-1')],
+  ])('fails a job over %s', async (name, glob) => {
+    const spec = {
+      builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT',
+      files: { glob: glob() },
+      output: cluster.file(name),
+    } as const;
+    const { jobId } = await cluster.ask('ann', 'mapreduce-master', JOBS.SubmitJob, { spec });
+    expect(await endOf(jobId)).toMatchObject({ failureKind: 'permission-denied', documents: 0 });
+  });
+
+  it('accepts the token of a job only until the job ends', async () => {
+    const read = () => succeeds(cluster.ask('jobOfAnn', 'storage-shard', STORAGE.Get, { key: Buffer.from('ann/1') }));
+    expect(await read()).toBe(true);
+    cluster.releaseJob();
+    expect(await endOf(fixtures.jobId)).toMatchObject({ state: 'JOB_STATE_SUCCEEDED', owner: 'ann' });
+    expect(readFileSync(path.join(fixtures.output, 'part-00000'), 'utf8')).toBe('word\t1\n');
+    await eventually('the end of the token', async () => !(await read()));
+  });
+
+  it('logs and counts refusals, and keeps secrets out of logs, metrics, process lists and errors', async () => {
+    const pages = await Promise.all(
+      SERVICES.map((node) => cluster.callers.root.http(cluster.portsOf(node).http, '/metrics')),
+    );
+    for (const { text } of pages) expect(text).toMatch(/^synod_refus\w+\{.*\} [1-9]/m);
+    const places = {
+      logs: cluster.logs() + cluster.up.stdout + cluster.up.stderr,
+      metrics: pages.map(({ text }) => text).join(''),
+      processes: [cluster.up, ...descendantsOf(cluster.up.pid)]
+        .flatMap(({ pid }) => ['cmdline', 'environ'].map((file) => readFileSync(`/proc/${pid}/${file}`, 'utf8')))
+        .join(''),
+      errors: cluster.errorTexts.join('\n'),
+    };
+    expect(places.logs).toContain('refused a caller');
+    expect(places.logs).toMatch(/^(?=.*audit)(?=.*UserDelete)(?=.*root)(?=.*"eve")/m);
+    expect(places.processes).toContain('executor-main');
+    for (const [name, text] of Object.entries(places)) {
+      expect([name, cluster.secrets.filter((secret) => text.includes(secret))]).toEqual([name, []]);
+    }
+  });
+});

@@ -1,0 +1,294 @@
+import { ownedTxnId } from '@synod/access';
+import type { MethodShape, ServiceName, ServiceTypes } from '@synod/messages';
+import {
+  clusterKey,
+  jobTokensPrefix,
+  nodeKey,
+  oracleKey,
+  placementKey,
+  prefixRange,
+  type Service,
+} from '@synod/metadata';
+import { type Suspect, type Fixtures, LEASE, SECRET_KEY, STOLEN_WORKER, SUSPECTS } from './secure-cluster';
+
+/** One well-formed request. Every caller in `admits` must get past the access check. Every other suspect must be refused. */
+export interface Probe<Request = unknown> {
+  readonly admits: readonly Suspect[];
+  readonly request: Request;
+}
+
+type ProbesOf<Method> = Method extends MethodShape ? readonly Probe<Method['request']['input']>[] : never;
+
+/** Services that only peer ports serve. A peer port refuses a caller before the caller can name a method. */
+export const PEER_SERVICES = ['synod.peer.v1.Peer', 'synod.consensus.v1.Forward'] as const;
+
+type ProbeTable = {
+  readonly [Name in Exclude<ServiceName, (typeof PEER_SERVICES)[number]>]: {
+    readonly at: Service | 'every node';
+    readonly methods: { readonly [Method in keyof ServiceTypes[Name]]: ProbesOf<ServiceTypes[Name][Method]> };
+  };
+};
+
+const USERS = ['userWithoutRights', 'ann', 'operator', 'root'] as const;
+const TRUSTED_NODES = ['storage', 'coordinator', 'master'] as const;
+const JOB_VIEWERS = ['ann', 'operator', 'root'] as const;
+const STORE_USERS = ['ann', 'jobOfAnn', 'root'] as const;
+
+const only = <const Request>(admits: readonly Suspect[], ...requests: Request[]): Probe<Request>[] =>
+  requests.map((request) => ({ admits, request }));
+const root = <const Request>(...requests: Request[]) => only(['root'], ...requests);
+const anybody = <const Request>(request: Request) => only(SUSPECTS, request);
+/** Wraps a request in the batch of a stream. */
+const batch = <const Body>(body: Body) => ({ requests: [{ id: 1, ...body }] });
+
+const key = Buffer.from(SECRET_KEY);
+const value = Buffer.from('changed');
+const absent = 'absent';
+
+/**
+ * Returns probes for every method of every service. Destructive requests name things that do not exist. Such a request also shows that
+ * the access check comes before the lookup.
+ */
+export function probeTable(fixtures: Fixtures): ProbeTable {
+  const reflection = { at: 'every node', methods: { ServerReflectionInfo: anybody({ listServices: '' }) } } as const;
+  return {
+    'grpc.health.v1.Health': {
+      at: 'every node',
+      methods: { Check: anybody({}), Watch: anybody({}), List: anybody({}) },
+    },
+    'grpc.reflection.v1.ServerReflection': reflection,
+    'grpc.reflection.v1alpha.ServerReflection': reflection,
+    ...coordinationProbes(),
+    ...administrationProbes(),
+    ...storeProbes(fixtures),
+    ...jobProbes(fixtures),
+  };
+}
+
+function coordinationProbes() {
+  const at = 'consensus';
+  const other = Buffer.from('other');
+  const txn = { success: [{ requestRange: { key } }] };
+  const compare = [{ key, target: 'VALUE', value } as const];
+  const leader = { name: other, key: other, rev: 1, lease: LEASE };
+  const metadataKeys = [
+    placementKey(999),
+    nodeKey('storage-shard', absent),
+    nodeKey('mapreduce-worker', absent),
+    oracleKey(),
+  ];
+  return {
+    'etcdserverpb.KV': {
+      at,
+      methods: {
+        Range: [
+          ...root({ key }),
+          ...only([...USERS, ...TRUSTED_NODES, 'jobOfAnn', 'stolenWorkerKey'], { key: clusterKey() }),
+          ...only(['master', 'root'], prefixRange(jobTokensPrefix())),
+        ],
+        Put: [
+          ...root({ key: other, value }),
+          ...only(['master'], { key: jobTokensPrefix(), value }),
+          ...only([], ...metadataKeys.map((each) => ({ key: each, value }))),
+        ],
+        DeleteRange: [...root({ key: other }), ...only([], { key: clusterKey() })],
+        Txn: [...root(txn), ...root({ compare })],
+        Compact: root({ revision: 1_000_000 }),
+      },
+    },
+    'synod.consensus.v1.KvStream': {
+      at,
+      methods: {
+        Exchange: [
+          { put: { key: other, value } },
+          { deleteRange: { key: other } },
+          { range: { key } },
+          { txn },
+        ].flatMap((body) => root(batch(body))),
+      },
+    },
+    'etcdserverpb.Watch': { at, methods: { Watch: root({ createRequest: { key } }) } },
+    'etcdserverpb.Lease': {
+      at,
+      methods: {
+        LeaseGrant: only([...USERS, ...TRUSTED_NODES, 'stolenWorkerKey'], { TTL: 5 }),
+        LeaseKeepAlive: root({ ID: LEASE }),
+        LeaseTimeToLive: root({ ID: LEASE, keys: true }),
+        LeaseLeases: root({}),
+        LeaseRevoke: root({ ID: LEASE + 1 }),
+      },
+    },
+    'v3lockpb.Lock': { at, methods: { Lock: root({ name: other, lease: LEASE }), Unlock: root({ key: other }) } },
+    'v3electionpb.Election': {
+      at,
+      methods: {
+        Campaign: root({ name: key, lease: LEASE, value }),
+        Proclaim: root({ leader, value }),
+        Leader: root({ name: key }),
+        Observe: root({ name: key }),
+        Resign: root({ leader }),
+      },
+    },
+    'synod.consensus.v1.TimestampOracle': {
+      at,
+      methods: {
+        // Synod's own streams ignore the claim to be a node, and see only the user.
+        Exchange: only([...USERS, ...TRUSTED_NODES, 'userPosingAsNode', 'jobOfAnn'], batch({ count: 1 })),
+        GetTimestamp: only([...USERS, ...TRUSTED_NODES, 'jobOfAnn'], {}),
+      },
+    },
+    'synod.consensus.v1.Access': { at, methods: { Resolve: only(TRUSTED_NODES, { certifiedUser: 'ann' }) } },
+  } satisfies Partial<ProbeTable>;
+}
+
+function administrationProbes() {
+  const at = 'consensus';
+  const peerURLs = ['https://127.0.0.1:1'];
+  return {
+    'etcdserverpb.Cluster': {
+      at,
+      methods: {
+        MemberList: only(USERS, {}),
+        MemberAdd: root({}),
+        MemberRemove: root({ ID: 7 }),
+        MemberUpdate: root({ ID: 7, peerURLs }),
+        MemberPromote: root({ ID: 7 }),
+      },
+    },
+    'etcdserverpb.Maintenance': {
+      at,
+      methods: {
+        Alarm: [...only(USERS, { action: 'GET' }), ...root({ action: 'DEACTIVATE', alarm: 'NOSPACE', memberID: 7 })],
+        Status: only(['operator', 'root'], {}),
+        Defragment: root({}),
+        Hash: root({}),
+        HashKV: root({}),
+        Snapshot: root({}),
+        MoveLeader: root({ targetID: 7 }),
+        Downgrade: root({ action: 'VALIDATE', version: '3.0' }),
+      },
+    },
+    'etcdserverpb.Auth': {
+      at,
+      methods: {
+        AuthEnable: root({}),
+        AuthDisable: root({}),
+        AuthStatus: only(USERS, {}),
+        Authenticate: only([], { name: 'root', password: '' }),
+        UserAdd: root({ name: 'root', options: { noPassword: true } }),
+        UserGet: root({ name: 'root' }),
+        UserList: root({}),
+        UserDelete: root({ name: absent }),
+        UserChangePassword: root({ name: absent, password: 'new' }),
+        UserGrantRole: root({ user: absent, role: 'root' }),
+        UserRevokeRole: root({ name: absent, role: 'root' }),
+        RoleAdd: root({ name: 'ann' }),
+        RoleGet: root({ role: absent }),
+        RoleList: root({}),
+        RoleDelete: root({ role: absent }),
+        RoleGrantPermission: root({ name: absent, perm: { key } }),
+        RoleRevokePermission: root({ role: absent, key }),
+      },
+    },
+  } satisfies Partial<ProbeTable>;
+}
+
+function storeProbes({ readTs, transaction, shard }: Fixtures) {
+  const keys = [key];
+  const written = { key, value };
+  const mutations = [{ key, put: value }];
+  const handleOf = (user: string) => ({ id: ownedTxnId('1'.repeat(32), user), anchor: shard });
+  const txn = handleOf('root');
+  const commitAs = (user: string) => ({
+    shard,
+    attempt: { txn: handleOf(user), attempt: 1, priority: readTs },
+    writes: [written],
+  });
+  const aborted = { state: 'STATE_ABORTED', attempt: 1 } as const;
+  return {
+    'synod.storage.v1.Storage': {
+      at: 'storage-shard',
+      methods: {
+        Get: [...root({ key }), ...root({ key, maxAgeMs: 1_000 }), ...only(STORE_USERS, { key: Buffer.from('ann/1') })],
+        Mutate: root({ mutations }),
+        Scan: [...root({ prefix: key }), ...root({ prefix: Buffer.from('an'), after: Buffer.from('ann/'), readTs })],
+        Status: only(['operator', 'root'], {}),
+        Exchange: [
+          ...only(['storage', 'root'], batch({ get: { shard, keys } })),
+          ...only(['storage', 'root'], batch({ getRecent: { shard, keys, maxAgeUs: 1_000_000 } })),
+          ...only(['coordinator', 'root'], batch({ read: { shard, keys, readTs } })),
+          ...only(
+            ['storage', 'root'],
+            batch({ scan: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1, readTs } }),
+          ),
+          ...only(['storage', 'root'], batch({ mutate: { shard, session: readTs, sequence: 1, mutations } })),
+          ...only(['coordinator', 'root'], batch({ commitOnePhase: commitAs('root') })),
+          ...only(['coordinator'], batch({ commitOnePhase: commitAs('ann') })),
+          ...only(['storage', 'coordinator', 'root'], batch({ decide: { shard, txn, proposal: aborted } })),
+          ...only([...USERS, 'userPosingAsNode', 'jobOfAnn'], batch({ identify: {} })),
+          ...only(['coordinator'], batch({ prepare: commitAs('root') })),
+          ...only(['coordinator'], batch({ resolve: { shard, txn, outcome: aborted } })),
+          ...only(['coordinator', 'storage'], batch({ status: { shard, txn } })),
+          ...only(['storage'], batch({ readIndex: {} })),
+        ],
+      },
+    },
+    'synod.txn.v1.TransactionCoordinator': {
+      at: 'txn-coordinator',
+      methods: {
+        Execute: [
+          { then: [{ get: key }] },
+          { then: [{ get: key }], readTs },
+          { conditions: [{ key, exists: true }] },
+          { else: [{ put: written }] },
+        ].flatMap((request) => root(request)),
+        Begin: only(STORE_USERS, {}),
+        Get: root({ transaction, key }),
+        Put: root({ transaction, ...written }),
+        Delete: root({ transaction, key }),
+        Commit: only(STORE_USERS, { transaction: absent }),
+        Rollback: only(STORE_USERS, { transaction: absent }),
+        Outcome: only(['operator', 'root'], { handle: `${txn.id}@${shard}`, attempt: 1 }),
+        Exchange: [
+          ...only(STORE_USERS, batch({ begin: {} })),
+          ...root(batch({ commit: commitAs('root') })),
+          ...only([], batch({ commit: commitAs('ann') })),
+          ...only(['operator', 'root'], batch({ outcome: { txn, attempt: 1 } })),
+        ],
+      },
+    },
+  } satisfies Partial<ProbeTable>;
+}
+
+function jobProbes({ jobId, mapAttempt, bundleSha256, output }: Fixtures) {
+  const register = (nodeId: string) => ({ messages: [{ register: { nodeId, address: '127.0.0.1:1', slots: 0 } }] });
+  const sources = [{ attempt: mapAttempt }];
+  return {
+    'synod.mapreduce.v1.MapReduce': {
+      at: 'mapreduce-master',
+      methods: {
+        SubmitJob: [
+          ...root({ spec: { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', store: { prefix: key }, output } }),
+          ...only(['ann', 'root'], {
+            spec: { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', store: { prefix: Buffer.from('ann/') }, output },
+          }),
+        ],
+        GetJob: only(JOB_VIEWERS, { jobId }),
+        WatchJob: only(JOB_VIEWERS, { jobId }),
+        CancelJob: only(JOB_VIEWERS, { jobId: absent }),
+        ListJobs: only(JOB_VIEWERS, {}),
+      },
+    },
+    'synod.mapreduce.v1.Master': {
+      at: 'mapreduce-master',
+      methods: {
+        WorkerSession: [
+          ...only(['stolenWorkerKey'], register(STOLEN_WORKER)),
+          ...only([], register('mapreduce-worker-1')),
+        ],
+        GetBundle: only(['stolenWorkerKey'], { sha256: bundleSha256 }),
+      },
+    },
+    'synod.mapreduce.v1.Shuffle': { at: 'mapreduce-worker', methods: { Fetch: only(['jobOfAnn'], { sources }) } },
+  } satisfies Partial<ProbeTable>;
+}
