@@ -19,7 +19,7 @@ type RealPath = string;
 export class JobFolders {
   /**
    * @param folders values of `--job-folders`
-   * @param certsDir folder with private keys. Like the data folders of nodes, it stays closed even inside a job folder.
+   * @param certsDir folder with private keys. Jobs may use neither this folder nor the data folder of any node.
    */
   constructor(
     private readonly folders: readonly string[],
