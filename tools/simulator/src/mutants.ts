@@ -784,7 +784,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (nowUs - entry.askedAtUs > RIGHTS_AGE_US_MAX) return undefined;',
     replace: '',
     killedBy: ['rights-are-recent'],
-    seed: 10,
+    seed: 74,
   },
   {
     name: 'reduce-before-all-maps',
