@@ -45,7 +45,7 @@ it('a value that does not fit its field is an error', () => {
     ['{"limit": "9223372036854775808"}', '"9223372036854775808" is no value of type int64'],
     ['{"serializable": "true"}', '"true" is no value of type bool'],
     ['{"sort_order": "NOPE"}', '"NOPE" is no value of type SortOrder'],
-    ['[]', 'a list is no value of type RangeRequest'],
+    ['[]', 'RangeRequest must be an object'],
     ['{', /JSON/],
   ] as const) {
     expect(() => range.encode(json)).toThrow(JsonError);
@@ -62,4 +62,12 @@ it('a response has the names of the .proto file, and no fields with default valu
     kvs: [{ key: 'YQ==', create_revision: '2', mod_revision: '9007199254740993', value: 'Yg==' }, {}],
     count: '2',
   });
+});
+
+it.each([
+  ['{"password": hunter2}', 'invalid JSON'],
+  ['{"password": 123456}', 'password must be a string'],
+  [JSON.stringify('{"password": "hunter2"}'), 'AuthenticateRequest must be an object'],
+])('the error for %s does not repeat the password', (json, message) => {
+  expect(() => jsonCodecs('etcdserverpb.Auth', 'Authenticate').request.encode(json)).toThrow(new JsonError(message));
 });

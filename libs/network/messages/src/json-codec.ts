@@ -53,7 +53,9 @@ function parse(json: string): unknown {
   try {
     return JSON.parse(exact);
   } catch (error) {
-    throw new JsonError((error as Error).message);
+    // The parser's message quotes the input, which may contain a password.
+    const [position = ''] = / at position \d+/.exec((error as Error).message) ?? [];
+    throw new JsonError(`invalid JSON${position}`);
   }
 }
 
@@ -63,7 +65,7 @@ function parse(json: string): unknown {
  */
 function messageFrom(type: protobuf.Type, json: unknown): Record<string, unknown> | undefined {
   if (json === null) return undefined;
-  if (typeof json !== 'object' || Array.isArray(json)) throw unfit(json, type.name);
+  if (typeof json !== 'object' || Array.isArray(json)) throw new JsonError(`${type.name} must be an object`);
   const fields = json as Readonly<Record<string, unknown>>;
   const message: Record<string, unknown> = {};
   for (const field of type.fieldsArray) {
@@ -90,7 +92,8 @@ function valueFrom(field: protobuf.Field, json: unknown): unknown {
       break;
     case 'string':
       if (typeof json === 'string') return json;
-      break;
+      // The error omits the value, which may be a password without its quotes.
+      throw new JsonError(`${nameOf(field)} must be a string`);
     case 'bytes':
       if (typeof json === 'string') return bytesFrom(json);
       break;
