@@ -85,7 +85,10 @@ it.each(METHODS.filter(({ rule }) => rule !== 'open'))(
     const definition = definitions[method];
     if (definition === undefined) throw new Error('no such method');
     expect(await refusalOf(definition)).toMatch(
-      /^(rpc error: code = InvalidArgument desc = )?etcdserver: user name is empty$/,
+      // Only a secure cluster serves `Access`.
+      service === 'synod.consensus.v1.Access'
+        ? /^unknown service/
+        : /^(rpc error: code = InvalidArgument desc = )?etcdserver: user name is empty$/,
     );
   },
 );
@@ -307,7 +310,7 @@ it('services work with a password, and also while authentication is disabled', a
   await coordination.revokeLease(lease);
   await eventually('four events', () => seen.length >= 4);
   expect(seen).toEqual(['put', 'put', 'put', 'delete']);
-  await expect(serviceAs('services', 'wrong').range(key)).rejects.toMatchObject({ kind: 'invalid-argument' });
+  await expect(serviceAs('services', 'wrong').range(key)).rejects.toMatchObject({ kind: 'unauthenticated' });
   await call(AUTH.AuthDisable, {}, { token: root });
   await put(0n);
   await call(AUTH.AuthEnable, {});

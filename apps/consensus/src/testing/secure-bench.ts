@@ -1,5 +1,5 @@
 import { type etcdserverpb, type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
-import { type CallContext, failureOf } from '@synod/rpc';
+import { failureOf } from '@synod/rpc';
 import { type Caller, type LogFields, silentLog, systemRandom } from '@synod/runtime';
 import type { EtcdPermission } from '@synod/access';
 import { Passwords } from '../auth/passwords';
@@ -15,7 +15,7 @@ const AUTH = serviceDefinition('etcdserverpb.Auth');
 export type TestCaller = Partial<Caller> & { readonly at?: string; readonly metadata?: Record<string, string> };
 export const AS_ROOT: TestCaller = { commonName: 'root' };
 
-type Handler = (...args: [...unknown[], CallContext]) => Promise<never>;
+type Handler = (...args: unknown[]) => Promise<never>;
 
 /** The gRPC methods of a secure cluster with the members `n1` and `n2`. */
 export class SecureBench {
@@ -59,7 +59,7 @@ export class SecureBench {
     const handler = this.handlers.get(at + method.path);
     if (handler === undefined) throw new Error(`${at} does not serve ${method.path}`);
     const context = { peer: '10.0.0.1:1', method: method.path, metadata: (key: string) => metadata[key], ...caller };
-    const answer = handler(method.requestDeserialize(method.requestSerialize(request)), context as CallContext);
+    const answer = handler(method.requestDeserialize(method.requestSerialize(request)), context);
     const settled = Promise.allSettled([answer]).then(() => true);
     while (!(await Promise.race([settled, new Promise((resolve) => setImmediate(resolve))]))) {
       await this.cluster.time.settle();
@@ -89,7 +89,7 @@ export class SecureBench {
     }
     const writer = { send: (response: etcdserverpb.WatchResponse) => responses.push(response) > 0 };
     const context = { ...caller, signal: new AbortController().signal, metadata: () => undefined };
-    void this.handlers.get(`n1${Watch.path}`)?.(requests(), writer, context as unknown as CallContext);
+    void this.handlers.get(`n1${Watch.path}`)?.(requests(), writer, context);
     await this.cluster.time.settle();
     return responses;
   }
