@@ -31,15 +31,20 @@ export function acceptCertifiedWorker(
   const { caller } = connection;
   const session = node.accept(connection);
   const certifiedId = caller?.node?.role === 'mapreduce-worker' ? caller.node.nodeId : undefined;
+  const refuse = (): void => {
+    const reason = 'a worker session needs the certificate of the registering worker';
+    refusals.note('permission-denied', { method: 'WorkerSession', peer: caller?.peer, reason });
+    connection.close();
+    session.closed(reason);
+  };
+  if (certifiedId === undefined) {
+    // Do not wait for a message. Silent strangers could otherwise occupy all streams of the server.
+    refuse();
+    return { receive: () => undefined, closed: () => undefined };
+  }
   return {
-    receive: (message) => {
-      const claimedId = message.register?.nodeId ?? certifiedId;
-      if (certifiedId !== undefined && claimedId === certifiedId) return session.receive(message);
-      const reason = 'a worker session needs the certificate of the registering worker';
-      refusals.note('permission-denied', { method: 'WorkerSession', peer: caller?.peer, reason });
-      connection.close();
-      session.closed(reason);
-    },
+    receive: (message) =>
+      message.register && message.register.nodeId !== certifiedId ? refuse() : session.receive(message),
     closed: (reason) => session.closed(reason),
   };
 }

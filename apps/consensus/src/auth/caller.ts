@@ -17,6 +17,8 @@ export interface RemoteCaller {
   readonly token: string | undefined;
   /** Returns the user name from the caller's TLS certificate. A token takes precedence over this name. */
   readonly certified?: () => string | undefined;
+  /** Returns the address of the caller, as `host:port`. */
+  readonly peer?: () => string;
   /** Node that the caller's certificate names. */
   readonly node?: NodeName | undefined;
 }

@@ -7,6 +7,7 @@ import { MEMBER, NOBODY, type Authorities, type Authority } from '../state/auth/
 import { EtcdError, type EtcdErrorName } from '../state/errors';
 import type { Applied } from '../state/state-machine';
 import type { Caller, RemoteCaller } from './caller';
+import { FairQueue } from './fair-queue';
 import type { TokenProvider } from './token-provider';
 
 /** Function that checks a permission. Returns undefined if `authority` has the permission, and the name of an error otherwise. */
@@ -27,9 +28,13 @@ export type Identification = 'tokens' | 'certificates' | 'secure';
 /** User or job behind a credential. */
 type Holder = Extract<Authority, { readonly kind: 'user' | 'job' }>;
 
+/** Limits on the reads for unidentified callers. The sum is far below the server's limit on concurrent calls. */
+const STRANGER_READS = { runningMax: 192, waitingMax: 64 };
+
 /** Identifies the callers of one member and checks their permissions. While authentication is disabled, a check only reads one flag. */
 export class Gatekeeper implements BackgroundTask {
   private readonly listeners = new Set<(tokens: Applied['tokens']) => void>();
+  private readonly strangerReads = new FairQueue(STRANGER_READS);
 
   constructor(
     private readonly authorities: Authorities,
@@ -111,6 +116,15 @@ export class Gatekeeper implements BackgroundTask {
     return holder && this.authorities.grantsOf(this.store, holder.name) !== undefined ? holder : undefined;
   }
 
+  /**
+   * Runs a linearizable read for an unidentified caller. A secure member bounds such reads, because each waiting read occupies one of the
+   * server's concurrent calls.
+   * @throws {EtcdError} `too-many-requests`
+   */
+  readForStranger<T>(peer: string, read: () => Promise<T>): Promise<T> {
+    return this.secure ? this.strangerReads.run(peer, read) : read();
+  }
+
   check<Result>(authority: Authority, accessCheck: AccessCheck<Result>): Result {
     return accessCheck(this.authorities, this.store, authority);
   }
@@ -148,7 +162,7 @@ export class Gatekeeper implements BackgroundTask {
     const known = this.meta.enabled ? this.holderOf(credential) : undefined;
     if (known !== undefined) return known;
     // The user or the token may be newer than this member's state.
-    await this.barrier();
+    await this.readForStranger(caller.peer?.() ?? 'unknown', this.barrier);
     const holder = this.holderOf(credential);
     if (holder === undefined)
       throw new EtcdError(token === undefined ? 'unknown-certified-user' : 'invalid-auth-token');

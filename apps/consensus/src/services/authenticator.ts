@@ -19,9 +19,8 @@ export class Authenticator {
   async authenticate(name: string, password: string, peer: string): Promise<string> {
     const { tokens, secure } = this.host.gatekeeper;
     for (;;) {
-      const { enabled, revision, user } = await this.host.directory(
-        (space, store) => ({ ...space.meta(store), user: space.user(store, name) }),
-        'service',
+      const { enabled, revision, user } = await this.host.gatekeeper.readForStranger(peer, () =>
+        this.host.directory((space, store) => ({ ...space.meta(store), user: space.user(store, name) }), 'service'),
       );
       // A secure cluster is about to enable authentication, so the caller should try again.
       if (!enabled) throw new EtcdError(secure ? 'no-leader' : 'auth-not-enabled');

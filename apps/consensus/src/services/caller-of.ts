@@ -8,5 +8,7 @@ import type { RemoteCaller } from '../auth/caller';
 export function callerOf(context: CallContext): RemoteCaller {
   const { node, token } = context;
   const isService = node === undefined ? context.metadata('synod-identity') === 'service' : token === undefined;
-  return { identity: isService ? 'service' : 'client', token, node, certified: () => context.commonName };
+  // Only an unknown credential needs the address, so the hot path does not format it.
+  const peer = (): string => context.peer;
+  return { identity: isService ? 'service' : 'client', token, node, peer, certified: () => context.commonName };
 }
