@@ -115,8 +115,13 @@ describe('synod up --secure', () => {
     expect(await synod('user grant bob root --user bob')).toContain('needs the role root');
   });
 
-  it('users and roles can be removed', async () => {
+  it('users and roles can be removed, and an open watch reports the loss', async () => {
+    await using bob = await connect({ endpoints: [place.endpoint], certsDir, user: 'bob' });
+    const changes = (await bob.coordination.watch('till'))[Symbol.asyncIterator]();
+    await bob.coordination.put('till', 'open');
+    await changes.next();
     for (const line of ['user revoke bob shop', 'user remove alice']) await synod(line);
+    await expect(changes.next()).rejects.toMatchObject({ kind: 'permission-denied' });
     expect(await synod('user list --json')).toBe('{"name":"bob","roles":[]}\n{"name":"root","roles":["root"]}\n');
     await synod('role remove shop');
     expect(await synod('role list --json')).toBe('{"name":"root","rights":["everything"]}\n');

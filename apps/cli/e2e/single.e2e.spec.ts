@@ -3,6 +3,7 @@ import path from 'node:path';
 import { connect } from '@synod/client';
 import { builtProgram, eventually, finished } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, loadOrCreatePlan, planCluster } from '@synod/launcher';
+import { clientTlsFiles } from '@synod/rpc';
 import { startCluster } from '../src/start-cluster';
 import { Place } from './test-cluster';
 
@@ -122,8 +123,11 @@ describe('startCluster', () => {
   const program = builtProgram('cli');
 
   it('gives each test a cluster of its own, and removes it', async () => {
-    const clusters = await Promise.all([startCluster({ program }), startCluster({ program })]);
-    const [one, two] = await Promise.all(clusters.map(({ endpoints }) => connect({ endpoints })));
+    const clusters = await Promise.all([startCluster({ program }), startCluster({ program, secure: true })]);
+    const tls = [undefined, clientTlsFiles(clusters[1].certsDir!, 'root')];
+    const [one, two] = await Promise.all(
+      clusters.map(({ endpoints }, index) => connect({ endpoints, tls: tls[index] })),
+    );
     const key = Buffer.from('key');
     await one?.kv.put(key, Buffer.from('one'));
     expect((await one?.kv.get(key))?.toString()).toBe('one');

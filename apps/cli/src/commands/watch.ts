@@ -30,6 +30,7 @@ async function watch(prefix: string, { json = false, ...options }: WatchOptions)
           events: (events, changed) => {
             for (const event of events) process.stdout.write(json ? jsonOf(event, changed) : textOf(event));
           },
+          refused: reject,
           compacted: (until) =>
             reject(new SynodError('failed-precondition', `changes before revision ${until} are lost; start again`)),
         },

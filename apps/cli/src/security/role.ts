@@ -45,7 +45,7 @@ function withRights(command: Command): Command {
     .option('--write <prefix>', 'write the keys of the store with a prefix; may be repeated', repeated)
     .option('--coordination', 'apply --read and --write to coordination keys and lock names instead')
     .option('--jobs', "run jobs, and so any code, on the workers; see and cancel one's own jobs")
-    .option('--operate', "see the status of nodes; see and cancel everybody's jobs");
+    .option('--operate', "call the Status methods of nodes; see and cancel everybody's jobs");
 }
 
 async function add(name: string, options: RoleOptions): Promise<void> {

@@ -204,6 +204,25 @@ describe('a watch', () => {
     expect([compacted, dials]).toEqual([9n, 2]);
   });
 
+  it.each([
+    ['right', 'PermissionDenied desc = etcdserver: permission denied', 'permission-denied', 2],
+    ['wrong', 'Unauthenticated desc = etcdserver: invalid auth token', 'unauthenticated', 1],
+  ])('reports a refusal after one login with the %s password', async (password, reason, kind, expectedDials) => {
+    let dials = 0;
+    const address = await member({}, async (requests, responses) => {
+      for await (const { createRequest } of requests) {
+        if (createRequest === null) continue;
+        dials++;
+        responses.send({ created: true, canceled: true, cancelReason: `rpc error: code = ${reason}` });
+      }
+    });
+    const error = await new Promise<SynodError>((refused) => {
+      const handler = { events: () => undefined, compacted: () => undefined, refused };
+      clientWith({ user: 'ann', password }, address).watch({ key, startRevision: 2n }, handler);
+    });
+    expect([error.kind, dials]).toEqual([kind, expectedDials]);
+  });
+
   it('counts progress, so that compaction does not overtake it', async () => {
     const starts: string[] = [];
     const address = await member({}, async (requests, responses) => {

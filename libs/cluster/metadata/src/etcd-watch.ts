@@ -1,5 +1,5 @@
 import { type etcdserverpb, serviceDefinition } from '@synod/messages';
-import type { Cancel, Channels, ClientStream, Random, Timers } from '@synod/runtime';
+import { type Cancel, type Channels, type ClientStream, type Random, SynodError, type Timers } from '@synod/runtime';
 import { byRevision, rangeEndToWire } from './etcd-messages';
 import type { EtcdSession } from './etcd-session';
 import type { WatchHandler } from './port';
@@ -18,6 +18,8 @@ export class EtcdWatch {
   private cancelRedial: Cancel = () => undefined;
   private stopObserving: Cancel = () => undefined;
   private ended = false;
+  /** Whether the watch has logged in since its last accepted response. */
+  private hasFreshToken = false;
   private member: number;
   private nextRevision: bigint;
 
@@ -49,7 +51,7 @@ export class EtcdWatch {
         closed: (error) => {
           if (this.stream !== stream) return;
           if (this.session.mayRenewAfter(error)) void this.identify();
-          else this.redial();
+          else this.failed(error);
         },
       },
       { idempotent: true, metadata: this.session.metadata },
@@ -78,6 +80,7 @@ export class EtcdWatch {
 
   private receive(response: etcdserverpb.WatchResponse__Output): void {
     if (response.canceled) return this.cancelled(response);
+    this.hasFreshToken = false;
     for (const [revision, events] of byRevision(response.events)) {
       if (this.ended) return;
       // Skip revisions that were already delivered. After a reconnect, a member may send them again.
@@ -95,17 +98,40 @@ export class EtcdWatch {
   private cancelled({ compactRevision: compacted, cancelReason }: etcdserverpb.WatchResponse__Output): void {
     this.stream?.close();
     const compactRevision = BigInt(compacted);
-    if (compactRevision === 0n) return this.session.mayRenewOver(cancelReason) ? void this.identify() : this.redial();
+    if (compactRevision === 0n) return this.rejected(cancelReason);
     this.cancel();
     this.handler.compacted(compactRevision);
+  }
+
+  /** Handles a cancellation for any reason other than compaction. */
+  private rejected(reason: string): void {
+    const denied = reason.endsWith('etcdserver: permission denied');
+    // etcd 3.4 reports an expired token as a denied permission, so a denial is final only after a new login.
+    const mayBeExpired = denied && this.session.renewable && !this.hasFreshToken;
+    if (mayBeExpired || this.session.mayRenewOver(reason)) return void this.identify();
+    if (!denied && !reason.includes('code = Unauthenticated')) return this.redial();
+    const message = `${this.address} refused the watch: ${reason.replace(/^.* desc = /, '')}`;
+    this.failed(new SynodError(denied ? 'permission-denied' : 'unauthenticated', message));
+  }
+
+  /** Reports a refusal to a handler that accepts refusals. In all other cases, tries the next member. */
+  private failed(error: unknown): void {
+    if (this.ended) return;
+    const isRefusal = error instanceof SynodError && ['unauthenticated', 'permission-denied'].includes(error.kind);
+    if (!isRefusal || this.handler.refused === undefined) return this.redial();
+    this.cancel();
+    this.handler.refused(error);
   }
 
   /** Requests a new access token, then opens the watch again. */
   private async identify(): Promise<void> {
     this.stream = undefined;
-    const renewed = this.session.renew(this.address, RENEW_MS);
-    // Ignore errors here. If the token is invalid, the next member rejects the watch again.
-    await renewed.catch(() => undefined);
+    try {
+      await this.session.renew(this.address, RENEW_MS);
+    } catch (error) {
+      return this.failed(error);
+    }
+    this.hasFreshToken = true;
     this.redial();
   }
 

@@ -1,3 +1,5 @@
+import type { SynodError } from '@synod/runtime';
+
 /** Key in the coordination store, with its value and revisions. */
 export interface CoordinationEntry {
   readonly key: Buffer;
@@ -42,6 +44,8 @@ export interface WatchHandler {
   events(events: readonly CoordinationEvent[], revision: bigint): void;
   /** Called when the watch ends because its next events were compacted. To recover, read the range again and start a new watch. */
   compacted(revision: bigint): void;
+  /** Called when the watch ends because the caller is unknown or may not read the keys. Without this handler, the watch keeps trying. */
+  refused?(error: SynodError): void;
 }
 
 /**

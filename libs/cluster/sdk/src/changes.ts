@@ -60,6 +60,10 @@ export class Changes implements AsyncIterable<CoordinationChange> {
       { ...this.range, startRevision: this.nextRevision },
       {
         events: (events, revision) => this.add(events, revision),
+        refused: (error) => {
+          this.failure = error;
+          this.wake();
+        },
         compacted: (revision) => {
           const message = `the changes before revision ${revision} were compacted; read the keys again, then watch again`;
           this.failure = new SynodError('failed-precondition', message);

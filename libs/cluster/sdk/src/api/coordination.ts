@@ -84,6 +84,7 @@ export interface Coordination {
   delete(key: Bytes, options?: CallOptions): Promise<boolean>;
   /**
    * Begins to watch all keys with a prefix. Later changes arrive in order and without gaps, also after a lost connection.
+   * The iteration throws `permission-denied` or `unauthenticated` if the user loses access to the keys.
    * @example
    * ```ts
    * const changes = await synod.coordination.watch("config/");
