@@ -1,3 +1,7 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { certsDirOf, savePlan } from '@synod/launcher';
 import type { ConnectOptions } from './api/synod';
 import { identityOf } from './identity';
 
@@ -25,4 +29,22 @@ it('an empty SYNOD_TOKEN does not fall back to root', () => {
 
 it('secrets from the environment are not sent without TLS', () => {
   expect(identityOf({ endpoints: ['other:2379'] }, { SYNOD_TOKEN: 't' }).credentials).toBeUndefined();
+});
+
+it('the local certificates are used only if the launcher has saved a secure cluster', async () => {
+  const working = mkdtempSync(path.join(tmpdir(), 'synod-identity-'));
+  const folder = path.join(working, '.synod');
+  const certsDir = certsDirOf(folder);
+  const cwd = jest.spyOn(process, 'cwd').mockReturnValue(working);
+  try {
+    mkdirSync(folder);
+    await savePlan(folder, { processes: [] });
+    expect(identityOf({}, {}).tls).toBeUndefined();
+    await savePlan(folder, { processes: [], security: { certsDir, jobFolders: [] } });
+    expect(identityOf({}, {}).tls?.ca?.path).toBe(path.join(certsDir, 'ca.pem'));
+    expect(identityOf({ endpoints: ['other:2379'] }, {}).tls).toBeUndefined();
+  } finally {
+    cwd.mockRestore();
+    rmSync(working, { recursive: true });
+  }
 });

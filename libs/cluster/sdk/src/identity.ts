@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { EtcdCredentials } from '@synod/metadata';
 import { clientTlsFiles, type TlsFiles } from '@synod/rpc';
@@ -55,7 +55,17 @@ function loginInVariables(environment: NodeJS.ProcessEnv): Login {
 function certsDirOf({ certsDir, endpoints }: ConnectOptions, environment: NodeJS.ProcessEnv): string | undefined {
   const named = certsDir ?? (environment['SYNOD_CERTS_DIR'] || undefined);
   if (named !== undefined || endpoints !== undefined || environment['SYNOD_ENDPOINTS']) return named;
-  return existsSync(path.resolve('.synod', 'secure')) ? path.resolve('.synod', 'certs') : undefined;
+  const folder = path.join(process.cwd(), '.synod');
+  return isSecure(folder) ? path.join(folder, 'certs') : undefined;
+}
+
+/** Reports whether `synod up` has recorded a secure cluster in a data folder. A missing or unreadable record counts as no cluster. */
+function isSecure(folder: string): boolean {
+  try {
+    return 'security' in (JSON.parse(readFileSync(path.join(folder, 'cluster.json'), 'utf8')) as object);
+  } catch {
+    return false;
+  }
 }
 
 function credentialsOf(user?: string, password?: string, token?: string): EtcdCredentials | undefined {
