@@ -313,7 +313,7 @@ describe("three members with etcd's flags for automatic TLS", () => {
     copyFileSync(expired.cert, file);
     start(member);
     await member.ready();
-    expect(new X509Certificate(readFileSync(file)).subject).toBe('O=synod');
+    expect(new X509Certificate(readFileSync(file)).subject).toBe('CN=synod');
   });
 });
 
