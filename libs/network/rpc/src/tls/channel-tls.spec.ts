@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { roleServing } from './channel-tls';
+import { roleServing } from './server-roles';
 
 const PROTOS = path.resolve(__dirname, '../../../../../protos');
 

@@ -12,7 +12,7 @@ import { type Log, type NodeRole, RefusalLog, systemClock } from '@synod/runtime
 import { type Address, formatAddress } from '../address';
 import { chainOf, expiryMsOf, leadsTo } from './certificate-chain';
 import { describeIdentity, identityIn } from './certified-identity';
-import { roleServing } from './channel-tls';
+import { roleServing } from './server-roles';
 import { load, type Loaded, type TlsFiles, versionsOf } from './tls-files';
 
 /** Interval at which the files are checked for changes, and open connections for expired certificates. */
