@@ -10,6 +10,7 @@ import {
   RestartRequested,
 } from '@synod/service-kit';
 import type { LmdbStore } from '@synod/store';
+import { reportQuarantine, Scrubber, SelfRepair } from '@synod/membership';
 import { AuditLog } from './auth/security';
 import { BackgroundTasks } from './background-task';
 import { readConfig } from './config/config';
@@ -23,8 +24,6 @@ import { LeaderChanges } from './health/leader-changes';
 import { exposeNode } from './health/node-metrics';
 import { NodeStorage } from './health/node-storage';
 import { QuorumProbe } from './health/quorum-probe';
-import { Scrubber } from './health/scrubber';
-import { SelfRepair } from './health/self-repair';
 import { timedDisk } from './health/timed-disk';
 import { ClusterPlanner } from './leader/cluster-planner';
 import { MemberServers } from './member-servers';
@@ -56,7 +55,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
     await storage.recover(corruption, ports, servers.transports.peerTransport);
     servers.obstacle = () => 'waiting for the other members';
   }
-  await storage.reportQuarantine(metrics, log);
+  await reportQuarantine(data, metrics, log);
   const store = await storage.openStore((seconds) => latencies.store.observe(seconds));
 
   const repair = new SelfRepair({
@@ -112,7 +111,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   );
   servers.obstacle = () => (probe.ready ? undefined : 'no majority of members answers');
   const scrubber = new Scrubber({
-    checkPages: (from) => store.checkPages(from),
+    store,
     periodUs: checkPeriodUs,
     found: (found) => void repair.handleCorruption(found),
     ports,

@@ -1,10 +1,10 @@
 import { type Store, SynodError } from '@synod/runtime';
 import { type NodePorts, SimFile, type SimNode, World } from '@synod/simulation';
+import { SelfRepair } from '@synod/membership';
 import { WAL_FOLDER } from '../data-format';
 import { ConsensusNode } from '../node';
 import { findCorruption, recoverDisk } from './disk-recovery';
 import { put, under } from '../testing/state-bench';
-import { SelfRepair } from './self-repair';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const FOUNDERS = NAMES.map((nodeId) => ({ nodeId, address: `${nodeId}:2380` }));

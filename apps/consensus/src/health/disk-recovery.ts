@@ -2,6 +2,7 @@ import { invariant } from '@synod/invariant';
 import type { NodeId } from '@synod/groups';
 import { type Disk, type Log, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
 import { replay } from '@synod/wal';
+import { type CorruptFolder, notRepaired } from '@synod/membership';
 import { WAL_FOLDER } from '../data-format';
 import { Bootstrap, type InitialMember } from '../membership/bootstrap';
 import { BootstrapStore } from '../membership/bootstrap-store';
@@ -13,24 +14,6 @@ export interface FolderContents {
   readonly recorded?: string;
   /** Checks the store. Rejects with `corrupt` if a page is corrupt. */
   readonly checkStore: () => Promise<void>;
-}
-
-/** Data folder that contains corrupt files. */
-export interface CorruptFolder {
-  /** Cluster id recorded in the data folder; undefined if the node never joined a cluster. */
-  readonly clusterId: string | undefined;
-  /**
-   * Checks that another quarantine folder may be created.
-   * @throws {SynodError} if the limit has been reached
-   */
-  checkQuarantineRoom(): Promise<void>;
-  /** Reserves the incarnation id that the data folder will use after quarantine. The reservation survives restarts. */
-  reserveIncarnation(): Promise<string>;
-  /**
-   * Moves the contents of the data folder to quarantine. Gives the folder a new id.
-   * @returns the new path of the contents
-   */
-  quarantine(): Promise<string>;
 }
 
 export interface DiskRecoveryOptions {
@@ -84,7 +67,9 @@ export async function checkRepairable(initialMembers: readonly InitialMember[], 
 export async function recoverDisk(corruption: SynodError, options: DiskRecoveryOptions): Promise<void> {
   const { nodeId, initialMembers, token, folder, peerTransport, ports } = options;
   const { clusterId } = folder;
-  await checkRepairable(initialMembers, folder).catch((reason: unknown) => rejectRecovery(corruption, reason));
+  await checkRepairable(initialMembers, folder).catch((reason: unknown) => {
+    throw notRepaired(corruption, reason);
+  });
   invariant(clusterId !== undefined, 'taken-back-first', () => `${nodeId} has no cluster to rejoin`);
   const incarnation = await folder.reserveIncarnation();
   const bootstrap = new Bootstrap({
@@ -102,7 +87,7 @@ export async function recoverDisk(corruption: SynodError, options: DiskRecoveryO
     const isAccepted = joined?.members.some((member) => member.nodeId === nodeId && member.incarnation === incarnation);
     invariant(acceptedBy === clusterId && isAccepted === true, 'taken-back-first', () => `${nodeId} by ${acceptedBy}`);
   } catch (reason) {
-    if (reason instanceof SynodError) rejectRecovery(corruption, reason);
+    if (reason instanceof SynodError) throw notRepaired(corruption, reason);
     throw reason;
   } finally {
     stopReminders();
@@ -122,12 +107,6 @@ function withoutServing(transport: Transport): Transport {
     connect: (protocol, address, handler) => transport.connect(protocol, address, handler),
     serve: () => undefined,
   };
-}
-
-function rejectRecovery(corruption: SynodError, reason: unknown): never {
-  throw new SynodError('corrupt', `${corruption.message} (not repaired from peers: ${(reason as Error).message})`, {
-    cause: reason,
-  });
 }
 
 /**

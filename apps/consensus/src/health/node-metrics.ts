@@ -1,6 +1,6 @@
 import type { Metrics } from '@synod/service-kit';
+import type { SelfRepair } from '@synod/membership';
 import type { ConsensusNode } from '../node';
-import type { SelfRepair } from './self-repair';
 
 /** Adds metrics about a consensus node's Paxos group, background tasks, watches and store. */
 export function exposeNode(metrics: Metrics, node: ConsensusNode, repair: SelfRepair): void {

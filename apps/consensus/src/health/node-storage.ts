@@ -1,14 +1,13 @@
-import { statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { type Disk, type Log, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
-import type { DataFolder, Metrics } from '@synod/service-kit';
+import type { DataFolder } from '@synod/service-kit';
 import { checkStorePages, type LmdbStore, openStore } from '@synod/store';
+import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
 import type { ConsensusConfig } from '../config/config';
 import type { ConsensusNodeOptions } from '../node-options';
-import { type CorruptFolder, checkRepairable, findCorruption, recoverDisk } from './disk-recovery';
+import { checkRepairable, findCorruption, recoverDisk } from './disk-recovery';
 import { WAL_FOLDER } from '../data-format';
 import { claimLogFolder } from './log-folder';
-import { corruptFolder } from './quarantine';
 
 /** Manages this node's data folder. Detects corrupt files before use and restores their data from the other members. */
 export class NodeStorage {
@@ -21,7 +20,11 @@ export class NodeStorage {
   ) {
     this.storeFolder = path.join(data.folder, 'store');
     const { diskReserveBytes: reserveBytes } = config;
-    this.corrupt = corruptFolder(data, { freeBytes: () => this.freeBytes(), reserveBytes });
+    this.corrupt = corruptFolder(data, {
+      storeFolder: this.storeFolder,
+      freeBytes: () => this.freeBytes(),
+      reserveBytes,
+    });
   }
 
   /** Incarnation and cluster membership of this node, as recorded in the data folder. */
@@ -44,14 +47,9 @@ export class NodeStorage {
     return new SynodError('corrupt', `store: ${this.storeFolder} ${text}`);
   }
 
-  /**
-   * Returns the free disk space in bytes, excluding space reserved for root. If the data and the log are on different file systems, the
-   * lower value counts.
-   */
-  async freeBytes(): Promise<number> {
-    const folders = [this.data.folder, path.join(this.data.folder, WAL_FOLDER)];
-    const found = await Promise.all(folders.map((folder) => statfs(folder)));
-    return Math.min(...found.map(({ bavail, bsize }) => bavail * bsize));
+  /** Returns the free disk space in bytes. The log may be on a file system of its own. */
+  freeBytes(): Promise<number> {
+    return freeBytesOf([this.data.folder, path.join(this.data.folder, WAL_FOLDER)]);
   }
 
   /** Makes sure that the log belongs to the data folder. See `claimLogFolder`. */
@@ -89,17 +87,5 @@ export class NodeStorage {
     const { initialMembers, repairFromPeers } = this.config;
     if (!repairFromPeers) throw new SynodError('failed-precondition', '--repair-from-peers is off');
     await checkRepairable(initialMembers, this.corrupt);
-  }
-
-  /** Exports the number of quarantine folders as a metric. Logs a warning if there are any. */
-  async reportQuarantine(metrics: Metrics, log: Log): Promise<void> {
-    const folders = await this.data.quarantines();
-    metrics.gauge('synod_harmed_folders', 'Quarantined copies of corrupt contents in the data folder.', [], () => [
-      { labels: {}, value: folders.length },
-    ]);
-    if (folders.length === 0) return;
-    log.warn('the data folder holds quarantined files; remove them when nobody needs them', {
-      folders: folders.join(),
-    });
   }
 }

@@ -1,4 +1,4 @@
-import { invariant } from '@synod/invariant';
+import { DiskReserve } from '@synod/membership';
 import type { Cancel, Log, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import { EtcdError } from '../state/errors';
@@ -24,8 +24,6 @@ const MEASURE_US = 500_000;
 const OVERHEAD_BYTES = 512;
 /** Threshold for clearing a NOSPACE alarm, as a fraction of the quota. The margin keeps the alarm from flapping. */
 const RESUME_QUOTA_PART = 0.9;
-const RESUME_RESERVE_PART = 0.25;
-const RESUME_RESERVE_BYTES_MAX = 64 * 2 ** 20;
 /** Fraction of the quota at which the store counts as full. In a full store, an out-of-space rejection also raises the NOSPACE alarm. */
 const FULL_QUOTA_PART = 0.95;
 
@@ -38,7 +36,7 @@ const FULL_QUOTA_PART = 0.95;
  */
 export class Quota implements BackgroundTask {
   private usage: { readonly fileBytes: number; readonly inUseBytes: number };
-  private freeBytes = Infinity;
+  private readonly reserve: DiskReserve;
   /** Total bytes of the requests admitted since the store's size was last measured. */
   private admittedBytes = 0;
   private changing = false;
@@ -53,6 +51,7 @@ export class Quota implements BackgroundTask {
     /** Number that identifies this member in alarms. */
     private readonly member: bigint,
   ) {
+    this.reserve = new DiskReserve(gauge, limits.reserveBytes, ports.log);
     this.usage = gauge.usage();
     void this.measure();
   }
@@ -72,13 +71,9 @@ export class Quota implements BackgroundTask {
    */
   admit(requestBytes: number): void {
     const bytes = requestBytes + OVERHEAD_BYTES;
-    const fits =
-      this.usedBytes + bytes <= this.limits.quotaBytes &&
-      this.freeBytes - this.admittedBytes - bytes >= this.limits.reserveBytes;
-    if (fits) {
+    if (this.usedBytes + bytes <= this.limits.quotaBytes && this.reserve.fits(bytes)) {
       this.admittedBytes += bytes;
-      const leftBytes = this.freeBytes - this.admittedBytes;
-      invariant(leftBytes >= this.limits.reserveBytes, 'reserve-is-for-making-room', () => `${leftBytes} bytes left`);
+      this.reserve.take(bytes);
       return;
     }
     if (this.isFull(FULL_QUOTA_PART)) this.change('raise');
@@ -95,23 +90,15 @@ export class Quota implements BackgroundTask {
   }
 
   private isFull(quotaPart: number): boolean {
-    const { quotaBytes, reserveBytes } = this.limits;
-    return this.usedBytes >= quotaPart * quotaBytes || this.freeBytes - this.admittedBytes < reserveBytes;
+    return this.usedBytes >= quotaPart * this.limits.quotaBytes || this.reserve.isInUse;
   }
 
   private get hasRoomAgain(): boolean {
-    const { quotaBytes, reserveBytes } = this.limits;
-    const margin = Math.min(RESUME_RESERVE_PART * reserveBytes, RESUME_RESERVE_BYTES_MAX);
-    return this.usage.inUseBytes < RESUME_QUOTA_PART * quotaBytes && this.freeBytes >= reserveBytes + margin;
+    return this.usage.inUseBytes < RESUME_QUOTA_PART * this.limits.quotaBytes && this.reserve.hasRoomAgain;
   }
 
   private async measure(): Promise<void> {
-    try {
-      this.freeBytes = await this.gauge.freeBytes();
-    } catch (error) {
-      // Only log the error. The quota still limits the store, so requests need not be rejected.
-      this.ports.log.warn('the free space of the data folder cannot be read', { error: String(error) });
-    }
+    await this.reserve.measure();
     if (this.stopped) return;
     this.usage = this.gauge.usage();
     this.admittedBytes = 0;
@@ -128,7 +115,7 @@ export class Quota implements BackgroundTask {
     if (!wanted || this.changing) return;
     this.changing = true;
     const { inUseBytes } = this.usage;
-    const fields = { inUseBytes, quotaBytes: this.limits.quotaBytes, freeBytes: this.freeBytes };
+    const fields = { inUseBytes, quotaBytes: this.limits.quotaBytes, freeBytes: this.reserve.freeBytes };
     if (action === 'raise') this.ports.log.warn('no space left: rejecting requests that add data', fields);
     else this.ports.log.info('there is space again: accepting requests that add data', fields);
     void alarms.changeAutomatically(action, { member, type: 'no-space' }).then(() => (this.changing = false));

@@ -1,5 +1,6 @@
 import type { Group, NodeId, Position } from '@synod/groups';
 import type { Cancel, Log, Timers } from '@synod/runtime';
+import { compareDigests } from '@synod/membership';
 import type { BackgroundTask } from '../background-task';
 import type { CorruptionAlarm } from '../health/corruption-alarm';
 import type { Membership } from '../membership/membership';
@@ -120,10 +121,7 @@ const START = Buffer.alloc(0);
  * @param final true if no more hashes will arrive
  */
 function judge(hashes: ReadonlyMap<NodeId, Found>, members: number, final = false): Verdict[] {
-  const byHash = new Map<bigint, Found[]>();
-  for (const found of hashes.values()) byHash.set(found.hash, [...(byHash.get(found.hash) ?? []), found]);
-  if (byHash.size < 2) return [];
-  const right = [...byHash.values()].find((found) => found.length > members / 2);
-  if (right !== undefined) return [...hashes.values()].filter((found) => !right.includes(found));
-  return final || hashes.size >= members ? [undefined] : [];
+  const verdict = compareDigests([...hashes.values()], members);
+  if (verdict.kind === 'outvoted') return [...verdict.odd];
+  return verdict.kind === 'no-majority' && (final || hashes.size >= members) ? [undefined] : [];
 }

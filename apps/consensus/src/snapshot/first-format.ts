@@ -1,12 +1,12 @@
 import { createHash, type Hash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import { crc32, type Entry, SynodError } from '@synod/runtime';
+import { hashRecord, SetHash } from '@synod/membership';
 import * as z from 'zod';
 import { STORE_PREFIX } from '../data-format';
 import { countRecords, keyOfRecord, type RecordCounts } from '../state/key-space';
 import { RESERVED } from '../state/reserved';
 import { spanIncludes } from '../state/span';
-import { hashRecord, SetHash } from '../state/state-hash';
 import type { RestoreStep, SnapshotSource, SnapshotStatus } from './snapshot-source';
 
 /** First bytes of a snapshot file in the format of release 0.1. */

@@ -1,6 +1,6 @@
+import { hashRecord, SetHash, type RecordHash } from '@synod/membership';
 import { EtcdError } from '../state/errors';
 import type { Version } from '../state/key-space';
-import { hashRecord, SetHash, type RecordHash } from '../state/state-hash';
 import type { Revision } from '../state/requests';
 import type { StateSnapshot } from './state-snapshot';
 

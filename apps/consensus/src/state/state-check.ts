@@ -1,6 +1,6 @@
 import type { StoreTransaction } from '@synod/runtime';
+import { hashRecord, SetHash } from '@synod/membership';
 import type { KeySpace } from './key-space';
-import { hashRecord, SetHash } from './state-hash';
 
 /** Byte budget for one `checkState` call. */
 const STEP_BYTES_MAX = 128 * 1024;

@@ -68,6 +68,11 @@ export class LmdbStore implements Store {
     return this.base.checkPages(from);
   }
 
+  /** Checks all pages, and awaits `pause` between the steps. Throws like `checkPages`. */
+  async scrub(pause: () => Promise<void>): Promise<void> {
+    for (let next = this.checkPages(undefined); next !== undefined; next = this.checkPages(next)) await pause();
+  }
+
   get(key: Uint8Array): Buffer | undefined {
     return this.buffer.get(key);
   }

@@ -1,10 +1,11 @@
 import { type LeaseOptions, type LogLimits, type ReplicationTimes, stateDigest } from '@synod/groups';
 import { SynodError } from '@synod/runtime';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
+import type { CorruptFolder } from '@synod/membership';
 import { STORE_PREFIX, WAL_FOLDER } from '../../../../apps/consensus/src/data-format';
 import type { InitialMember } from '../../../../apps/consensus/src/membership/bootstrap';
 import { ConsensusNode } from '../../../../apps/consensus/src/node';
-import { findCorruption, recoverDisk, type CorruptFolder } from '../../../../apps/consensus/src/health/disk-recovery';
+import { findCorruption, recoverDisk } from '../../../../apps/consensus/src/health/disk-recovery';
 import { Broken } from '../broken';
 import { ReplicaWatcher } from '../replica-watcher';
 import { checkStates } from '../state-check';

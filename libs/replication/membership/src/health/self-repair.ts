@@ -1,7 +1,5 @@
 import { invariant } from '@synod/invariant';
 import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
-import type { BackgroundTask } from '../background-task';
-import type { Membership } from '../membership/membership';
 
 /** Polling interval while waiting until the cluster can run without this member. */
 const CHECK_US = 1_000_000;
@@ -12,6 +10,14 @@ const CHECK_US = 1_000_000;
 const SPARED_CHECKS = 5;
 /** Interval between repeated corruption warnings, counted in self-repair checks. */
 const REMINDER_CHECKS = 30;
+
+/** Importance of a node for the quorums of its groups. */
+export interface Standing {
+  /** Whether each of the node's groups has a responsive majority without the node. */
+  readonly canBeSpared: boolean;
+  /** Rank of the node among the nodes that may need a repair; negative after the node's removal. */
+  readonly position: number;
+}
 
 export interface SelfRepairOptions {
   /**
@@ -30,9 +36,9 @@ export interface SelfRepairOptions {
  * Restarts a member to repair its corrupt data. First waits until the other members can form a majority on their own.
  * Invariant `withdraws-when-spared`: repairing one disk never makes the cluster lose its quorum.
  */
-export class SelfRepair implements BackgroundTask {
-  /** List of the cluster's members; undefined until this node takes part in the cluster. */
-  membership: Pick<Membership, 'canBeSpared' | 'position'> | undefined;
+export class SelfRepair {
+  /** Standing of this node; undefined until this node takes part in the cluster. */
+  membership: Standing | undefined;
   private firstCorruption: SynodError | undefined;
   private cancel: Cancel = () => undefined;
   private stopped = false;

@@ -16,13 +16,14 @@ describe('the scrubber', () => {
   });
 
   function scrub(answer: () => Buffer | undefined): Scrubber {
-    const checkPages = (from: Buffer | undefined): Buffer | undefined => {
+    const pass = async (pause: () => Promise<void>, from?: Buffer): Promise<void> => {
       checks.push(from);
-      return answer();
+      const next = answer();
+      if (next !== undefined) await pause().then(() => pass(pause, next));
     };
     const ports = { timers: time, log: silentLog };
     return new Scrubber({
-      checkPages,
+      store: { scrub: pass },
       periodUs: 60 * SECOND_US,
       found: (corruption) => found.push(corruption.message),
       ports,
