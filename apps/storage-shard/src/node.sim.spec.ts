@@ -8,7 +8,8 @@ import { oracleProtocol, type StorageRequest, type StorageResponse } from '@syno
 import { serveRequests } from '@synod/runtime';
 import { type NodePorts, type SimNode, World } from '@synod/simulation';
 import type { ShardId } from '@synod/two-phase-commit';
-import { StorageNode, type StorageNodeOptions } from './node';
+import { StorageNode } from './node';
+import type { StorageNodeOptions } from './node-options';
 import { commitOf, handleOf, onePhaseOf, prepareOf, readOf } from './testing/requests';
 
 const BACKLOG_BYTES = 1 << 20;

@@ -1,100 +1,23 @@
-import { type Guard, Permit } from '@synod/access';
+import { Permit } from '@synod/access';
 import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/client';
-import { type Coordination, type FoundedCluster, Registration, type ShardPlacement } from '@synod/metadata';
-import {
-  type Caller,
-  type Cancel,
-  type Clock,
-  type Disk,
-  type Log,
-  type Probes,
-  type Random,
-  serveRequests,
-  type PointStore,
-  SynodError,
-  type Timers,
-  type Transport,
-} from '@synod/runtime';
+import { type FoundedCluster, Registration, type ShardPlacement } from '@synod/metadata';
+import { type Caller, serveRequests, SynodError } from '@synod/runtime';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
-import {
-  DEFAULT_LOG_LIMITS,
-  type Group,
-  type GroupBootstrap,
-  type GroupOptions,
-  type GroupStatus,
-  type LogLimits,
-  lostLogError,
-  type NodeId,
-  peerProtocol,
-  ReplicaHost,
-  type ReplicationObserver,
-  type ReplicationTimes,
-} from '@synod/groups';
+import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardHostOptions } from './host/options';
+import { BackgroundTasks } from './background-task';
 import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
 import { LocalFirstRouter } from './local-first-router';
+import type { StorageNodeOptions } from './node-options';
+import { PeerAddresses } from './replicas/peer-addresses';
+import { ShardReplicas } from './replicas/shard-replicas';
 import { AUDIENCES, authorize } from './request-access';
-import { checkPlaced, foundingOf, prefixOf, shardOfGroup } from './shard-groups';
-import type { ShardResult } from './state/shard-state-machine';
+import { checkPlaced } from './shard-groups';
 
-/** Log limits for one replica. They are low, because a node has many replicas. */
-const LOG_LIMITS: LogLimits = {
-  ...DEFAULT_LOG_LIMITS,
-  tailInstances: 1_000,
-  tailBytes: 2 << 20,
-  behindBytes: 64 << 20,
-};
 /** Maximum number of requests that this node handles at the same time. */
 const REQUESTS_INFLIGHT_MAX = 8_192;
-/** Interval between sweeps for old in-doubt transactions. */
-const SWEEP_US = 500_000;
-
-export interface StorageNodeOptions {
-  readonly nodeId: NodeId;
-  /** Random id of the data folder, created together with the folder. */
-  readonly incarnation: string;
-  /** Id of the cluster to which this data folder belongs; undefined for a new folder. */
-  readonly clusterId: string | undefined;
-  /** Writes the cluster id to the data folder durably. */
-  readonly join: (clusterId: string) => Promise<void>;
-  /** Addresses at which other nodes and clients reach this node. */
-  readonly advertised: { readonly address: string; readonly peerAddress: string; readonly httpAddress?: string };
-  readonly ports: {
-    readonly clock: Clock;
-    readonly timers: Timers;
-    readonly random: Random;
-    readonly disk: Disk;
-    readonly log: Log;
-    readonly probes: Probes;
-  };
-  readonly store: PointStore;
-  /** Network transport between the replicas of a shard. */
-  readonly peerTransport: Transport;
-  /** Separate transport for snapshot transfers. Defaults to `peerTransport`. */
-  readonly bulkTransport?: Transport;
-  /** Transport for requests from clients, coordinators and other shards. Simulations reuse `peerTransport`. */
-  readonly clientTransport: Transport;
-  readonly guard: Guard;
-  readonly coordination: Coordination;
-  /** Initial addresses of the consensus members. The node uses them until it learns the current ones. */
-  readonly consensus: readonly string[];
-  /** Called once if the log or the store fails. The process must then end. */
-  readonly failed: (error: unknown) => void;
-  readonly times?: ReplicationTimes;
-  readonly logLimits?: LogLimits;
-  readonly observer?: ReplicationObserver;
-  readonly shardOptions?: Partial<ShardHostOptions>;
-}
-
-/** Replica that has read its stored state but has not started yet. */
-interface LoadedShard {
-  readonly shard: ShardId;
-  readonly host: ShardHost;
-  readonly options: GroupOptions<ShardResult>;
-}
 
 /** Storage node. Stores replicas of shards, and handles requests for the shards that it leads. */
 export class StorageNode {
@@ -103,15 +26,12 @@ export class StorageNode {
   readonly router: ShardRouter;
   readonly direct: DirectClient;
   readonly recent: RecentReader;
-  /** Paxos group of each shard on this node. */
-  readonly groups = new Map<ShardId, Group<unknown>>();
+  readonly replicas: ShardReplicas;
+  private readonly tasks: BackgroundTasks;
   private readonly registration: Registration;
-  private readonly hosts = new Map<ShardId, ShardHost>();
   private readonly local: LocalFirstRouter;
-  private readonly flow = new WriteFlow({ congestion: () => this.opened().backlog.congestion() });
+  private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
   private readonly readBudget: ReadBudget;
-  private replicas: ReplicaHost | undefined;
-  private cancels: Cancel[] = [];
   private hosting = false;
   private stopped = false;
 
@@ -124,9 +44,13 @@ export class StorageNode {
     this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
     this.readBudget = new ReadBudget(ports.timers);
-    this.local = new LocalFirstRouter(this.hosts, this.router);
+    this.tasks = new BackgroundTasks(ports.timers);
+    this.replicas = new ShardReplicas(options, this.tasks, (shard, shardCount) => this.createHost(shard, shardCount));
+    this.local = new LocalFirstRouter(this.replicas.hosts, this.router);
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
+    this.tasks.add(new PeerAddresses(this.routing, this.replicas));
+    this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
     serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
       inflightMax: REQUESTS_INFLIGHT_MAX,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
@@ -140,23 +64,21 @@ export class StorageNode {
   async start(): Promise<void> {
     const { clusterId } = this.options;
     // Read the log before creating shards, because a shard that is already in the log must not be created again.
-    if (clusterId !== undefined) this.replicas = await this.openReplicas(clusterId);
-    this.registration.update({ heldShards: this.heldFoundings().size });
+    if (clusterId !== undefined) await this.replicas.open(clusterId);
+    this.registration.update({ heldShards: this.replicas.logged().size });
     this.registration.start();
     const founded = await this.meetCluster();
-    this.replicas ??= await this.openReplicas(founded.cluster.clusterId);
-    const shards = await Promise.all(
-      this.shardsToHost(founded).map(([shard, bootstrap]) => this.loadShard(shard, bootstrap, founded)),
-    );
-    if (this.stopped) return this.replicas.stop();
-    for (const shard of shards) this.addShard(shard);
-    await this.replicas.synced();
-    await this.options.join(founded.cluster.clusterId);
-    this.replicas.start();
+    if (clusterId === undefined) await this.replicas.open(founded.cluster.clusterId);
+    await this.replicas.start(founded);
+    if (this.stopped) return;
     this.hosting = true;
-    this.followPeers(this.replicas);
-    this.registration.update({ heldShards: this.hosts.size });
-    this.sweepAfter(SWEEP_US);
+    this.registration.update({ heldShards: this.replicas.hosts.size });
+    this.tasks.start();
+  }
+
+  /** Paxos group of each shard on this node. */
+  get groups(): ReadonlyMap<ShardId, ReconfigurableGroup<unknown>> {
+    return this.replicas.groups;
   }
 
   get nodeId(): NodeId {
@@ -165,14 +87,16 @@ export class StorageNode {
 
   /** Size of the data that waits in memory for the disk, in bytes. */
   get backlogBytes(): number {
-    return this.replicas?.backlog.bytes ?? 0;
+    return this.hosting ? this.replicas.replication.backlog.bytes : 0;
   }
 
   /** Reason why this node is not ready; undefined if the node is ready. */
   get obstacle(): string | undefined {
     if (!this.hosting) return 'waiting to learn which shards are placed here';
     const leaderless = this.statuses().filter(({ status }) => status.leader === undefined);
-    return leaderless.length === 0 ? undefined : `${leaderless.length} of ${this.hosts.size} shards have no leader`;
+    return leaderless.length === 0
+      ? undefined
+      : `${leaderless.length} of ${this.replicas.hosts.size} shards have no leader`;
   }
 
   /** Returns the status of each replica on this node. */
@@ -180,24 +104,24 @@ export class StorageNode {
     return [...this.groups].map(([shard, group]) => ({
       shard,
       status: group.status(),
-      inDoubtCount: this.hosts.get(shard)?.inDoubtCount ?? 0,
+      inDoubtCount: this.replicas.hosts.get(shard)?.inDoubtCount ?? 0,
     }));
   }
 
   /** Returns how many gets with an age limit this node has answered, or has redirected to a leader. */
   recentGets(result: 'answered' | 'redirected'): number {
-    return [...this.hosts.values()].reduce((sum, { replicaReads }) => sum + replicaReads.counts[result], 0);
+    return [...this.replicas.hosts.values()].reduce((sum, { replicaReads }) => sum + replicaReads.counts[result], 0);
   }
 
   /** Removes the node's registration, then closes the connections and the log. The store stays open, because it belongs to the caller. */
   async stop(): Promise<void> {
     this.stopped = true;
-    for (const cancel of this.cancels) cancel();
+    this.tasks.stop();
     await this.registration.stop();
     this.timestamps.close();
     this.router.close();
     this.routing.close();
-    await this.replicas?.stop();
+    await this.replicas.stop();
   }
 
   /**
@@ -209,7 +133,7 @@ export class StorageNode {
     const permit = admitted instanceof Permit ? admitted : await admitted;
     const request = authorize(asked, permit);
     if (request.kind === 'identify') return { kind: 'identity', user: permit.user?.name };
-    const host = this.hosts.get(request.shard);
+    const host = this.replicas.hosts.get(request.shard);
     if (host !== undefined) return host.handle(request);
     const { cluster } = this.routing;
     if (cluster !== undefined && request.shard >= cluster.shardCount) {
@@ -224,25 +148,6 @@ export class StorageNode {
       .find((address) => address !== this.options.advertised.address);
     const message = `shard ${request.shard} is not held by ${this.nodeId}`;
     throw new SynodError('not-leader', message, hint === undefined ? {} : { hint });
-  }
-
-  private openReplicas(clusterId: string): Promise<ReplicaHost> {
-    const { nodeId, incarnation, advertised, ports, store, peerTransport, failed, times, observer } = this.options;
-    const { bulkTransport = peerTransport, logLimits = LOG_LIMITS } = this.options;
-    return ReplicaHost.open({
-      identity: { clusterId, nodeId, incarnation, address: advertised.peerAddress },
-      ports: { ...ports, transport: peerTransport, bulkTransport },
-      store,
-      logLimits,
-      peerProtocol: peerProtocol(),
-      messaging: 'thrifty',
-      // Version 3 changed commands and rows. An older node would install a snapshot and then find no values in it.
-      release: { speaks: 3, understands: 3 },
-      walFolder: 'wal',
-      failed,
-      ...(times === undefined ? {} : { times }),
-      ...(observer === undefined ? {} : { observer }),
-    });
   }
 
   /** Waits until the cluster is created, and checks that this data folder belongs to the cluster. */
@@ -262,29 +167,11 @@ export class StorageNode {
     return { cluster, placements };
   }
 
-  /** Returns the shards that this node already holds, and the shards that are newly assigned to this node. */
-  private shardsToHost({ placements }: FoundedCluster): [ShardId, GroupBootstrap][] {
-    const held = this.heldFoundings();
-    const placed = placements.some(({ members }) => members.some(({ nodeId }) => nodeId === this.nodeId));
-    // A data folder that belongs to a cluster must have its shards in the log. If it has none, the log was lost.
-    if (this.options.clusterId !== undefined && placed && held.size === 0)
-      throw lostLogError(`${this.nodeId} has held shards`);
-    for (const placement of placements) {
-      if (held.has(placement.shard) || !placement.members.some(({ nodeId }) => nodeId === this.nodeId)) continue;
-      held.set(placement.shard, foundingOf(placement));
-    }
-    return [...held];
-  }
-
-  private async loadShard(
-    shard: ShardId,
-    bootstrap: GroupBootstrap,
-    { placements }: FoundedCluster,
-  ): Promise<LoadedShard> {
+  private createHost(shard: ShardId, shardCount: number): ShardHost {
     const { ports, shardOptions } = this.options;
-    const host = new ShardHost({
+    return new ShardHost({
       shard,
-      shardCount: placements.length,
+      shardCount,
       ports,
       timestamps: this.timestamps,
       flow: this.flow,
@@ -294,57 +181,6 @@ export class StorageNode {
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,
       ...(shardOptions === undefined ? {} : { options: shardOptions }),
     });
-    const options: GroupOptions<ShardResult> = {
-      bootstrap,
-      stateMachine: host.stateMachine,
-      prefix: prefixOf(shard),
-      preferred: placements[shard]?.members[0]?.nodeId === this.nodeId,
-      leadershipChanged: (leads) => host.leadershipChanged(leads),
-    };
-    await this.opened().preload(options);
-    return { shard, host, options };
-  }
-
-  private addShard({ shard, host, options }: LoadedShard): void {
-    const group = this.opened().addGroup(options);
-    host.attach(group);
-    this.groups.set(shard, group);
-    this.hosts.set(shard, host);
-  }
-
-  private opened(): ReplicaHost {
-    if (this.replicas === undefined) throw new Error('the log is not open yet');
-    return this.replicas;
-  }
-
-  private heldFoundings(): Map<ShardId, GroupBootstrap> {
-    const held = new Map<ShardId, GroupBootstrap>();
-    for (const founding of this.replicas?.loggedGroups() ?? []) {
-      const shard = shardOfGroup(founding.group);
-      if (shard !== undefined) held.set(shard, founding);
-    }
-    return held;
-  }
-
-  /** Updates the addresses of the other storage nodes whenever they change. */
-  private followPeers(replicas: ReplicaHost): void {
-    const follow = (): void => {
-      for (const { nodeId, peerAddress } of this.routing.nodes('storage-shard')) {
-        if (nodeId !== this.nodeId && peerAddress !== undefined) replicas.setPeer(nodeId, peerAddress);
-      }
-    };
-    follow();
-    this.cancels.push(this.routing.onChange(follow));
-  }
-
-  private sweepAfter(delayUs: number): void {
-    if (this.stopped) return;
-    const cancel = this.options.ports.timers.after(delayUs, () => {
-      this.cancels = this.cancels.filter((other) => other !== cancel);
-      for (const host of this.hosts.values()) host.sweep();
-      this.sweepAfter(SWEEP_US);
-    });
-    this.cancels.push(cancel);
   }
 
   private oracleAddresses(): readonly string[] {

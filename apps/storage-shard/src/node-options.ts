@@ -1,0 +1,42 @@
+import type { Guard } from '@synod/access';
+import type { LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
+import type { Coordination } from '@synod/metadata';
+import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Transport } from '@synod/runtime';
+import type { ShardHostOptions } from './host/options';
+
+export interface StorageNodeOptions {
+  readonly nodeId: NodeId;
+  /** Random id of the data folder, created together with the folder. */
+  readonly incarnation: string;
+  /** Id of the cluster to which this data folder belongs; undefined for a new folder. */
+  readonly clusterId: string | undefined;
+  /** Writes the cluster id to the data folder durably. */
+  readonly join: (clusterId: string) => Promise<void>;
+  /** Addresses at which other nodes and clients reach this node. */
+  readonly advertised: { readonly address: string; readonly peerAddress: string; readonly httpAddress?: string };
+  readonly ports: {
+    readonly clock: Clock;
+    readonly timers: Timers;
+    readonly random: Random;
+    readonly disk: Disk;
+    readonly log: Log;
+    readonly probes: Probes;
+  };
+  readonly store: PointStore;
+  /** Network transport between the replicas of a shard. */
+  readonly peerTransport: Transport;
+  /** Separate transport for snapshot transfers. Defaults to `peerTransport`. */
+  readonly bulkTransport?: Transport;
+  /** Transport for requests from clients, coordinators and other shards. Simulations reuse `peerTransport`. */
+  readonly clientTransport: Transport;
+  readonly guard: Guard;
+  readonly coordination: Coordination;
+  /** Initial addresses of the consensus members. The node uses them until it learns the current ones. */
+  readonly consensus: readonly string[];
+  /** Called once if the log or the store fails. The process must then end. */
+  readonly failed: (error: unknown) => void;
+  readonly times?: ReplicationTimes;
+  readonly logLimits?: LogLimits;
+  readonly observer?: ReplicationObserver;
+  readonly shardOptions?: Partial<ShardHostOptions>;
+}

@@ -1,0 +1,143 @@
+import {
+  DEFAULT_LOG_LIMITS,
+  type GroupBootstrap,
+  type GroupOptions,
+  type LogLimits,
+  lostLogError,
+  peerProtocol,
+  type ReconfigurableGroup,
+  ReplicaHost,
+} from '@synod/groups';
+import type { FoundedCluster } from '@synod/metadata';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { BackgroundTasks } from '../background-task';
+import type { ShardHost } from '../host/shard-host';
+import type { StorageNodeOptions } from '../node-options';
+import { foundingOf, prefixOf, shardOfGroup } from '../shard-groups';
+import type { ShardResult } from '../state/shard-state-machine';
+
+/** Log limits for one replica. They are low, because a node has many replicas. */
+const LOG_LIMITS: LogLimits = {
+  ...DEFAULT_LOG_LIMITS,
+  tailInstances: 1_000,
+  tailBytes: 2 << 20,
+  behindBytes: 64 << 20,
+};
+
+/** Replica that has read its stored state but has not started yet. */
+interface LoadedShard {
+  readonly shard: ShardId;
+  readonly host: ShardHost;
+  readonly options: GroupOptions<ShardResult>;
+}
+
+/** Replicas that run on this node, at most one for each shard. */
+export class ShardReplicas {
+  readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
+  readonly hosts = new Map<ShardId, ShardHost>();
+  private opened: ReplicaHost | undefined;
+  private stopped = false;
+
+  constructor(
+    private readonly options: StorageNodeOptions,
+    private readonly tasks: BackgroundTasks,
+    private readonly createHost: (shard: ShardId, shardCount: number) => ShardHost,
+  ) {}
+
+  /** Log and peer connections that the replicas share. Available after `open`. */
+  get replication(): ReplicaHost {
+    if (this.opened === undefined) throw new Error('the log is not open yet');
+    return this.opened;
+  }
+
+  /** Opens the node's log and replays its records. */
+  async open(clusterId: string): Promise<void> {
+    const { nodeId, incarnation, advertised, ports, store, peerTransport, failed, times, observer } = this.options;
+    const { bulkTransport = peerTransport, logLimits = LOG_LIMITS } = this.options;
+    this.opened = await ReplicaHost.open({
+      identity: { clusterId, nodeId, incarnation, address: advertised.peerAddress },
+      ports: { ...ports, transport: peerTransport, bulkTransport },
+      store,
+      logLimits,
+      peerProtocol: peerProtocol(),
+      messaging: 'thrifty',
+      // Version 3 changed commands and rows. An older node would install a snapshot and then find no values in it.
+      release: { speaks: 3, understands: 3 },
+      walFolder: 'wal',
+      failed,
+      ...(times === undefined ? {} : { times }),
+      ...(observer === undefined ? {} : { observer }),
+    });
+  }
+
+  /** Starts the replicas in the log, and the replicas that a new cluster has placed on this node. */
+  async start(founded: FoundedCluster): Promise<void> {
+    const shards = await Promise.all(
+      this.shardsToHost(founded).map(([shard, bootstrap]) => this.load(shard, bootstrap, founded)),
+    );
+    if (this.stopped) return this.replication.stop();
+    for (const shard of shards) this.add(shard);
+    await this.replication.synced();
+    await this.options.join(founded.cluster.clusterId);
+    this.replication.start();
+  }
+
+  async stop(): Promise<void> {
+    this.stopped = true;
+    await this.opened?.stop();
+  }
+
+  /** Returns the shards in the node's log, with their initial members. */
+  logged(): Map<ShardId, GroupBootstrap> {
+    const held = new Map<ShardId, GroupBootstrap>();
+    for (const founding of this.opened?.loggedGroups() ?? []) {
+      const shard = shardOfGroup(founding.group);
+      if (shard !== undefined) held.set(shard, founding);
+    }
+    return held;
+  }
+
+  /** Returns the shards that this node already holds, and the shards that are newly assigned to this node. */
+  private shardsToHost({ placements }: FoundedCluster): [ShardId, GroupBootstrap][] {
+    const held = this.logged();
+    const placed = placements.some(({ members }) => members.some(({ nodeId }) => nodeId === this.options.nodeId));
+    // A data folder that belongs to a cluster must have its shards in the log. If it has none, the log was lost.
+    if (this.options.clusterId !== undefined && placed && held.size === 0)
+      throw lostLogError(`${this.options.nodeId} has held shards`);
+    for (const placement of placements) {
+      if (held.has(placement.shard) || !placement.members.some(({ nodeId }) => nodeId === this.options.nodeId))
+        continue;
+      held.set(placement.shard, foundingOf(placement));
+    }
+    return [...held];
+  }
+
+  private async load(shard: ShardId, bootstrap: GroupBootstrap, { placements }: FoundedCluster): Promise<LoadedShard> {
+    const host = this.createHost(shard, placements.length);
+    const options: GroupOptions<ShardResult> = {
+      bootstrap,
+      stateMachine: host.stateMachine,
+      prefix: prefixOf(shard),
+      preferred: placements[shard]?.members[0]?.nodeId === this.options.nodeId,
+      leadershipChanged: (leads) => {
+        host.leadershipChanged(leads);
+        this.tasks.leadershipChanged(shard, leads);
+      },
+      configurationChanged: () => this.tasks.configurationChanged(shard),
+      removed: () => {
+        this.groups.delete(shard);
+        this.hosts.delete(shard);
+        this.tasks.removed(shard);
+      },
+    };
+    await this.replication.preload(options);
+    return { shard, host, options };
+  }
+
+  private add({ shard, host, options }: LoadedShard): void {
+    const group = this.replication.addGroup(options);
+    host.attach(group);
+    this.groups.set(shard, group);
+    this.hosts.set(shard, host);
+  }
+}
