@@ -155,6 +155,16 @@ function administrationProbes() {
         MemberPromote: root({ ID: 7 }),
       },
     },
+    'synod.consensus.v1.StoreAdmin': {
+      at,
+      methods: {
+        DrainNode: only(['operator', 'root'], { nodeId: absent }),
+        UndrainNode: only(['operator', 'root'], { nodeId: absent }),
+        RemoveNode: only(['operator', 'root'], { nodeId: absent }),
+        ChangeSettings: only(['operator', 'root'], {}),
+        FinalizeUpgrade: only(['operator', 'root'], {}),
+      },
+    },
     'etcdserverpb.Maintenance': {
       at,
       methods: {

@@ -25,6 +25,7 @@ export {
   prefixRange,
   RESERVED_PREFIX,
   SERVICES,
+  WEIGHT_RANGE,
   type ClusterRecord,
   type JobTokenRecord,
   type MetadataCodec,
@@ -40,6 +41,32 @@ export { NodeDirectory, Registration } from './registry';
 export { PlacementView, type FoundedCluster } from './placement';
 export { initialPlacements, Planner, PLANNER_DEFAULTS, type PlannerOptions, type PlannerStatus } from './planner';
 export { LOGICAL_BITS, TimestampOracle, type OracleOptions, type TimestampRange } from './oracle';
+
+// Changing shape of the store: settings, storage nodes, members of shards, and moves.
+export {
+  DEFAULT_SETTINGS,
+  initialReport,
+  reportCodec,
+  reportKey,
+  reportsPrefix,
+  settingsCodec,
+  settingsKey,
+  STORE_VERSION,
+  storeNodeCodec,
+  storeNodeKey,
+  storePrefix,
+  targetCodec,
+  targetKey,
+  type NodeFolder,
+  type ShardMember,
+  type ShardMove,
+  type ShardReport,
+  type ShardTarget,
+  type StoreNode,
+  type StoreSettings,
+} from './store/records';
+export { nextStep, type MoveStep } from './store/move';
+export { StoreView } from './store/store-view';
 
 // Client for the etcd v3 API, which Synod's consensus members and etcd serve.
 export { EtcdCoordination, type EtcdOptions, type EtcdPorts } from './etcd-client';

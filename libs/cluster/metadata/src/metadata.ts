@@ -13,6 +13,7 @@ import type { CoordinationEntry } from './port';
  * | `\0synod/placement/<shard, 5 digits>` | `ShardPlacement` | the planner, once, with the cluster record |
  * | `\0synod/oracle` | `OracleRecord` | the holder of the timestamp oracle |
  * | `\0synod/job-tokens/<SHA-256 of the token>` | `JobTokenRecord` | the job's master, under its lease |
+ * | `\0synod/store/…` | see store/records.ts | |
  *
  * A `ShardPlacement` contains only the initial members of a shard. The current members are in the shard's log.
  */
@@ -57,6 +58,12 @@ export interface NodeRegistration {
   readonly heldShards?: number | undefined;
   /** Failure domain of the node, such as a rack. By default, each node is its own domain. */
   readonly zone?: string | undefined;
+  /** Capacity of a storage node relative to the other nodes. Default: 1. */
+  readonly weight?: number | undefined;
+  /** Whether the disk of a storage node is too full to accept more data. */
+  readonly full?: boolean | undefined;
+  /** Highest store version that the node's program understands. Absent for version 1. */
+  readonly storeVersion?: number | undefined;
 }
 
 /** Initial member of a shard. */
@@ -133,7 +140,10 @@ export interface MetadataCodec<T> {
   decode(entry: Pick<CoordinationEntry, 'key' | 'value'>): T;
 }
 
-const name = z.string().min(1).max(128);
+export const name = z.string().min(1).max(128);
+/** Range of a storage node's weight. The hash ring grows with the weights. */
+export const WEIGHT_RANGE = { min: 0.01, max: 100 } as const;
+export const weight = z.number().min(WEIGHT_RANGE.min).max(WEIGHT_RANGE.max);
 const address = z.string().min(3).max(300);
 
 export const clusterCodec: MetadataCodec<ClusterRecord> = codec(
@@ -151,6 +161,9 @@ export const nodeCodec: MetadataCodec<NodeRegistration> = codec(
     httpAddress: address.optional(),
     heldShards: z.int().min(0).optional(),
     zone: name.optional(),
+    weight: weight.optional(),
+    full: z.boolean().optional(),
+    storeVersion: z.int().min(1).optional(),
   }),
 );
 
@@ -177,11 +190,13 @@ export const oracleCodec: MetadataCodec<OracleRecord> = codec(
   }),
 );
 
-function reserved(rest: string): Buffer {
+/** Returns a key below `RESERVED_PREFIX`. */
+export function reserved(rest: string): Buffer {
   return Buffer.concat([RESERVED_PREFIX, Buffer.from(rest)]);
 }
 
-function codec<T>(schema: z.ZodType<T>): MetadataCodec<T> {
+/** Returns a codec that stores values as JSON, and checks them against `schema` when decoding. */
+export function codec<T>(schema: z.ZodType<T>): MetadataCodec<T> {
   return {
     encode: (value) =>
       Buffer.from(JSON.stringify(value, (_key, field: unknown) => (typeof field === 'bigint' ? String(field) : field))),

@@ -17,6 +17,7 @@ import {
 import type { Compare, Coordination, CoordinationEntry, Operation } from './port';
 import { PlacementView } from './placement';
 import { NodeDirectory } from './registry';
+import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from './store/records';
 
 export interface PlannerOptions {
   /** Settings for a new cluster. Ignored if the cluster exists already. */
@@ -183,7 +184,10 @@ export class Planner {
       this.ports.probes.sometimes('founded-without-replication');
     }
     const placements = initialPlacements(cluster.shardCount, replicas, nodes);
+    const storeVersion = Math.min(STORE_VERSION, ...nodes.map((node) => node.storeVersion ?? 1));
+    const settings = { ...DEFAULT_SETTINGS, replicas: wanted, storeVersion };
     const puts: Operation[] = [
+      { kind: 'put', key: settingsKey(), value: settingsCodec.encode(settings) },
       { kind: 'put', key: clusterKey(), value: clusterCodec.encode(cluster) },
       ...placements.map((placement): Operation => ({
         kind: 'put',

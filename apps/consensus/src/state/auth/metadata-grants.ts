@@ -1,4 +1,12 @@
-import { clusterKey, jobTokensPrefix, nodesPrefix, placementPrefix, prefixRange } from '@synod/metadata';
+import {
+  clusterKey,
+  jobTokensPrefix,
+  nodesPrefix,
+  placementPrefix,
+  prefixRange,
+  reportsPrefix,
+  storePrefix,
+} from '@synod/metadata';
 import type { Permission } from './auth-space';
 import { Grants } from './grants';
 
@@ -18,15 +26,17 @@ const ROUTING: readonly Permission[] = [
   { access: 'read', key: clusterKey(), rangeEnd: POINT },
   { access: 'read', ...prefixRange(nodesPrefix()) },
   { access: 'read', ...prefixRange(placementPrefix()) },
+  { access: 'read', ...prefixRange(storePrefix()) },
 ];
 
 /** Permissions of every identified caller of a secure cluster: reading the keys that lead to nodes and shards. */
 export const ROUTING_GRANTS = new Grants(false, ROUTING);
 
-/** Returns the permissions of a node: routing, its own registration and, for a MapReduce master, the tokens of jobs. */
+/** Returns the permissions of a node: routing, its own registration, and the keys that its service maintains. */
 export function grantsOfNode({ role, nodeId }: NodeName): Grants {
   const registration = Buffer.concat([nodesPrefix(), Buffer.from(`${role}/${nodeId}`)]);
   const permissions: Permission[] = [...ROUTING, { access: 'write', key: registration, rangeEnd: POINT }];
+  if (role === 'storage-shard') permissions.push({ access: 'write', ...prefixRange(reportsPrefix()) });
   if (role === 'mapreduce-master') permissions.push({ access: 'readwrite', ...prefixRange(jobTokensPrefix()) });
   return new Grants(false, permissions);
 }

@@ -1,0 +1,35 @@
+import type { NodeFolder, ShardMove } from './records';
+
+/** One change of a shard's members. A replica is always added as a learner. */
+export type MoveStep =
+  | ({ readonly kind: 'add' } & NodeFolder)
+  | { readonly kind: 'promote'; readonly replicaId: number }
+  | { readonly kind: 'remove'; readonly replicaId: number };
+
+/** Members of a shard, from the shard's log or from a report. */
+interface Configuration {
+  readonly version: number;
+  readonly members: readonly ({ readonly replicaId: number; readonly learner: boolean } & Partial<NodeFolder>)[];
+}
+
+/**
+ * Returns the next step of a move: add a learner, promote the learner, remove the old replica. Each step fits exactly one version of the
+ * configuration. So a new leader can continue a move, and any other change of the members ends the move (invariant `one-move-at-a-time`).
+ * @returns undefined if the move is finished or does not fit the configuration
+ */
+export function nextStep({ version, members }: Configuration, move: ShardMove | undefined): MoveStep | undefined {
+  if (move === undefined) return undefined;
+  const { add, remove } = move;
+  const stepsDone = version - move.version;
+  const leaving = members.find(({ replicaId }) => replicaId === remove);
+  const removal = leaving && ({ kind: 'remove', replicaId: leaving.replicaId } as const);
+  if (add === undefined) return stepsDone === 0 ? removal : undefined;
+  const added = members.find((member) => isSameFolder(member, add));
+  if (added === undefined) return stepsDone === 0 ? { kind: 'add', ...add } : undefined;
+  if (added.learner) return stepsDone === 1 ? { kind: 'promote', replicaId: added.replicaId } : undefined;
+  return stepsDone === 2 ? removal : undefined;
+}
+
+export function isSameFolder(a: Partial<NodeFolder> | undefined, b: NodeFolder): boolean {
+  return a?.nodeId === b.nodeId && a.incarnation === b.incarnation;
+}

@@ -1,0 +1,180 @@
+import * as z from 'zod';
+import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from '../metadata';
+
+/** Newest store version of this program. Version 2 adds member changes, garbage collection, TTLs and digests. */
+export const STORE_VERSION = 2;
+
+/** Settings of the store that can change while the cluster runs. */
+export interface StoreSettings {
+  /** Version of the formats that storage nodes may write. The version rises when an upgrade is finalized, and never falls. */
+  readonly storeVersion: number;
+  /** Wanted number of voting replicas of each shard. */
+  readonly replicas: number;
+  /** Whether the copying of replicas is suspended, repairs included. */
+  readonly paused: boolean;
+  /** Maximum rate at which one node sends data to new replicas. */
+  readonly moveBytesPerSecond: number;
+  /** Time for which a node may be down before its replicas are rebuilt on other nodes. */
+  readonly graceMs: number;
+  /** Minimum time for which an overwritten version stays readable. */
+  readonly retentionMs: number;
+}
+
+/** Settings of a cluster without a settings record. Only releases of store version 1 created such clusters. */
+export const DEFAULT_SETTINGS: StoreSettings = {
+  storeVersion: 1,
+  replicas: 3,
+  paused: false,
+  moveBytesPerSecond: 32 << 20,
+  graceMs: 600_000,
+  retentionMs: 600_000,
+};
+
+/** Data folder of a storage node. A node that loses its disk keeps its id and gets a new incarnation. */
+export interface NodeFolder {
+  readonly nodeId: string;
+  readonly incarnation: string;
+}
+
+/** Durable record of a storage node. Unlike the node's registration, the record stays while the node is down. */
+export interface StoreNode extends NodeFolder {
+  readonly weight: number;
+  readonly zone?: string | undefined;
+  /** State that an operator has chosen. Only active nodes receive replicas. */
+  readonly state: 'active' | 'draining' | 'removed';
+  /** Whether the node has been down for longer than the grace time. */
+  readonly gone?: boolean | undefined;
+}
+
+export interface ShardMember extends NodeFolder {
+  readonly replicaId: number;
+  readonly learner: boolean;
+}
+
+/** State of a shard, as published by the shard's leader. The report may lag behind the shard's log. */
+export interface ShardReport {
+  readonly shard: number;
+  /** Number of member changes since the shard was created. */
+  readonly version: number;
+  readonly members: readonly ShardMember[];
+  /** Highest replica id that the shard has ever assigned. */
+  readonly highestId: number;
+  /** Node id of the leader. */
+  readonly leader: string;
+  /** Approximate size of one replica. */
+  readonly bytes: number;
+  /** Bytes sent to the learner so far. Absent if no replica is being copied. */
+  readonly sentBytes?: number | undefined;
+}
+
+/** Order to add a replica to a shard, to remove a replica, or both. `nextStep` defines the steps. */
+export interface ShardMove {
+  /** Version of the configuration at which the move starts. */
+  readonly version: number;
+  readonly add?: NodeFolder | undefined;
+  /** Id of the replica to remove. */
+  readonly remove?: number | undefined;
+}
+
+/** Orders of the planner for one shard. */
+export interface ShardTarget {
+  readonly shard: number;
+  /** Node id of the wanted leader. If absent, any leader may stay. */
+  readonly leader?: string | undefined;
+  readonly move?: ShardMove | undefined;
+}
+
+/** Returns the report that stands for a shard until its leader has published a report. */
+export function initialReport({ shard, members }: ShardPlacement): ShardReport {
+  return {
+    shard,
+    version: 0,
+    members: members.map((member) => ({ ...member, learner: false })),
+    highestId: Math.max(...members.map(({ replicaId }) => replicaId)),
+    leader: members[0]?.nodeId ?? '',
+    bytes: 0,
+  };
+}
+
+/**
+ * Returns the common prefix of the following keys.
+ *
+ * | key | value | written by |
+ * | --- | --- | --- |
+ * | `settings` | `StoreSettings` | operators |
+ * | `nodes/<nodeId>` | `StoreNode` | the planner and operators |
+ * | `shards/<shard, 5 digits>` | `ShardReport` | the shard's leader |
+ * | `targets/<shard, 5 digits>` | `ShardTarget` | the planner |
+ */
+export function storePrefix(): Buffer {
+  return reserved('store/');
+}
+
+export function settingsKey(): Buffer {
+  return reserved('store/settings');
+}
+
+export function storeNodesPrefix(): Buffer {
+  return reserved('store/nodes/');
+}
+
+export function storeNodeKey(nodeId: string): Buffer {
+  return reserved(`store/nodes/${nodeId}`);
+}
+
+export function reportsPrefix(): Buffer {
+  return reserved('store/shards/');
+}
+
+export function reportKey(shard: number): Buffer {
+  return reserved(`store/shards/${String(shard).padStart(5, '0')}`);
+}
+
+export function targetKey(shard: number): Buffer {
+  return reserved(`store/targets/${String(shard).padStart(5, '0')}`);
+}
+
+const count = z.int().min(0);
+const positive = z.int().min(1);
+const folder = { nodeId: name, incarnation: name };
+
+export const settingsCodec: MetadataCodec<StoreSettings> = codec(
+  z.object({
+    storeVersion: positive,
+    replicas: positive,
+    paused: z.boolean(),
+    moveBytesPerSecond: positive,
+    graceMs: count,
+    retentionMs: count,
+  }),
+);
+
+export const storeNodeCodec: MetadataCodec<StoreNode> = codec(
+  z.object({
+    ...folder,
+    weight,
+    zone: name.optional(),
+    state: z.enum(['active', 'draining', 'removed']),
+    gone: z.boolean().optional(),
+  }),
+);
+
+export const reportCodec: MetadataCodec<ShardReport> = codec(
+  z.object({
+    shard: count,
+    version: count,
+    members: z.array(z.object({ replicaId: positive, ...folder, learner: z.boolean() })).min(1),
+    highestId: positive,
+    leader: name,
+    bytes: count,
+    sentBytes: count.optional(),
+  }),
+);
+
+export const targetCodec: MetadataCodec<ShardTarget> = codec(
+  z.object({
+    shard: count,
+    leader: name.optional(),
+    move: z.object({ version: count, add: z.object(folder).optional(), remove: positive.optional() }).optional(),
+  }),
+);

@@ -1,0 +1,107 @@
+import { type Cancel, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
+import { type MetadataCodec, prefixRange } from '../metadata';
+import type { Coordination, CoordinationEntry } from '../port';
+import { RangeMirror } from '../range-mirror';
+import {
+  DEFAULT_SETTINGS,
+  reportCodec,
+  reportKey,
+  settingsCodec,
+  settingsKey,
+  type ShardReport,
+  type ShardTarget,
+  STORE_VERSION,
+  type StoreNode,
+  storeNodeCodec,
+  storeNodeKey,
+  storeNodesPrefix,
+  storePrefix,
+  type StoreSettings,
+  targetCodec,
+  targetKey,
+} from './records';
+
+/** Cache of the store's settings, node records, reports and targets. The cache may lag. An invalid record is logged and counts as absent. */
+export class StoreView {
+  private readonly mirror: RangeMirror;
+  private readonly decoded = new WeakMap<CoordinationEntry, unknown>();
+  private readonly settingsKey = settingsKey();
+
+  constructor(
+    private readonly ports: {
+      readonly coordination: Coordination;
+      readonly timers: Timers;
+      readonly random: Random;
+      readonly log: Log;
+    },
+  ) {
+    this.mirror = new RangeMirror(ports, prefixRange(storePrefix()));
+  }
+
+  /** Whether the records have been read at least once. */
+  get ready(): boolean {
+    return this.mirror.ready;
+  }
+
+  get settings(): StoreSettings {
+    return this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS;
+  }
+
+  /** Whether nodes may use the features of this program's store version. False until the records have been read. */
+  get upgraded(): boolean {
+    return this.settings.storeVersion >= STORE_VERSION;
+  }
+
+  /** Returns the records of all storage nodes, sorted by node id. */
+  nodes(): StoreNode[] {
+    const prefix = storeNodesPrefix();
+    return this.mirror
+      .entries()
+      .filter(({ key }) => prefix.equals(key.subarray(0, prefix.length)))
+      .flatMap((entry) => this.read(entry, storeNodeCodec) ?? []);
+  }
+
+  node(nodeId: string): StoreNode | undefined {
+    return this.read(this.mirror.get(storeNodeKey(nodeId)), storeNodeCodec);
+  }
+
+  reportOf(shard: number): ShardReport | undefined {
+    return this.read(this.mirror.get(reportKey(shard)), reportCodec);
+  }
+
+  targetOf(shard: number): ShardTarget | undefined {
+    return this.read(this.mirror.get(targetKey(shard)), targetCodec);
+  }
+
+  /** Returns the revision of a key's last change, for a compare-and-set; 0n if the key is absent. */
+  revisionOf(key: Buffer): bigint {
+    return this.mirror.get(key)?.modRevision ?? 0n;
+  }
+
+  onChange(listener: () => void): Cancel {
+    return this.mirror.onChange(listener);
+  }
+
+  /** Waits until the records have been read and `find` returns a value. Calls `find` after every change. */
+  waitFor<T>(find: () => T | undefined): Promise<T> {
+    return this.mirror.waitFor(find);
+  }
+
+  close(): void {
+    this.mirror.close();
+  }
+
+  private read<T>(entry: CoordinationEntry | undefined, codec: MetadataCodec<T>): T | undefined {
+    if (entry === undefined) return undefined;
+    if (!this.decoded.has(entry)) {
+      try {
+        this.decoded.set(entry, codec.decode(entry));
+      } catch (error) {
+        if (!(error instanceof SynodError)) throw error;
+        this.ports.log.error(error.message);
+        this.decoded.set(entry, undefined);
+      }
+    }
+    return this.decoded.get(entry) as T | undefined;
+  }
+}
