@@ -53,6 +53,7 @@ export class StorageNode {
     this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
     serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
       inflightMax: REQUESTS_INFLIGHT_MAX,
+      clusterId: () => this.routing.cluster?.clusterId,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
     });
   }

@@ -92,7 +92,11 @@ export class CoordinatorNode {
       this.parts.ports,
       coordinatorProtocol(),
       (request, caller) => this.handle(request, caller),
-      { inflightMax: this.options.inflightMax, failed: (error) => this.parts.fault(error) },
+      {
+        inflightMax: this.options.inflightMax,
+        clusterId: () => this.routing.cluster?.clusterId,
+        failed: (error) => this.parts.fault(error),
+      },
     );
   }
 

@@ -8,6 +8,8 @@ import type { Connection, Protocol, Transport } from './transport';
 export interface Numbered<T> {
   readonly id: number;
   readonly body: T;
+  /** Id of the cluster for which a request is meant. Any cluster accepts a request without this id. */
+  readonly clusterId?: string | undefined;
 }
 
 /** Request-response protocol. The server sends exactly one response per request. */
@@ -123,7 +125,10 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
    * @throws {SynodError} the error that the server returned; `unavailable` or `overloaded` if the request was certainly not sent;
    * `outcome-unknown` if the connection broke or the timeout expired after the request was sent
    */
-  request(body: Req, options: { readonly timeoutUs: number }): Promise<Exclude<Res, ErrorResponse>> {
+  request(
+    body: Req,
+    options: { readonly timeoutUs: number; readonly clusterId?: string | undefined },
+  ): Promise<Exclude<Res, ErrorResponse>> {
     if (this.closed) return refuse('unavailable', `the stream to ${this.address} is closed`);
     if (this.waiting.size >= INFLIGHT_MAX) {
       return refuse('overloaded', `${INFLIGHT_MAX} requests to ${this.address} are in flight; back off`);
@@ -132,7 +137,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     if (connection === undefined)
       return refuse('unavailable', `${this.address} is not reachable: ${this.brokenReason}`);
     const id = this.nextId++;
-    if (!connection.send({ id, body })) return refuse('overloaded', `the queue to ${this.address} is full; back off`);
+    if (!connection.send({ id, body, clusterId: options.clusterId }))
+      return refuse('overloaded', `the queue to ${this.address} is full; back off`);
     return new Promise((resolve, reject) => {
       const cancelTimeout = this.ports.timers.after(options.timeoutUs, () => {
         this.waiting.delete(id);
@@ -213,13 +219,18 @@ const SIGN_OF_LIFE = { kind: 'error', error: { kind: 'unavailable', message: '' 
 /**
  * Accepts connections for a request protocol. Calls `handle` for each request, and sends back the returned response or the thrown error.
  * @param options.inflightMax maximum number of concurrent requests across all connections; further requests fail with `overloaded`
+ * @param options.clusterId returns the id of this node's cluster, or undefined while the id is unknown
  * @param options.failed called with every thrown error that is not a `SynodError`
  */
 export function serveRequests<Req, Res extends { readonly kind: string }>(
   { transport, timers }: { readonly transport: Transport; readonly timers: Timers },
   protocol: RequestProtocol<Req, Res>,
   handle: (request: Req, caller: Caller | undefined) => Promise<Res | ErrorResponse>,
-  options: { readonly inflightMax: number; readonly failed?: (error: unknown) => void },
+  options: {
+    readonly inflightMax: number;
+    readonly clusterId?: () => string | undefined;
+    readonly failed?: (error: unknown) => void;
+  },
 ): void {
   let inflight = 0;
   transport.serve(protocol, (connection) => {
@@ -241,6 +252,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
       if (!signing) signLater();
       let body: Res | ErrorResponse;
       try {
+        if (options.clusterId !== undefined) checkCluster(request.clusterId, options.clusterId());
         body = await handle(request.body, connection.caller);
       } catch (error) {
         if (!(error instanceof SynodError)) options.failed?.(error);
@@ -265,6 +277,20 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
       closed: () => undefined,
     };
   });
+}
+
+/**
+ * Invariant `requests-stay-in-their-cluster`. A restored cluster has the data of the old cluster, but not its sessions and decision
+ * records. A repeated write of an old client would therefore take effect twice.
+ * @throws {SynodError} `unavailable`, so that a client with one outdated address tries its other addresses
+ */
+function checkCluster(wanted: string | undefined, own: string | undefined): void {
+  if (wanted === undefined || wanted === own) return;
+  if (own === undefined) throw new SynodError('unavailable', 'the node has not joined its cluster yet');
+  throw new SynodError(
+    'unavailable',
+    'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again',
+  );
 }
 
 function isError(body: { readonly kind: string }): body is ErrorResponse {

@@ -31,7 +31,11 @@ export class Committer {
   private readonly coordinators: Target;
 
   constructor(ports: ClientPorts, routing: Routing) {
-    this.failover = new FailoverClient<CoordinatorRequest, CoordinatorResponse>(ports, coordinatorProtocol());
+    this.failover = new FailoverClient<CoordinatorRequest, CoordinatorResponse>(
+      ports,
+      coordinatorProtocol(),
+      () => routing.cluster?.clusterId,
+    );
     this.coordinators = routing.service('txn-coordinator', ports.random.below(1 << 16));
   }
 

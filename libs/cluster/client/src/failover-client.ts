@@ -48,6 +48,8 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   constructor(
     private readonly ports: ClientPorts,
     private readonly protocol: RequestProtocol<Req, Res>,
+    /** Returns the id of the only cluster that may run this client's requests. */
+    private readonly clusterId?: () => string | undefined,
   ) {}
 
   /**
@@ -78,7 +80,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
       const stream = this.stream(address);
       try {
         const timeoutUs = Math.min(tryTimeoutUs, leftUs);
-        const response = await stream.request(request, { timeoutUs });
+        const response = await stream.request(request, { timeoutUs, clusterId: this.clusterId?.() });
         this.broken.delete(address);
         if (target.led) target.leader = address;
         return response;

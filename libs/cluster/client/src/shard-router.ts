@@ -26,7 +26,11 @@ export class ShardRouter {
     private readonly ports: ClientPorts,
     private readonly routing: Routing,
   ) {
-    this.failover = new FailoverClient<StorageRequest, StorageResponse>(ports, storageProtocol());
+    this.failover = new FailoverClient<StorageRequest, StorageResponse>(
+      ports,
+      storageProtocol(),
+      () => routing.cluster?.clusterId,
+    );
   }
 
   /**

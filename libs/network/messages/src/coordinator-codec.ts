@@ -7,6 +7,7 @@ import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import {
   attemptFromWire,
   attemptToWire,
+  clusterToWire,
   errorFromWire,
   errorToWire,
   footprintFromWire,
@@ -25,9 +26,11 @@ export function coordinatorProtocol(): CoordinatorProtocol {
   return {
     name: '/synod.txn.v1.TransactionCoordinator/Exchange',
     up: {
-      encode: (batch) => up.encode({ requests: batch.map(requestToWire) }),
-      decode: (bytes) =>
-        up.decode(bytes).requests.map((message) => ({ id: message.id, body: requestFromWire(message) })),
+      encode: (batch) => up.encode({ requests: batch.map(requestToWire), ...clusterToWire(batch) }),
+      decode: (bytes) => {
+        const { requests, clusterId } = up.decode(bytes);
+        return requests.map((message) => ({ id: message.id, body: requestFromWire(message), clusterId }));
+      },
     },
     down: {
       encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),

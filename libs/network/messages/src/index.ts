@@ -38,6 +38,7 @@ export {
   checkMutations,
   checkTimestamp,
   checkTransaction,
+  checkTtl,
   checkValue,
   KEY_BYTES_MAX,
   SCAN_ROWS_MAX,
@@ -51,7 +52,7 @@ export {
 export type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
 export type { TimestampRequest, TimestampResponse } from './oracle';
 export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
-export { storageProtocol, type StorageProtocol } from './storage-codec';
+export { rowToWire, storageProtocol, type StorageProtocol } from './storage-codec';
 export { oracleProtocol, type OracleProtocol } from './oracle-codec';
 export { coordinatorProtocol, type CoordinatorProtocol } from './coordinator-codec';
 export { WireReader } from './wire-reader';

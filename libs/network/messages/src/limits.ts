@@ -19,6 +19,8 @@ export const TRANSACTION_RANGES_MAX = 100;
 export const SCAN_ROWS_MAX = 10_000;
 /** Maximum number of gets or mutations in one request. */
 export const BATCH_OPERATIONS_MAX = 1_024;
+/** Maximum time to live of a key: 100 years. */
+const TTL_MS_MAX = 36_525 * 86_400_000;
 
 const TXN_ID = /^[0-9a-f]{32}$/;
 /** Highest shard number. In the store, a shard number has two bytes. */
@@ -45,6 +47,12 @@ export function checkTimestamp(ts: bigint, field: string): void {
 export function checkInteger(number: number, field: string): void {
   if (Number.isSafeInteger(number)) return;
   throw invalid(`${field} is ${number}: it must be an integer within ±${Number.MAX_SAFE_INTEGER}`);
+}
+
+/** Checks a time to live. Undefined is valid, and means that the key does not expire. */
+export function checkTtl(ttlMs: number | undefined, field: string): void {
+  if (ttlMs === undefined || (Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= TTL_MS_MAX)) return;
+  throw invalid(`${field} is ${ttlMs}: it must be an integer from 1 to ${TTL_MS_MAX} (100 years)`);
 }
 
 /** Checks the number of operations in a batch. */
@@ -79,6 +87,7 @@ const VALUE_FIELDS = { put: 'put', append: 'append', 'compare-and-set': 'compare
 
 function checkMutation(mutation: Mutation): void {
   checkKey(mutation.key, 'key');
+  checkTtl(mutation.ttlMs, 'ttl_ms');
   if (mutation.kind === 'increment') return checkInteger(mutation.by, 'increment');
   if (mutation.value !== undefined) checkValue(mutation.value, VALUE_FIELDS[mutation.kind]);
   if (mutation.kind === 'compare-and-set' && mutation.expected !== undefined)

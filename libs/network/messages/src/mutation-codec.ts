@@ -4,6 +4,12 @@ import { type Mutation, MUTATION_OUTCOMES, type MutationResult } from './mutatio
 import { required } from './required';
 
 export function mutationToWire(mutation: Mutation): storageV1.Mutation {
+  const message = changeToWire(mutation);
+  if (mutation.ttlMs !== undefined) message.ttlMs = mutation.ttlMs;
+  return message;
+}
+
+function changeToWire(mutation: Mutation): storageV1.Mutation {
   const { key } = mutation;
   switch (mutation.kind) {
     case 'put':
@@ -26,6 +32,11 @@ export function mutationToWire(mutation: Mutation): storageV1.Mutation {
  * @throws {SynodError} `invalid-argument` if the message names no change
  */
 export function mutationFromWire(message: storageV1.Mutation__Output, index: number): Mutation {
+  const change = changeFromWire(message, index);
+  return message.ttlMs === undefined ? change : { ...change, ttlMs: Number(message.ttlMs) };
+}
+
+function changeFromWire(message: storageV1.Mutation__Output, index: number): Mutation {
   const { key } = message;
   switch (message.change) {
     case 'put':

@@ -1,7 +1,13 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 
-/** Atomic change of one key, outside any transaction. An undefined value stands for a key that does not exist. */
-export type Mutation =
+/** Atomic change of one key, outside any transaction. */
+export type Mutation = ValueChange & {
+  /** Time to live. A put or compare-and-set replaces the key's deadline. An increment or append keeps an existing deadline. */
+  readonly ttlMs?: number | undefined;
+};
+
+/** Effect of a mutation on the value of its key. An undefined value stands for a key that does not exist. */
+type ValueChange =
   | { readonly kind: 'put'; readonly key: Buffer; readonly value: Buffer | undefined }
   | {
       readonly kind: 'compare-and-set';

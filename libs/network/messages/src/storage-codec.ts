@@ -9,6 +9,7 @@ import type { NewestValue, Row, StorageRequest, StorageResponse } from './storag
 import {
   attemptFromWire,
   attemptToWire,
+  clusterToWire,
   errorFromWire,
   errorToWire,
   footprintFromWire,
@@ -28,8 +29,11 @@ export function storageProtocol(): StorageProtocol {
   return {
     name: '/synod.storage.v1.Storage/Exchange',
     up: {
-      encode: (batch) => up.encode({ requests: batch.map(requestToWire) }),
-      decode: (bytes) => up.decode(bytes).requests.map(requestFromWire),
+      encode: (batch) => up.encode({ requests: batch.map(requestToWire), ...clusterToWire(batch) }),
+      decode: (bytes) => {
+        const { requests, clusterId } = up.decode(bytes);
+        return requests.map((message) => ({ id: message.id, body: requestFromWire(message), clusterId }));
+      },
     },
     down: {
       encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),
@@ -76,11 +80,7 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
   }
 }
 
-function requestFromWire(message: storageV1.Request__Output): Numbered<StorageRequest> {
-  return { id: message.id, body: requestBodyFromWire(message) };
-}
-
-function requestBodyFromWire(message: storageV1.Request__Output): StorageRequest {
+function requestFromWire(message: storageV1.Request__Output): StorageRequest {
   switch (message.body) {
     case 'get': {
       const { shard, keys, wait } = required(message.get, 'get');
@@ -239,10 +239,11 @@ function valueFromWire({ value, version }: storageV1.ReadValue__Output): Exclude
   return { value, version: BigInt(version) };
 }
 
-function rowToWire({ key, value, version }: Row): storageV1.Row {
-  return { key, value, version: version.toString() };
+export function rowToWire({ key, value, version, deadline }: Row): storageV1.Row {
+  const row = { key, value, version: version.toString() };
+  return deadline === undefined ? row : { ...row, deadline: deadline.toString() };
 }
 
-function rowFromWire({ key, value, version }: storageV1.Row__Output): Row {
-  return { key, value, version: BigInt(version) };
+function rowFromWire({ key, value, version, deadline }: storageV1.Row__Output): Row {
+  return { key, value, version: BigInt(version), deadline: deadline === undefined ? undefined : BigInt(deadline) };
 }

@@ -54,6 +54,8 @@ export interface Row {
   readonly key: Buffer;
   readonly value: Buffer;
   readonly version: Timestamp;
+  /** Timestamp at which the key expires; undefined if the key has no time to live. */
+  readonly deadline?: Timestamp | undefined;
 }
 
 /** Latest value and version of a key, or `locked` if the key has an unresolved write intent. */

@@ -1,6 +1,6 @@
 import { required } from './required';
 import type { storageV1 } from './gen/types';
-import type { ErrorKind, RemoteError } from '@synod/runtime';
+import type { ErrorKind, Numbered, RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { Footprint } from './transaction';
 import { wireInt64 } from './wire-int64';
@@ -99,4 +99,10 @@ export function errorFromWire(error: storageV1.Error__Output | null | undefined)
   // A later release may send a kind of error that this release does not know. The request may have had an effect, so use `outcome-unknown`.
   const known = KINDS.has(kind) ? (kind as ErrorKind) : 'outcome-unknown';
   return hint === '' ? { kind: known, message } : { kind: known, message, hint };
+}
+
+/** Returns the field that names the cluster of a batch. A client learns its cluster only once, so the last request speaks for all. */
+export function clusterToWire(batch: readonly Numbered<unknown>[]): { clusterId?: string } {
+  const clusterId = batch.at(-1)?.clusterId;
+  return clusterId === undefined ? {} : { clusterId };
 }
