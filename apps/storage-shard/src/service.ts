@@ -9,7 +9,7 @@ import {
   scanShards,
   type ShardRouter,
 } from '@synod/client';
-import { checkKey, checkMutations, mutationFromWire, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
+import { checkKey, checkMutations, mutationFromWire, rowToWire, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
@@ -72,8 +72,7 @@ export function storageService(node: ServedNode, guard: Guard): ServiceHandlers<
         const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
         const options = { limit: rowsMax, readTs, timeoutUs: timeoutUs(remainingMs) };
         const { rows, more } = await scanShards(node.router, shardCount, range, options);
-        const shown = rows.map(({ key, value, version }) => ({ key, value, version: version.toString() }));
-        return { rows: shown, more, readTs: readTs.toString() };
+        return { rows: rows.map(rowToWire), more, readTs: readTs.toString() };
       },
     },
     Status: {

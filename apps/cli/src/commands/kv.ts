@@ -6,6 +6,10 @@ import { escapeBytes } from '../format';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
 import { SYNOD } from '../terminal';
 
+interface WriteOptions extends EndpointOptions {
+  readonly ttlMs?: number;
+}
+
 interface ScanOptions extends EndpointOptions {
   readonly limit?: number;
   readonly json?: boolean;
@@ -17,22 +21,24 @@ export function kvCommand(): Command {
   const kv = new Command('kv').description('Read and write single keys.');
   const onKey = (name: string, description: string): Command =>
     withEndpoints(kv.command(name)).description(description).argument('<key>', '1 to 1,024 bytes', keyOf);
-  onKey('put', 'Write a key.').argument('<value>', VALUE_HELP).action(put);
+  const writing = (name: string, description: string): Command =>
+    onKey(name, description).option('--ttl-ms <ms>', 'delete the key after this time', atLeast(1));
+  writing('put', 'Write a key.').argument('<value>', VALUE_HELP).action(put);
   onKey('get', 'Print the value of a key. The exit code is 1 if the key does not exist.')
     .option('--max-age-ms <ms>', 'accept a value that is up to this old, from any replica', atLeast(0))
     .action(get);
   onKey('del', 'Delete a key. Succeeds if the key does not exist.').action(remove);
-  onKey('insert', 'Write a new key. The exit code is 3 if the key exists.')
+  writing('insert', 'Write a new key. The exit code is 3 if the key exists.')
     .argument('<value>', VALUE_HELP)
     .action(insert);
-  onKey('cas', 'Compare and set. The exit code is 3 unless the key has the expected value.')
+  writing('cas', 'Compare and set. The exit code is 3 unless the key has the expected value.')
     .argument('<expected>', 'the value that the key must have')
     .argument('<value>', VALUE_HELP)
     .action(compareAndSet);
-  onKey('incr', 'Add to a counter and print the sum. A missing key counts as 0.')
+  writing('incr', 'Add to a counter and print the sum. A missing key counts as 0.')
     .argument('[amount]', 'a whole number; may be negative', integerOf, 1)
     .action(increment);
-  onKey('append', 'Add to the end of a value and print the new length in bytes.')
+  writing('append', 'Add to the end of a value and print the new length in bytes.')
     .argument('<value>', VALUE_HELP)
     .action(append);
   withEndpoints(kv.command('scan'))
@@ -44,9 +50,9 @@ export function kvCommand(): Command {
   return kv;
 }
 
-async function put(key: string, value: string, options: EndpointOptions): Promise<void> {
+async function put(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  await withClient(options, ({ kv }) => kv.put(key, bytes));
+  await withClient(options, ({ kv }) => kv.put(key, bytes, options.ttlMs));
 }
 
 async function get(key: string, options: EndpointOptions & { readonly maxAgeMs?: number }): Promise<void> {
@@ -61,25 +67,25 @@ function remove(key: string, options: EndpointOptions): Promise<void> {
   return withClient(options, ({ kv }) => kv.delete(key));
 }
 
-async function insert(key: string, value: string, options: EndpointOptions): Promise<void> {
+async function insert(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  if (await withClient(options, ({ kv }) => kv.insert(key, bytes))) return;
+  if (await withClient(options, ({ kv }) => kv.insert(key, bytes, options.ttlMs))) return;
   throw new ConditionError(`the key ${key} already exists; "${SYNOD} kv put" overwrites it`);
 }
 
-async function compareAndSet(key: string, expected: string, value: string, options: EndpointOptions): Promise<void> {
+async function compareAndSet(key: string, expected: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  if (await withClient(options, ({ kv }) => kv.compareAndSet(key, expected, bytes))) return;
+  if (await withClient(options, ({ kv }) => kv.compareAndSet(key, expected, bytes, options.ttlMs))) return;
   throw new ConditionError(`the key ${key} does not have the expected value; "${SYNOD} kv get" shows its value`);
 }
 
-async function increment(key: string, amount: number, options: EndpointOptions): Promise<void> {
-  process.stdout.write(`${await withClient(options, ({ kv }) => kv.increment(key, amount))}\n`);
+async function increment(key: string, amount: number, options: WriteOptions): Promise<void> {
+  process.stdout.write(`${await withClient(options, ({ kv }) => kv.increment(key, amount, options.ttlMs))}\n`);
 }
 
-async function append(key: string, value: string, options: EndpointOptions): Promise<void> {
+async function append(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  process.stdout.write(`${await withClient(options, ({ kv }) => kv.append(key, bytes))}\n`);
+  process.stdout.write(`${await withClient(options, ({ kv }) => kv.append(key, bytes, options.ttlMs))}\n`);
 }
 
 async function scan(prefix: string, options: ScanOptions): Promise<void> {

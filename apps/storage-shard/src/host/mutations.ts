@@ -44,15 +44,19 @@ export class ShardMutations {
     return response;
   }
 
-  private async waitAndRun(request: Mutate): Promise<StorageResponse> {
+  private waitAndRun(request: Mutate): Promise<StorageResponse> {
     const keys = request.mutations.map(({ key }) => keyText(key));
-    if (!request.wait) return this.run(request, keys);
+    return request.wait ? this.afterLocks(keys, () => this.run(request, keys)) : this.run(request, keys);
+  }
+
+  /** Queues for locked keys. Runs `write` when the keys are free, or after the time limit. */
+  async afterLocks<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
     // Transactions that begin from now on are younger than this batch, and cannot lock its keys first.
     const place = { keys, priority: this.state.highestTs };
     this.waits.queues.enter(place);
     try {
       await this.waitForLocks(keys);
-      return await this.run(request, keys);
+      return await write();
     } finally {
       this.waits.queues.leave(place);
     }

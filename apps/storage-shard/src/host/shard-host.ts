@@ -16,6 +16,7 @@ import type { Group, NodeId } from '@synod/groups';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Log, type Probes, SynodError, type Timers } from '@synod/runtime';
 import { type Decision, type ShardId, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
+import { KeyExpiry } from '../expiry/key-expiry';
 import { printableKey, keyText } from '../state/key-text';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
 import { InDoubt } from './in-doubt';
@@ -64,6 +65,7 @@ export class ShardHost {
   private readonly waits: LockWaits;
   private readonly reads: ShardReads;
   private readonly mutations: ShardMutations;
+  private readonly expiry: KeyExpiry;
   private readonly prepares: ShardPrepares;
   private writesInflight = 0;
 
@@ -82,6 +84,7 @@ export class ShardHost {
     this.reads = new ShardReads(state, leadership, sequencer, waits, parts.readBudget, options, ports);
     this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.readBudget, ports);
     this.mutations = new ShardMutations(state, sequencer, waits, options, ports);
+    this.expiry = new KeyExpiry(state, sequencer, this.mutations, timestamps, ports);
     this.prepares = new ShardPrepares(
       state,
       leadership,
@@ -174,9 +177,10 @@ export class ShardHost {
 
   /**
    * Starts recovery for transactions that have been in doubt too long. Otherwise, a dead coordinator's locks would remain until they block
-   * another request.
+   * another request. Also starts to delete expired keys.
    */
   sweep(): void {
+    if (this.leads) void this.expiry.sweep();
     if (!this.leads || this.inDoubt.size === 0) return;
     let asked = 0;
     for (const lock of this.inDoubt.olderThan(this.options.sweepAfterUs)) {

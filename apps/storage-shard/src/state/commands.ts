@@ -29,6 +29,8 @@ export type ShardCommand =
       /** Expiry threshold for idle sessions. The leader puts it into the log, so that replicas need no clock. */
       readonly sessionFloor: Timestamp;
     }
+  /** Deletes each of the keys at `ts`, if the key's deadline has passed. */
+  | { readonly kind: 'expire'; readonly keys: readonly Buffer[]; readonly ts: Timestamp }
   | { readonly kind: 'prepare'; readonly work: Work<Value> }
   /** Prepare with a timestamp from the oracle. Only the logs of earlier releases contain this command. */
   | { readonly kind: 'stamped-prepare'; readonly work: Work<Value>; readonly prepTs: Timestamp }
@@ -49,12 +51,15 @@ const KIND = {
   resolve: 8,
   mutate: 9,
   prepare: 10,
+  expire: 15,
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. The owner of the session follows the mutations. */
 const OWNED_MUTATE_KIND = 11;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
+/** Byte that announces a time to live in front of a mutation. */
+const TTL_KIND = 5;
 /** Offset of the mutations in an encoded `mutate` command. They follow the kind, three timestamps and the sequence number. */
 const MUTATIONS_OFFSET = 1 + 3 * 8 + 4;
 
@@ -82,6 +87,10 @@ export function encodeCommand(command: ShardCommand): Buffer {
       if (owner !== undefined) to.int64(owner);
       break;
     }
+    case 'expire':
+      to.int64(command.ts).varint(command.keys.length);
+      for (const key of command.keys) to.blob(key);
+      break;
     case 'prepare':
       writeWork(to, command.work);
       writeSpans(to, command.work.ranges ?? []);
@@ -129,6 +138,12 @@ function readCommand(from: ByteReader): ShardCommand {
       const owner = kind === OWNED_MUTATE_KIND ? from.int64() : undefined;
       return { kind: 'mutate', batch: { session, owner, sequence, mutations }, firstTs, sessionFloor };
     }
+    case KIND.expire: {
+      const ts = from.int64();
+      const keys: Buffer[] = [];
+      for (let left = from.varint(); left > 0; left--) keys.push(from.blob());
+      return { kind: 'expire', keys, ts };
+    }
     case KIND.prepare:
       return { kind: 'prepare', work: { ...readWork(from), ranges: readSpans(from) } };
     case UNORDERED_KIND.prepare:
@@ -153,6 +168,7 @@ function readCommand(from: ByteReader): ShardCommand {
 }
 
 function writeMutation(to: ByteWriter, mutation: Mutation): void {
+  if (mutation.ttlMs !== undefined) to.byte(TTL_KIND).int64(BigInt(mutation.ttlMs));
   to.byte(MUTATION_KIND[mutation.kind]).blob(mutation.key);
   switch (mutation.kind) {
     case 'put':
@@ -169,6 +185,7 @@ function writeMutation(to: ByteWriter, mutation: Mutation): void {
 
 function readMutation(from: ByteReader): Mutation {
   const kind = from.byte();
+  if (kind === TTL_KIND) return { ttlMs: Number(from.int64()), ...readMutation(from) };
   const key = from.blob();
   switch (kind) {
     case MUTATION_KIND.put:

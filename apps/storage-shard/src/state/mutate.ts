@@ -1,4 +1,5 @@
 import { type Mutation, type MutationResult, VALUE_BYTES_MAX } from '@synod/messages';
+import { LOGICAL_BITS } from '@synod/metadata';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import { keyText } from './key-text';
 import type { LockTable } from './lock-table';
@@ -13,10 +14,14 @@ const READ_BYTES_MAX = 4 << 20;
 const INTEGER = /^(0|-?[1-9]\d*)$/;
 const WRITTEN: MutationResult = { outcome: 'written', number: 0 };
 
-/** Result of a mutation, and the value of the key afterwards. */
-interface Evaluated {
-  readonly result: MutationResult;
+interface KeyState {
   readonly value: Value;
+  readonly deadline?: Timestamp | undefined;
+}
+
+/** Result of a mutation, and the state of the key afterwards. */
+interface Evaluated extends KeyState {
+  readonly result: MutationResult;
 }
 
 /**
@@ -31,28 +36,38 @@ export function mutate(
 ): MutationResult[] {
   const results: MutationResult[] = [];
   // Values that this batch has read and updated. Many increments of one key need only one read.
-  const current = new Map<Key, Value>();
+  const current = new Map<Key, KeyState>();
   let readBytes = 0;
-  const run = (mutation: Mutation): Evaluated => {
+  const run = (mutation: Mutation, ts: Timestamp): Evaluated => {
     if (!locks.isEmpty && locks.blocksWrite(keyText(mutation.key)) !== undefined) return refused('locked', undefined);
     if (mutation.kind === 'put') {
       if (current.size > 0) current.delete(keyText(mutation.key));
-      return { result: WRITTEN, value: mutation.value };
+      return { result: WRITTEN, value: mutation.value, deadline: deadlineOf(mutation, ts) };
     }
     const key = keyText(mutation.key);
-    const before = current.has(key) ? current.get(key) : rows.newest(mutation.key)?.value;
-    const evaluated = evaluate(mutation, before);
-    readBytes += before?.length ?? 0;
-    current.set(key, evaluated.value);
+    const before = current.get(key) ?? rows.newest(mutation.key);
+    const { result, value } = evaluate(mutation, before?.value);
+    readBytes += before?.value?.length ?? 0;
+    const deadline = result.outcome === 'written' ? deadlineOf(mutation, ts, before) : before?.deadline;
+    const evaluated = { result, value, deadline };
+    current.set(key, evaluated);
     return evaluated;
   };
   for (const mutation of mutations) {
-    const { result, value } = run(mutation);
-    if (result.outcome === 'written') rows.putVersion(mutation.key, firstTs + BigInt(results.length), value);
+    const ts = firstTs + BigInt(results.length);
+    const { result, value, deadline } = run(mutation, ts);
+    if (result.outcome === 'written') rows.putVersion(mutation.key, ts, value, deadline);
     results.push(result);
     if (readBytes >= READ_BYTES_MAX) break;
   }
   return results;
+}
+
+/** Returns the deadline of the version that a mutation writes at `ts`. */
+function deadlineOf(mutation: Mutation, ts: Timestamp, before?: KeyState): Timestamp | undefined {
+  const asked = mutation.ttlMs === undefined ? undefined : ts + (BigInt(mutation.ttlMs) << LOGICAL_BITS);
+  if (mutation.kind === 'increment' || mutation.kind === 'append') return before?.deadline ?? asked;
+  return mutation.value === undefined ? undefined : asked;
 }
 
 function evaluate(mutation: Exclude<Mutation, { kind: 'put' }>, before: Value): Evaluated {

@@ -20,6 +20,7 @@ import {
   UNDECIDED,
   WORKING,
 } from '@synod/two-phase-commit';
+import { DeadlineIndex } from '../expiry/deadline-index';
 import { keyBytes } from './key-text';
 import type { LockTable, Prepared } from './lock-table';
 import {
@@ -56,6 +57,8 @@ import type { Session, SessionName } from './sessions';
  * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
  * | 7 | session id, owner if any | latest batch of the session, with its results |
  * | 8 | nothing | watermarks |
+ * | 13 | deadline, user key | nothing; see `DeadlineIndex` |
+ * | 14 | user key | deadline of the key's row of kind 13 |
  * | 32 | see `Versions` | committed values and deletions |
  */
 export const ROWS = {
@@ -66,6 +69,8 @@ export const ROWS = {
   decisions: 6,
   sessions: 7,
   watermarks: 8,
+  keysByDeadline: 13,
+  deadlinesByKey: 14,
   versions: 32,
 } as const;
 
@@ -74,11 +79,16 @@ const PAGE_BYTES_MAX = 1 << 20;
 
 /** Builds the store keys for the rows of one shard. */
 export class RowKeys {
+  readonly deadlines: DeadlineIndex;
   readonly versions: Versions;
   readonly watermarks: Buffer;
 
   /** @param prefix prefix of all keys of the shard in the store */
   constructor(private readonly prefix: Buffer) {
+    this.deadlines = new DeadlineIndex(
+      this.start(ROWS.keysByDeadline).finish(),
+      this.start(ROWS.deadlinesByKey).finish(),
+    );
     this.versions = new Versions(this.start(ROWS.versions).finish());
     this.watermarks = this.start(ROWS.watermarks).finish();
   }
@@ -156,6 +166,11 @@ export class ShardRows implements ShardView {
     return this.keys.versions.newest(this.reader, key);
   }
 
+  /** Returns the timestamp at which a key expires; undefined for a permanent or missing key. */
+  newestDeadline(key: Uint8Array): Timestamp | undefined {
+    return this.keys.versions.newestDeadline(this.reader, key);
+  }
+
   watermarks(): Watermarks {
     const row = this.reader.get(this.keys.watermarks);
     return row === undefined ? { highestTs: 0n, sessionFloor: 0n } : decodeWatermarks(row);
@@ -184,6 +199,20 @@ export class ShardRowsReader extends ShardRows {
    */
   page(start: Uint8Array, end: Uint8Array | undefined, ts: Timestamp, limit: number): Promise<ScanPage> {
     return this.keys.versions.page(this.store, { start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX });
+  }
+
+  /** Lower bound of the deadlines of all keys. `findEarliestDeadline` tightens the bound. */
+  get earliestDeadline(): Timestamp {
+    return this.keys.deadlines.earliest;
+  }
+
+  findEarliestDeadline(): Promise<void> {
+    return this.keys.deadlines.findEarliest(this.store);
+  }
+
+  /** Yields the keys that may have expired before `now`, in batches. */
+  dueKeys(now: Timestamp): AsyncIterable<Buffer[]> {
+    return this.keys.deadlines.due(this.store, now);
   }
 
   /** Reads all transactions that are prepared at this shard and not finished. */
@@ -244,8 +273,14 @@ export class ShardRowsWriter extends ShardRows {
     this.putVersion(keyBytes(key), commitTs, decodeIntent(intent).value);
   }
 
-  putVersion(key: Uint8Array, commitTs: Timestamp, value: Value): void {
-    this.keys.versions.put(this.transaction, key, commitTs, value);
+  putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {
+    this.keys.versions.put(this.transaction, key, commitTs, value, deadline);
+    if (deadline !== undefined) this.keys.deadlines.set(this.transaction, key, deadline);
+  }
+
+  /** Removes a key from the index of deadlines. */
+  dropDeadline(key: Uint8Array): void {
+    this.keys.deadlines.remove(this.transaction, key);
   }
 
   putParticipation(txn: TxnHandle, state: ParticipantState): void {

@@ -17,6 +17,7 @@ import {
   type Timestamp,
   type TxnHandle,
 } from '@synod/two-phase-commit';
+import { expire } from '../expiry/expire';
 import { decodeCommand, encodedMutationsOf, isUnordered, type ShardCommand } from './commands';
 import { keyBytes } from './key-text';
 import { LockTable, type Prepared } from './lock-table';
@@ -34,6 +35,8 @@ export type ShardResult =
   /** The `resolve` command had no effect, because the shard has already applied the opposite outcome. */
   | { readonly kind: 'contradicted' }
   | ({ readonly kind: 'mutated' } & BatchResult)
+  /** Result of an `expire` command. The locked keys still exist. */
+  | { readonly kind: 'keys-expired'; readonly locked: readonly Buffer[] }
   | { readonly kind: 'session-refused'; readonly refusal: SessionRefusal }
   /** The command had no effect, because the shard has already applied a higher timestamp. */
   | { readonly kind: 'stale-timestamp'; readonly highestTs: Timestamp };
@@ -101,6 +104,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     switch (command.kind) {
       case 'mutate':
         return this.mutate(rows, command, crc32(encodedMutationsOf(bytes)));
+      case 'expire':
+        return { kind: 'keys-expired', locked: expire(rows, this.locks, command.keys, command.ts) };
       case 'prepare':
       case 'stamped-prepare': {
         const prepTs = command.kind === 'prepare' ? this.highest : command.prepTs;
@@ -147,6 +152,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     switch (command.kind) {
       case 'mutate':
         return this.advance(command.firstTs, command.batch.mutations.length);
+      case 'expire':
+        return this.advance(command.ts, 1);
       case 'prepare':
         return true;
       case 'stamped-prepare':

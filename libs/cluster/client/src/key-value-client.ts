@@ -1,4 +1,4 @@
-import { checkInteger, type Mutation, type Row } from '@synod/messages';
+import { checkInteger, checkTtl, type Mutation, type Row } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { DirectClient, Mutated } from './direct-client';
 import { checkOption, keyBytes, valueBytes, type Bytes } from './limits';
@@ -58,8 +58,8 @@ export class KeyValueClient {
     return found.map(({ value }) => value);
   }
 
-  async put(key: Bytes, value: Bytes): Promise<void> {
-    await this.mutate({ kind: 'put', key: keyBytes(key), value: valueBytes(value) });
+  async put(key: Bytes, value: Bytes, ttlMs?: number): Promise<void> {
+    await this.mutate({ kind: 'put', key: keyBytes(key), value: valueBytes(value), ttlMs });
   }
 
   /** Deletes a key. Does nothing if the key does not exist. */
@@ -68,30 +68,41 @@ export class KeyValueClient {
   }
 
   /** Writes a key only if the key does not exist, and returns whether it was written. */
-  async insert(key: Bytes, value: Bytes): Promise<boolean> {
-    return this.compareAndSet(key, undefined, valueBytes(value));
+  async insert(key: Bytes, value: Bytes, ttlMs?: number): Promise<boolean> {
+    return this.compareAndSet(key, undefined, valueBytes(value), ttlMs);
   }
 
   /**
    * Writes a key only if its value equals `expected`. An undefined `expected` matches a missing key; an undefined `value` deletes the key.
    * @returns whether the key was written
    */
-  async compareAndSet(key: Bytes, expected: Bytes | undefined, value: Bytes | undefined): Promise<boolean> {
+  async compareAndSet(
+    key: Bytes,
+    expected: Bytes | undefined,
+    value: Bytes | undefined,
+    ttlMs?: number,
+  ): Promise<boolean> {
     const before = expected === undefined ? undefined : valueBytes(expected, 'the expected value');
     const after = value === undefined ? undefined : valueBytes(value);
-    const result = await this.mutate({ kind: 'compare-and-set', key: keyBytes(key), expected: before, value: after });
+    const result = await this.mutate({
+      kind: 'compare-and-set',
+      key: keyBytes(key),
+      expected: before,
+      value: after,
+      ttlMs,
+    });
     return result.outcome === 'written';
   }
 
   /** Adds to an integer that is stored as decimal text, and returns the sum. A missing key counts as 0. */
-  async increment(key: Bytes, by: number): Promise<number> {
+  async increment(key: Bytes, by: number, ttlMs?: number): Promise<number> {
     checkInteger(by, 'the increment');
-    return (await this.mutate({ kind: 'increment', key: keyBytes(key), by })).number;
+    return (await this.mutate({ kind: 'increment', key: keyBytes(key), by, ttlMs })).number;
   }
 
   /** Adds bytes to the end of a value, and returns the new length. A missing key counts as empty. */
-  async append(key: Bytes, value: Bytes): Promise<number> {
-    return (await this.mutate({ kind: 'append', key: keyBytes(key), value: valueBytes(value) })).number;
+  async append(key: Bytes, value: Bytes, ttlMs?: number): Promise<number> {
+    return (await this.mutate({ kind: 'append', key: keyBytes(key), value: valueBytes(value), ttlMs })).number;
   }
 
   /** Returns one page of rows in a key range, read from a consistent snapshot. */
@@ -118,6 +129,7 @@ export class KeyValueClient {
   }
 
   private mutate(mutation: Mutation): Promise<Mutated> {
+    checkTtl(mutation.ttlMs, 'ttlMs');
     return this.parts.direct.mutate(mutation, WRITE_TIMEOUT_US);
   }
 }

@@ -3,7 +3,7 @@ export { connect } from './connect';
 export { SynodError, type ErrorKind } from '@synod/runtime';
 export type { Bytes, CallOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
-export type { GetOptions, KeyRange, KeyValue, KeyValues } from './api/key-values';
+export type { GetOptions, KeyRange, KeyValue, KeyValues, WriteOptions } from './api/key-values';
 export type {
   Condition,
   OneShot,

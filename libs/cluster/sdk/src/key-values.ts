@@ -1,5 +1,5 @@
 import type { SynodClient } from '@synod/client';
-import type { GetOptions, KeyRange, KeyValue, KeyValues } from './api/key-values';
+import type { GetOptions, KeyRange, KeyValue, KeyValues, WriteOptions } from './api/key-values';
 import type { Bytes, CallOptions } from './api/options';
 import { bounded } from './bounded';
 import { entryOf, jsonOf, textOf, toJson } from './values';
@@ -20,11 +20,11 @@ export class StoredKeyValues implements KeyValues {
     return jsonOf<T>(key, await this.getBytes(key, options));
   }
 
-  put(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<void> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.put(key, value));
+  put(key: Bytes, value: Bytes, options: WriteOptions = {}): Promise<void> {
+    return bounded(options, 'outcome-unknown', () => this.client.kv.put(key, value, options.ttlMs));
   }
 
-  async putJson(key: Bytes, value: unknown, options?: CallOptions): Promise<void> {
+  async putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void> {
     await this.put(key, toJson(key, value), options);
   }
 
@@ -32,25 +32,25 @@ export class StoredKeyValues implements KeyValues {
     return bounded(options, 'outcome-unknown', () => this.client.kv.delete(key));
   }
 
-  insert(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<boolean> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.insert(key, value));
+  insert(key: Bytes, value: Bytes, options: WriteOptions = {}): Promise<boolean> {
+    return bounded(options, 'outcome-unknown', () => this.client.kv.insert(key, value, options.ttlMs));
   }
 
   compareAndSet(
     key: Bytes,
     expected: Bytes | undefined,
     value: Bytes | undefined,
-    options: CallOptions = {},
+    options: WriteOptions = {},
   ): Promise<boolean> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.compareAndSet(key, expected, value));
+    return bounded(options, 'outcome-unknown', () => this.client.kv.compareAndSet(key, expected, value, options.ttlMs));
   }
 
-  increment(key: Bytes, by = 1, options: CallOptions = {}): Promise<number> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.increment(key, by));
+  increment(key: Bytes, by = 1, options: WriteOptions = {}): Promise<number> {
+    return bounded(options, 'outcome-unknown', () => this.client.kv.increment(key, by, options.ttlMs));
   }
 
-  append(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<number> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.append(key, value));
+  append(key: Bytes, value: Bytes, options: WriteOptions = {}): Promise<number> {
+    return bounded(options, 'outcome-unknown', () => this.client.kv.append(key, value, options.ttlMs));
   }
 
   async *entries(range: KeyRange = {}, options: CallOptions = {}): AsyncGenerator<KeyValue> {

@@ -29,6 +29,17 @@ export interface GetOptions extends CallOptions {
   readonly maxAgeMs?: number;
 }
 
+/** Options for writing one key. */
+export interface WriteOptions extends CallOptions {
+  /**
+   * Time to live, in milliseconds. The store deletes the key after this time, usually within a second.
+   *
+   * `increment` and `append` keep the deadline of a key that already has one. Every other write replaces the deadline. Without `ttlMs`,
+   * such a write makes the key permanent.
+   */
+  readonly ttlMs?: number;
+}
+
 /**
  * Keys and values of the sharded store. By default, each call is linearizable: it sees every write that had finished before the call.
  *
@@ -57,16 +68,16 @@ export interface KeyValues {
    */
   getJson<T = unknown>(key: Bytes, options?: GetOptions): Promise<T | undefined>;
   /** Stores a value. If the call fails with `outcome-unknown`, it is safe to call it again. */
-  put(key: Bytes, value: Bytes, options?: CallOptions): Promise<void>;
+  put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<void>;
   /** Stores a value as JSON. */
-  putJson(key: Bytes, value: unknown, options?: CallOptions): Promise<void>;
+  putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void>;
   /** Deletes a key. Does nothing if the key does not exist. */
   delete(key: Bytes, options?: CallOptions): Promise<void>;
   /**
    * Stores a value only if the key does not exist.
    * @returns whether the value was stored
    */
-  insert(key: Bytes, value: Bytes, options?: CallOptions): Promise<boolean>;
+  insert(key: Bytes, value: Bytes, options?: WriteOptions): Promise<boolean>;
   /**
    * Replaces a key's value only if it equals `expected`.
    * @param expected required current value, or undefined if the key must not exist
@@ -77,19 +88,19 @@ export interface KeyValues {
     key: Bytes,
     expected: Bytes | undefined,
     value: Bytes | undefined,
-    options?: CallOptions,
+    options?: WriteOptions,
   ): Promise<boolean>;
   /**
    * Adds to a counter and returns the sum. The counter is stored as decimal text. A missing key counts as 0.
    * @param by integer to add, 1 by default; may be negative
    * @throws {SynodError} `failed-precondition` if the stored value or the sum is not a safe integer
    */
-  increment(key: Bytes, by?: number, options?: CallOptions): Promise<number>;
+  increment(key: Bytes, by?: number, options?: WriteOptions): Promise<number>;
   /**
    * Adds bytes to the end of a value and returns the new length in bytes. A missing key counts as empty.
    * @throws {SynodError} `failed-precondition` if the value would exceed 1 MiB
    */
-  append(key: Bytes, value: Bytes, options?: CallOptions): Promise<number>;
+  append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<number>;
   /** Yields the key-value pairs in a range, in byte order. Reads from a snapshot taken at the start of the iteration. */
   entries(range?: KeyRange, options?: CallOptions): AsyncIterable<KeyValue>;
 }

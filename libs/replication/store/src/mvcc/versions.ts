@@ -15,6 +15,8 @@ export interface Version {
   readonly value: Buffer | undefined;
   /** Timestamp of the write. */
   readonly version: bigint;
+  /** Timestamp from which the owner of the store may delete the key. Undefined for a permanent key. */
+  readonly deadline?: bigint | undefined;
 }
 
 /** Key that a scan has found, with the key's value at the timestamp of the scan. */
@@ -44,6 +46,8 @@ export interface ScanPage {
 
 /** Location of a version's value. The row of a version contains the timestamp, one of these bytes, and any inline value. */
 const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
+/** Flag in the tag byte of a row that ends with a deadline. */
+const HAS_DEADLINE = 0x80;
 const TIMESTAMP_BYTES = 8;
 const HEADER_BYTES = TIMESTAMP_BYTES + 1;
 /** Maximum size of an inline value. An inline value is written twice. A separate value costs one more row and one more read. */
@@ -66,14 +70,23 @@ export class Versions {
   /**
    * Writes the newest version of a key. The caller must write the versions of each key in timestamp order.
    * @param value undefined to delete the key
+   * @param deadline must be undefined for a deletion
    */
-  put(transaction: PointTransaction, key: Uint8Array, timestamp: bigint, value: Uint8Array | undefined): void {
+  put(
+    transaction: PointTransaction,
+    key: Uint8Array,
+    timestamp: bigint,
+    value: Uint8Array | undefined,
+    deadline?: bigint,
+  ): void {
     const isSeparate = value !== undefined && value.length > INLINE_BYTES_MAX;
     if (isSeparate) transaction.put(this.keys.value(key, timestamp).lend(), value);
     const writer = new ByteWriter().int64(timestamp);
+    const flag = deadline === undefined ? 0 : HAS_DEADLINE;
     if (value === undefined) writer.byte(TAG.deleted);
-    else if (isSeparate) writer.byte(TAG.separate);
-    else writer.byte(TAG.inline).raw(value);
+    else if (isSeparate) writer.byte(TAG.separate | flag);
+    else writer.byte(TAG.inline | flag).raw(value);
+    if (deadline !== undefined) writer.int64(deadline);
     const row = writer.finish();
     transaction.put(this.keys.newest(key).lend(), row);
     transaction.put(this.keys.history(key, timestamp).lend(), row);
@@ -88,6 +101,12 @@ export class Versions {
   /** Returns the timestamp of the last write or deletion of a key; undefined if the key was never written. */
   newestTimestamp(reader: PointReader, key: Uint8Array): bigint | undefined {
     return reader.get(this.keys.newest(key).lend())?.readBigInt64BE();
+  }
+
+  /** Returns the deadline of a key's newest version, without reading a large value. */
+  newestDeadline(reader: PointReader, key: Uint8Array): bigint | undefined {
+    const row = reader.get(this.keys.newest(key).lend());
+    return row && deadlineOf(row);
   }
 
   /** Returns the newest version of a key at or below `timestamp`. Needs a range read only if the key has changed since `timestamp`. */
@@ -109,7 +128,7 @@ export class Versions {
         const hasChanged = row.readBigInt64BE() > timestamp;
         const found = hasChanged ? await this.readHistory(snapshot, key, timestamp) : this.decode(snapshot, key, row);
         if (found?.value === undefined) continue;
-        entries.push({ key, value: found.value, version: found.version });
+        entries.push({ key, value: found.value, version: found.version, deadline: found.deadline });
         bytes += key.length + found.value.length;
       }
       return { entries, resume: undefined };
@@ -128,10 +147,21 @@ export class Versions {
 
   private decode(reader: PointReader, key: Uint8Array, row: Buffer): Version {
     const version = row.readBigInt64BE();
-    if (row[TIMESTAMP_BYTES] === TAG.inline) return { value: row.subarray(HEADER_BYTES), version };
-    if (row[TIMESTAMP_BYTES] === TAG.deleted) return { value: undefined, version };
+    const deadline = deadlineOf(row);
+    const end = deadline === undefined ? row.length : row.length - TIMESTAMP_BYTES;
+    if (tagOf(row) === TAG.inline) return { value: row.subarray(HEADER_BYTES, end), version, deadline };
+    if (tagOf(row) === TAG.deleted) return { value: undefined, version };
     const value = reader.get(this.keys.value(key, version).lend());
     if (value === undefined) throw new SynodError('corrupt', `store: the value of version ${version} is missing`);
-    return { value, version };
+    return { value, version, deadline };
   }
+}
+
+function tagOf(row: Buffer): number {
+  return row.readUInt8(TIMESTAMP_BYTES) & ~HAS_DEADLINE;
+}
+
+function deadlineOf(row: Buffer): bigint | undefined {
+  if ((row.readUInt8(TIMESTAMP_BYTES) & HAS_DEADLINE) === 0) return undefined;
+  return row.readBigInt64BE(row.length - TIMESTAMP_BYTES);
 }

@@ -1,0 +1,80 @@
+import { TIMESTAMP_MAX } from '@synod/messages';
+import { ByteWriter, type Entry, type PointStore, type PointTransaction, readRange, successor } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+
+/** Earliest deadline of an empty index. */
+export const NEVER = TIMESTAMP_MAX;
+
+/** Maximum number of keys in one `expire` command. */
+const BATCH_KEYS = 1_024;
+const DEADLINE_BYTES = 8;
+const EMPTY = Buffer.alloc(0);
+
+/**
+ * Keys with a time to live, ordered by deadline. Each key has at most one entry. A write without a deadline reads nothing, so the key's
+ * former entry stays until that entry is due.
+ */
+export class DeadlineIndex {
+  private lowerBound: Timestamp = 0n;
+
+  constructor(
+    /** Prefix of the rows `deadline, key → nothing`. */
+    private readonly byDeadline: Buffer,
+    /** Prefix of the rows `key → deadline`. */
+    private readonly byKey: Buffer,
+  ) {}
+
+  /** Lower bound of all deadlines. The bound saves reads, and is not part of the replicated state. */
+  get earliest(): Timestamp {
+    return this.lowerBound;
+  }
+
+  /** Adds the entry of a key, and removes the key's former entry. */
+  set(transaction: PointTransaction, key: Uint8Array, deadline: Timestamp): void {
+    this.remove(transaction, key);
+    transaction.put(this.entryKey(deadline, key), EMPTY);
+    transaction.put(Buffer.concat([this.byKey, key]), new ByteWriter().int64(deadline).finish());
+    this.lower(deadline);
+  }
+
+  remove(transaction: PointTransaction, key: Uint8Array): void {
+    const rowKey = Buffer.concat([this.byKey, key]);
+    const deadline = transaction.get(rowKey)?.readBigInt64BE();
+    if (deadline === undefined) return;
+    transaction.remove(rowKey);
+    transaction.remove(this.entryKey(deadline, key));
+  }
+
+  /** Raises `earliest` to the first deadline in the index. Calls must not overlap. */
+  async findEarliest(store: PointStore): Promise<void> {
+    let found = this.lowerBound;
+    // Entries that are added during the read lower the bound themselves.
+    this.lowerBound = NEVER;
+    try {
+      const [first] = await readRange(store, { start: this.entryKey(found), end: this.entryKey(NEVER), limit: 1 });
+      found = first?.key.readBigInt64BE(this.byDeadline.length) ?? NEVER;
+    } finally {
+      this.lower(found);
+    }
+  }
+
+  /** Yields the keys with a deadline before `now`, in batches. */
+  async *due(store: PointStore, now: Timestamp): AsyncGenerator<Buffer[]> {
+    if (this.lowerBound >= now) return;
+    for (let start = this.entryKey(this.lowerBound); ;) {
+      const entries: Entry[] = await readRange(store, { start, end: this.entryKey(now), limit: BATCH_KEYS });
+      const last = entries.at(-1);
+      if (last === undefined) return;
+      yield entries.map(({ key }) => key.subarray(this.byDeadline.length + DEADLINE_BYTES));
+      start = successor(last.key);
+    }
+  }
+
+  private lower(deadline: Timestamp): void {
+    if (deadline < this.lowerBound) this.lowerBound = deadline;
+  }
+
+  private entryKey(deadline: Timestamp, key: Uint8Array = EMPTY): Buffer {
+    return new ByteWriter().raw(this.byDeadline).int64(deadline).raw(key).finish();
+  }
+}

@@ -1,0 +1,24 @@
+import type { Timestamp } from '@synod/two-phase-commit';
+import { keyText } from '../state/key-text';
+import type { LockTable } from '../state/lock-table';
+import type { ShardRowsWriter } from '../state/shard-rows';
+
+/**
+ * Applies an `expire` command. Invariant `keys-live-until-their-deadline`: a key is deleted only if its newest version has a deadline at or
+ * below `ts`. A write may have renewed the key after the leader chose the key.
+ * @returns the expired keys that stay for now, because a transaction has locked them
+ */
+export function expire(rows: ShardRowsWriter, locks: LockTable, keys: readonly Buffer[], ts: Timestamp): Buffer[] {
+  const locked: Buffer[] = [];
+  for (const key of keys) {
+    const deadline = rows.newestDeadline(key);
+    if (deadline === undefined) rows.dropDeadline(key);
+    else if (deadline > ts) continue;
+    else if (locks.blocksWrite(keyText(key)) !== undefined) locked.push(key);
+    else {
+      rows.putVersion(key, ts, undefined);
+      rows.dropDeadline(key);
+    }
+  }
+  return locked;
+}
