@@ -1,0 +1,66 @@
+import { type Disk, SynodError } from '@synod/runtime';
+import * as z from 'zod';
+import { damaged, readFile, sha256, writeFile } from './files';
+import type { Part } from './part';
+
+/** Table of contents of a backup. */
+export interface Manifest {
+  readonly clusterId: string;
+  /** Timestamp of the saved snapshot. */
+  readonly timestamp: bigint;
+  readonly parts: readonly Part[];
+}
+
+const FILE = 'manifest.json';
+const FORMAT = 1;
+
+const envelopeSchema = z.object({ format: z.int(), sha256: z.string(), backup: z.looseObject({}) });
+const manifestSchema = z.object({
+  clusterId: z.string(),
+  timestamp: z.string().regex(/^\d+$/).transform(BigInt),
+  parts: z.array(z.object({ file: z.string(), keyCount: z.int(), bytes: z.int(), sha256: z.string() })),
+});
+
+/** Completes a backup. The manifest appears atomically and after all parts, so a folder with a manifest survives a power failure. */
+export async function writeManifest(folder: Disk, manifest: Manifest): Promise<void> {
+  const backup = { ...manifest, timestamp: String(manifest.timestamp) };
+  const envelope = { format: FORMAT, sha256: sha256(JSON.stringify(backup)), backup };
+  await writeFile(folder, `${FILE}.tmp`, Buffer.from(`${JSON.stringify(envelope, undefined, 2)}\n`));
+  await folder.syncDirectory('');
+  await folder.rename(`${FILE}.tmp`, FILE);
+  await folder.syncDirectory('');
+}
+
+/** @throws {SynodError} `corrupt` if the manifest is missing or damaged; `failed-precondition` if its format is unknown */
+export async function readManifest(folder: Disk): Promise<Manifest> {
+  const bytes = await readFile(folder, FILE);
+  if (bytes === undefined) throw damaged(`${FILE} is missing, so the backup was cut short or the folder is wrong`);
+  const envelope = envelopeSchema.safeParse(parseJson(bytes)).data;
+  if (envelope === undefined) throw damaged(`${FILE} is malformed`);
+  if (envelope.format !== FORMAT) {
+    throw new SynodError(
+      'failed-precondition',
+      `the backup has format ${envelope.format}, and this release reads format ${FORMAT}; use the release that saved the backup`,
+    );
+  }
+  if (sha256(JSON.stringify(envelope.backup)) !== envelope.sha256) throw damaged(`${FILE} has a wrong checksum`);
+  const manifest = manifestSchema.safeParse(envelope.backup).data;
+  if (manifest === undefined) throw damaged(`${FILE} is malformed`);
+  return manifest;
+}
+
+/** Returns the number of keys in a backup, and the size of its parts. */
+export function totalsOf({ parts }: Manifest): { keyCount: number; bytes: number } {
+  return {
+    keyCount: parts.reduce((sum, part) => sum + part.keyCount, 0),
+    bytes: parts.reduce((sum, part) => sum + part.bytes, 0),
+  };
+}
+
+function parseJson(bytes: Buffer): unknown {
+  try {
+    return JSON.parse(bytes.toString());
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,69 @@
+import type { Row } from '@synod/messages';
+import { ByteReader, ByteWriter, type Disk } from '@synod/runtime';
+import { damaged, readFile, sha256, writeFile } from './files';
+
+/** File with some rows of a backup. A part is the unit of checksums, of memory use, and of resuming a restore. */
+export interface Part {
+  readonly file: string;
+  readonly keyCount: number;
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+export type SavedRow = Omit<Row, 'version'>;
+
+/** Stored deadline of a permanent key. */
+const NO_DEADLINE = 0n;
+
+/** Collects rows in any order, and writes them to parts. Calls of `add` may overlap. */
+export class PartWriter {
+  readonly parts: Part[] = [];
+  private pages: Buffer[] = [];
+  private keyCount = 0;
+  private bytes = 0;
+
+  constructor(
+    private readonly folder: Disk,
+    private readonly partBytes: number,
+  ) {}
+
+  async add(rows: readonly SavedRow[]): Promise<void> {
+    const to = new ByteWriter();
+    for (const { key, value, deadline = NO_DEADLINE } of rows) to.blob(key).blob(value).int64(deadline);
+    const page = to.finish();
+    this.pages.push(page);
+    this.keyCount += rows.length;
+    this.bytes += page.length;
+    if (this.bytes >= this.partBytes) await this.flush();
+  }
+
+  /** Writes the collected rows as one part. */
+  async flush(): Promise<void> {
+    if (this.keyCount === 0) return;
+    const contents = Buffer.concat(this.pages);
+    const file = `${String(this.parts.length).padStart(6, '0')}.rows`;
+    this.parts.push({ file, keyCount: this.keyCount, bytes: contents.length, sha256: sha256(contents) });
+    [this.pages, this.keyCount, this.bytes] = [[], 0, 0];
+    await writeFile(this.folder, file, contents);
+  }
+}
+
+/**
+ * Reads a part and checks its checksum.
+ * @throws {SynodError} `corrupt` if the file differs from its entry in the manifest
+ */
+export async function readPart(folder: Disk, part: Part): Promise<IterableIterator<SavedRow>> {
+  const { file, bytes } = part;
+  const contents = await readFile(folder, file);
+  if (contents === undefined) throw damaged(`${file} is missing`);
+  if (contents.length !== bytes) throw damaged(`${file} has ${contents.length} bytes instead of ${bytes}`);
+  if (sha256(contents) !== part.sha256) throw damaged(`${file} has a wrong checksum`);
+  return rowsOf(new ByteReader(contents, file));
+}
+
+function* rowsOf(from: ByteReader): Generator<SavedRow> {
+  while (!from.isAtEnd) {
+    const [key, value, deadline] = [from.blob(), from.blob(), from.int64()];
+    yield { key, value, deadline: deadline === NO_DEADLINE ? undefined : deadline };
+  }
+}

@@ -1,0 +1,60 @@
+import type { KeyValueClient } from '@synod/client';
+import { SynodError } from '@synod/runtime';
+import type { Manifest } from './manifest';
+
+/** Key of the store that exists only while a restore is unfinished. */
+export const MARKER_KEY = '\0synod/restore';
+
+/**
+ * Progress of a restore, kept in the restored store itself. Each change is a compare-and-set, so the slower of two concurrent restores
+ * stops after its current part.
+ */
+export class RestoreMarker {
+  /** Start of the marker's value, which names the backup. The number of finished parts follows. */
+  private readonly label: string;
+  private value: string | undefined;
+
+  constructor(
+    private readonly kv: KeyValueClient,
+    { clusterId, timestamp }: Manifest,
+  ) {
+    this.label = `cluster ${clusterId}, timestamp ${timestamp}, part `;
+  }
+
+  /**
+   * Marks an empty store, or takes over an interrupted restore of the same backup.
+   * @returns the number of parts that are already restored
+   * @throws {SynodError} `failed-precondition` if the store contains any other data
+   */
+  async claim(): Promise<number> {
+    this.value = (await this.kv.get(MARKER_KEY))?.toString();
+    if (this.value?.startsWith(this.label) === true) return Number(this.value.slice(this.label.length));
+    if (this.value !== undefined)
+      throw refusal(
+        `the restore of another backup is unfinished (${this.value}); finish that restore, or ${NEW_CLUSTER}`,
+      );
+    if ((await this.kv.scan({ limit: 1 })).rows.length > 0) throw refusal(`the store is not empty; ${NEW_CLUSTER}`);
+    await this.advance(0);
+    return 0;
+  }
+
+  advance(finishedParts: number): Promise<void> {
+    return this.replace(`${this.label}${finishedParts}`);
+  }
+
+  remove(): Promise<void> {
+    return this.replace(undefined);
+  }
+
+  private async replace(value: string | undefined): Promise<void> {
+    if (!(await this.kv.compareAndSet(MARKER_KEY, this.value, value)))
+      throw new SynodError('conflict', 'another restore has written to this cluster; run only one restore at a time');
+    this.value = value;
+  }
+}
+
+const NEW_CLUSTER = 'start a new cluster with "synod up --data NEW_FOLDER"';
+
+function refusal(message: string): SynodError {
+  return new SynodError('failed-precondition', message);
+}

@@ -1,0 +1,71 @@
+import type { KeyValueClient, SynodClient } from '@synod/client';
+import { LOGICAL_BITS } from '@synod/metadata';
+import type { Disk } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+import type { Manifest } from './manifest';
+import { readPart, type SavedRow } from './part';
+import type { OnProgress } from './progress';
+import { RestoreMarker } from './restore-marker';
+import { verifyBackup } from './verify';
+import { inWorkers } from './workers';
+
+/** Number of keys by outcome. */
+export interface Restored {
+  written: number;
+  /** Keys in the parts that an interrupted restore had finished. */
+  earlier: number;
+  /** Keys that were left out because their deadline had passed. */
+  expired: number;
+  /** Keys that another client wrote during the restore. They keep that client's value. */
+  conflicting: number;
+}
+
+/** Number of inserts in flight. The client combines them into batches. */
+const PARALLEL_INSERTS = 4_096;
+
+/**
+ * Writes a backup into an empty store of any size. The keys get new versions. After an interruption, a second call continues the work.
+ * @throws {SynodError} `corrupt` if the backup is damaged; `failed-precondition` if the store is not empty. Both are checked before the
+ * first write.
+ */
+export async function restoreBackup(client: SynodClient, folder: Disk, onProgress?: OnProgress): Promise<Restored> {
+  const manifest = await verifyBackup(folder, onProgress);
+  const marker = new RestoreMarker(client.kv, manifest);
+  const finishedParts = await marker.claim();
+  const counts: Restored = { written: 0, earlier: 0, expired: 0, conflicting: 0 };
+  for (const [index, part] of manifest.parts.entries()) {
+    if (index < finishedParts) {
+      counts.earlier += part.keyCount;
+      continue;
+    }
+    onProgress?.({ phase: 'restoring', fraction: index / manifest.parts.length });
+    const now = await presentOf(client, manifest);
+    await inWorkers(await readPart(folder, part), Math.min(PARALLEL_INSERTS, part.keyCount), async (row) => {
+      const outcome = await restoreRow(client.kv, row, now);
+      counts[outcome]++;
+    });
+    await marker.advance(index + 1);
+  }
+  await marker.remove();
+  return counts;
+}
+
+/** Returns the present time, but never a time before the backup. A slow clock in the new cluster then cannot lengthen a time to live. */
+async function presentOf({ timestamps }: SynodClient, { timestamp }: Manifest): Promise<Timestamp> {
+  const now = await timestamps.next();
+  return now > timestamp ? now : timestamp;
+}
+
+/** Inserts a row. Unlike a put, a delayed insert from an interrupted restore cannot overwrite a newer value. */
+async function restoreRow(
+  kv: KeyValueClient,
+  { key, value, deadline }: SavedRow,
+  now: Timestamp,
+): Promise<keyof Restored> {
+  if (deadline !== undefined && deadline <= now) return 'expired';
+  const ttlMs = deadline === undefined ? undefined : Number((deadline - now - 1n) >> LOGICAL_BITS) + 1;
+  if (await kv.insert(key, value, ttlMs)) return 'written';
+  const found = await kv.get(key);
+  if (found === undefined && deadline !== undefined) return 'expired';
+  return found?.equals(value) === true ? 'written' : 'conflicting';
+}

@@ -1,0 +1,89 @@
+import type { SynodClient } from '@synod/client';
+import type { Row } from '@synod/messages';
+import { type Disk, successor, SynodError } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { type Manifest, writeManifest } from './manifest';
+import { PartWriter } from './part';
+import type { OnProgress } from './progress';
+import { MARKER_KEY } from './restore-marker';
+import { inWorkers } from './workers';
+
+interface SaveOptions {
+  readonly onProgress?: OnProgress;
+  /** Size at which a part is closed. */
+  readonly partBytes?: number;
+}
+
+const PART_BYTES = 8 << 20;
+/** Number of shards that are read at the same time. Few shards and small pages leave the nodes time for other clients. */
+const PARALLEL_SHARDS = 4;
+const PAGE_ROWS = 1_000;
+/** Time limit for one page. The limit outlasts an election and the restart of a node. */
+const PAGE_TIMEOUT_US = 60_000_000;
+const UNBOUNDED: Buffer = Buffer.alloc(0);
+
+/**
+ * Saves all keys of the store into an empty folder, while other clients continue. Invariant `backup-shows-one-moment`: all shards are read
+ * at one timestamp.
+ * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the store is only partly restored
+ */
+export async function saveBackup(client: SynodClient, folder: Disk, options: SaveOptions = {}): Promise<Manifest> {
+  if ((await folder.list('')).length > 0)
+    throw new SynodError('already-exists', 'the folder is not empty; name a new folder for each backup');
+  const { clusterId } = await client.routing.ready();
+  const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
+  // A snapshot keeps its versions from being collected, however long the backup takes.
+  const timestamp = await client.snapshot(async (snapshot) => {
+    if ((await snapshot.get(MARKER_KEY)) !== undefined)
+      throw new SynodError(
+        'failed-precondition',
+        'the store is only partly restored; finish "synod backup restore" first',
+      );
+    await copyShards(client, snapshot.readTs, writer, options);
+    return snapshot.readTs;
+  });
+  await writer.flush();
+  const manifest = { clusterId, timestamp, parts: writer.parts };
+  await writeManifest(folder, manifest);
+  return manifest;
+}
+
+async function copyShards(
+  client: SynodClient,
+  readTs: Timestamp,
+  writer: PartWriter,
+  { onProgress }: SaveOptions,
+): Promise<void> {
+  const shards = Array.from({ length: client.routing.shardCount }, (_, id) => ({ id, keyCount: 0, done: false }));
+  await inWorkers(shards.values(), PARALLEL_SHARDS, async (shard, hasFailed) => {
+    for await (const rows of pagesOf(client, shard.id, readTs)) {
+      if (hasFailed()) return;
+      await writer.add(rows);
+      shard.keyCount += rows.length;
+      onProgress?.({ phase: 'saving', fraction: fractionOf(shards) });
+    }
+    shard.done = true;
+  });
+}
+
+async function* pagesOf({ router }: SynodClient, shard: ShardId, readTs: Timestamp): AsyncGenerator<readonly Row[]> {
+  for (let start = UNBOUNDED; ;) {
+    const request = { kind: 'scan', shard, start, end: UNBOUNDED, limit: PAGE_ROWS, readTs } as const;
+    const answer = await router.request(shard, request, { timeoutUs: PAGE_TIMEOUT_US });
+    if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
+    yield answer.rows;
+    const last = answer.rows.at(-1);
+    if (!answer.more || last === undefined) return;
+    start = successor(last.key);
+  }
+}
+
+/** Estimates the saved share of the store. Keys are hashed, so the finished shards predict the size of the others. */
+function fractionOf(shards: readonly { readonly keyCount: number; readonly done: boolean }[]): number {
+  const finished = shards.filter(({ done }) => done);
+  if (finished.length === 0) return 0;
+  const expected = Math.max(1, finished.reduce((sum, { keyCount }) => sum + keyCount, 0) / finished.length);
+  return (
+    shards.reduce((sum, { keyCount, done }) => sum + (done ? 1 : Math.min(1, keyCount / expected)), 0) / shards.length
+  );
+}
