@@ -5,9 +5,11 @@ import {
   commonSettings,
   type ConfigSources,
   consensusTlsSettings,
+  countSetting,
   loadConfig,
   readSecurity,
 } from '@synod/service-kit';
+import { CHECK_PERIOD_US } from './health/digest-checks';
 
 const settings = {
   ...commonSettings('127.0.0.1:2500'),
@@ -16,6 +18,17 @@ const settings = {
   ...consensusTlsSettings(),
   peerListen: addressSetting('where the other storage nodes are served').default('127.0.0.1:2600'),
   peerAdvertise: addressSetting('what the other storage nodes dial; --peer-listen if absent').optional(),
+  diskReserveBytes: countSetting('bytes to keep free on the disk of --data-dir; below it puts are rejected', {
+    min: 0,
+    max: Number.MAX_SAFE_INTEGER,
+    // The reserve must hold a compaction of LevelDB, and the writes that arrive before all leaders have noticed the shortage.
+    default: 2 ** 30,
+  }),
+  stateCheckSeconds: countSetting('seconds between two scrubs of the store, and two comparisons of the replicas', {
+    min: 1,
+    max: 7 * 24 * 3_600,
+    default: CHECK_PERIOD_US / 1_000_000,
+  }),
 };
 
 /**
@@ -27,6 +40,7 @@ export function readConfig(sources: ConfigSources) {
   return {
     ...config,
     ...readSecurity('storage-shard', config),
+    checkPeriodUs: config.stateCheckSeconds * 1_000_000,
     advertise: config.advertise ?? config.listen,
     peerAdvertise: config.peerAdvertise ?? config.peerListen,
   };

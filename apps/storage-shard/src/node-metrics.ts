@@ -6,6 +6,12 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
   metrics.gauge('synod_disk_backlog_bytes', 'Data that waits in memory for the log or the store.', [], () => [
     { labels: {}, value: node.backlogBytes },
   ]);
+  metrics.gauge('synod_disk_full', 'Whether the free space is below the reserve.', [], () => [
+    { labels: {}, value: Number(node.space.isFull) },
+  ]);
+  metrics.counter('synod_digest_checks_total', 'Comparisons of the replicas of shards led here.', ['result'], () =>
+    Object.entries(node.digests.counts).map(([result, value]) => ({ labels: { result }, value })),
+  );
   type Status = ReturnType<StorageNode['statuses']>[number];
   const perGroup = (name: string, help: string, value: (status: Status) => number): void =>
     metrics.gauge(name, help, ['group'], () =>

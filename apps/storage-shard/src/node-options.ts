@@ -10,6 +10,8 @@ export interface StorageNodeOptions {
   readonly incarnation: string;
   /** Id of the cluster to which this data folder belongs; undefined for a new folder. */
   readonly clusterId: string | undefined;
+  /** Id of the cluster that the folder belonged to before a quarantine. */
+  readonly returnsTo?: string | undefined;
   /** Writes the cluster id to the data folder durably. */
   readonly join: (clusterId: string) => Promise<void>;
   /** Addresses at which other nodes and clients reach this node. */
@@ -23,6 +25,10 @@ export interface StorageNodeOptions {
     readonly probes: Probes;
   };
   readonly store: PointStore;
+  /** Free space on the node's disk, and the number of bytes to keep free. If absent, the disk is never full. */
+  readonly space?: { freeBytes(): Promise<number>; readonly reserveBytes: number };
+  /** Pause between two comparisons of the replicas of all shards that this node leads. */
+  readonly checkPeriodUs?: number;
   /** Network transport between the replicas of a shard. */
   readonly peerTransport: Transport;
   /** Separate transport for snapshot transfers. Defaults to `peerTransport`. */
@@ -33,7 +39,7 @@ export interface StorageNodeOptions {
   readonly coordination: Coordination;
   /** Initial addresses of the consensus members. The node uses them until it learns the current ones. */
   readonly consensus: readonly string[];
-  /** Called once if the log or the store fails. The process must then end. */
+  /** Called once if the log or the store fails. The node must then stop. */
   readonly failed: (error: unknown) => void;
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;

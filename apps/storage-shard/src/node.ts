@@ -6,6 +6,10 @@ import { storageProtocol, type StorageRequest, type StorageResponse } from '@syn
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
 import { BackgroundTasks } from './background-task';
+import { Admission, otherCluster } from './health/admission';
+import { DigestChecks } from './health/digest-checks';
+import { DiskSpace } from './health/disk-space';
+import { Withdrawal } from './health/withdrawal';
 import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
@@ -27,6 +31,10 @@ export class StorageNode {
   readonly direct: DirectClient;
   readonly recent: RecentReader;
   readonly replicas: ShardReplicas;
+  readonly space: DiskSpace;
+  readonly digests: DigestChecks;
+  readonly withdrawal: Withdrawal;
+  private readonly admission: Admission;
   private readonly tasks: BackgroundTasks;
   private readonly registration: Registration;
   private readonly local: LocalFirstRouter;
@@ -49,6 +57,11 @@ export class StorageNode {
     this.local = new LocalFirstRouter(this.replicas.hosts, this.router);
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
+    this.admission = new Admission({ ...ports, coordination }, options);
+    this.space = new DiskSpace(options, this.routing, this.registration);
+    this.digests = new DigestChecks(ports, this, options.checkPeriodUs);
+    this.withdrawal = new Withdrawal(this, this.registration);
+    this.tasks.add(this.admission, this.space, this.digests, this.withdrawal);
     this.tasks.add(new PeerAddresses(this.routing, this.replicas));
     this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
     serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
@@ -64,6 +77,8 @@ export class StorageNode {
    */
   async start(): Promise<void> {
     const { clusterId } = this.options;
+    await this.admission.pass();
+    if (this.stopped) return;
     // Read the log before creating shards, because a shard that is already in the log must not be created again.
     if (clusterId !== undefined) await this.replicas.open(clusterId);
     this.registration.update({ heldShards: this.replicas.logged().size });
@@ -93,6 +108,7 @@ export class StorageNode {
 
   /** Reason why this node is not ready; undefined if the node is ready. */
   get obstacle(): string | undefined {
+    if (this.withdrawal.obstacle !== undefined) return this.withdrawal.obstacle;
     if (!this.hosting) return 'waiting to learn which shards are placed here';
     const leaderless = this.statuses().filter(({ status }) => status.leader === undefined);
     return leaderless.length === 0
@@ -134,7 +150,12 @@ export class StorageNode {
     const permit = admitted instanceof Permit ? admitted : await admitted;
     const request = authorize(asked, permit);
     if (request.kind === 'identify') return { kind: 'identity', user: permit.user?.name };
+    if (request.kind === 'ping') return this.admission.pong;
+    if (this.withdrawal.obstacle !== undefined) throw new SynodError('unavailable', this.withdrawal.obstacle);
+    if (request.kind === 'digest') return this.digests.answer(request);
+    if (request.kind === 'expel') return this.withdrawal.expel(request);
     const host = this.replicas.hosts.get(request.shard);
+    if (host?.leads === true) this.space.check(request);
     if (host !== undefined) return host.handle(request);
     const { cluster } = this.routing;
     if (cluster !== undefined && request.shard >= cluster.shardCount) {
@@ -155,12 +176,8 @@ export class StorageNode {
   private async meetCluster(): Promise<FoundedCluster> {
     const cluster = await this.routing.ready();
     const { clusterId, nodeId } = this.options;
-    if (clusterId !== undefined && clusterId !== cluster.clusterId) {
-      throw new SynodError(
-        'failed-precondition',
-        `the data folder of ${nodeId} belongs to cluster ${clusterId}, the coordination service to ${cluster.clusterId}: use the folder's own`,
-      );
-    }
+    if (clusterId !== undefined && clusterId !== cluster.clusterId)
+      throw otherCluster(nodeId, clusterId, cluster.clusterId);
     const placements = Array.from({ length: cluster.shardCount }, (_, shard) => this.routing.placementOf(shard)).filter(
       (placement): placement is ShardPlacement => placement !== undefined,
     );

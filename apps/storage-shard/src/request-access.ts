@@ -12,6 +12,9 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
   read: ['user', 'job', 'txn-coordinator'],
   'commit-one-phase': ['store-user', 'txn-coordinator'],
   decide: ['store-user', 'txn-coordinator', 'storage-shard'],
+  digest: ['storage-shard'],
+  expel: ['storage-shard'],
+  ping: ['storage-shard'],
   status: ['txn-coordinator', 'storage-shard'],
   prepare: ['txn-coordinator'],
   // A shard believes the outcome and the commit timestamp in a resolve.
@@ -48,6 +51,9 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
     case 'decide':
       permit.checkOwnTxn(request.txn);
       return request;
+    case 'digest':
+    case 'expel':
+    case 'ping':
     case 'status':
     case 'prepare':
     case 'resolve':

@@ -1,4 +1,5 @@
 import { clusterGuard, openGuard } from '@synod/access';
+import { reportQuarantine } from '@synod/membership';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
@@ -12,7 +13,9 @@ import {
   StatusServer,
 } from '@synod/service-kit';
 import { readConfig } from './config';
-import { openNodeStorage } from './disk/node-storage';
+import { DiskWatch } from './disk/disk-watch';
+import { NodeStorage } from './disk/node-storage';
+import { recoverDisk } from './health/disk-recovery';
 import { StorageNode } from './node';
 import { exposeNode } from './node-metrics';
 import { storageService } from './service';
@@ -33,8 +36,9 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const metrics = new Metrics(identity);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
-  const storage = await openNodeStorage({ folder: config.dataDir, nodeId: config.nodeId, log, failed: end });
-  const { data, store } = storage;
+  const { dataDir: folder, nodeId, diskReserveBytes: reserveBytes, checkPeriodUs } = config;
+  const storage = await NodeStorage.open({ folder, nodeId, reserveBytes, log });
+  const { data } = storage;
   const ports = {
     clock: systemClock,
     timers: systemTimers,
@@ -55,13 +59,24 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     { ...ports, channels },
     { endpoints: config.consensus, identity: 'service', credentials: config.consensusCredentials },
   );
-  const { incarnation, clusterId } = data.version;
+  const clientTransport = grpcTransport({ ...transport, channels, server: clientServer });
+  const store = await storage.openStore((corruption) =>
+    recoverDisk(corruption, {
+      self: data.version,
+      folder: storage.corrupt,
+      ports: { ...ports, coordination, transport: clientTransport },
+    }),
+  );
+  await reportQuarantine(data, metrics, log);
+  const failed = (error: unknown): void => void watch.failed(error);
+  const { incarnation, clusterId, returnsTo } = data.version;
   const guard =
     config.certsDir === undefined ? openGuard : clusterGuard({ clock: systemClock, coordination, refusals });
   const node = new StorageNode({
-    nodeId: config.nodeId,
+    nodeId,
     incarnation,
     clusterId,
+    returnsTo,
     join: (cluster) => data.join(cluster),
     advertised: {
       address: config.advertise,
@@ -70,14 +85,17 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     },
     ports,
     store,
+    space: storage,
+    checkPeriodUs,
     peerTransport: grpcTransport({ ...transport, channels: peerChannels, server: peerServer }),
     bulkTransport: grpcTransport({ ...transport, channels: bulkChannels, server: peerServer }),
-    clientTransport: grpcTransport({ ...transport, channels, server: clientServer }),
+    clientTransport,
     coordination,
     guard,
     consensus: config.consensus,
-    failed: end,
+    failed,
   });
+  const watch = new DiskWatch({ storage, store, withdrawal: node.withdrawal, periodUs: checkPeriodUs, end, ports });
   exposeNode(metrics, node);
   clientServer.addService('synod.storage.v1.Storage', storageService(node, guard));
   clientServer.health.set(false);
@@ -88,7 +106,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   log.info('listening', { clients: config.listen, peers: config.peerListen, http: config.httpListen });
 
   // `start` waits until the cluster is created, without a time limit. Meanwhile, the service runs and reports that it is not ready.
-  node.start().catch(end);
+  node.start().catch(failed);
   const health = setInterval(() => {
     const serving = node.obstacle === undefined;
     if (serving === clientServer.health.isServing()) return;
@@ -110,7 +128,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       bulkChannels.close();
       if (config.httpListen !== undefined) await status.stop();
       tls.close();
-      await storage.close();
+      await watch.close();
     },
   };
 }

@@ -1,5 +1,12 @@
-import type { AttemptOutcome, Routing } from '@synod/client';
-import type { Footprint, ReadRange, ReadVersion, StorageRequest, Write } from '@synod/messages';
+import { type AttemptOutcome, noSpace, type Routing } from '@synod/client';
+import {
+  addsData,
+  type Footprint,
+  type ReadRange,
+  type ReadVersion,
+  type StorageRequest,
+  type Write,
+} from '@synod/messages';
 import { type Probes, SynodError, type Timers } from '@synod/runtime';
 import {
   type DecisionRecord,
@@ -94,10 +101,17 @@ export class Commits {
       throw new SynodError('unavailable', 'this coordinator is stopping; ask another one');
     const name = nameOf(attempt.txn, attempt.attempt);
     const work = this.byShard(footprint);
+    for (const [shard, { writes }] of work) this.checkSpace(shard, writes);
     const driver = new CommitDriver(this.ports, attempt, work, this.options, () => this.ended(name));
     this.drivers.set(name, driver);
     driver.start();
     return driver;
+  }
+
+  /** Refuses writes that a shard has no space for. The shard would vote no, and the client would retry until its time limit. */
+  private checkSpace(shard: ShardId, writes: readonly Write[]): void {
+    const fullNode = this.ports.routing.fullNodeOf(shard);
+    if (fullNode !== undefined && writes.some(addsData)) throw noSpace(shard, fullNode);
   }
 
   private ended(name: string): void {

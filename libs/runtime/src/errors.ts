@@ -11,6 +11,7 @@
  * | `not-leader`, `wrong-shard` | no | look for the responsible node again, or send the request to `hint` |
  * | `unavailable` | no; only an idempotent request may have taken effect | wait briefly and send the request again |
  * | `overloaded` | no | wait longer before the next attempt |
+ * | `no-space` | no | delete data, or wait until the operator has made room |
  * | `outcome-unknown` | maybe | ask for the outcome by request id or transaction id |
  * | `corrupt` | maybe | leave the decision to the operator |
  * | `unimplemented` | no | use another method |
@@ -27,6 +28,7 @@ export type ErrorKind =
   | 'wrong-shard'
   | 'unavailable'
   | 'overloaded'
+  | 'no-space'
   | 'outcome-unknown'
   | 'corrupt'
   | 'unimplemented';

@@ -23,6 +23,7 @@ export function mayResend({ kind }: SynodError, request: { readonly idempotent: 
     case 'failed-precondition':
     case 'unauthenticated':
     case 'permission-denied':
+    case 'no-space':
     case 'conflict':
     case 'wrong-shard':
     case 'corrupt':

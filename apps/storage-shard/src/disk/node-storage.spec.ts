@@ -1,10 +1,10 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DataFolder } from '@synod/service-kit';
 import { LevelStore, openStore } from '@synod/store';
 import { RowKeys } from '../state/shard-rows';
-import { type NodeStorage, openNodeStorage } from './node-storage';
+import { NodeStorage } from './node-storage';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 /** Rows as format 1 wrote them. Shard 8 is in the second slot. */
@@ -18,8 +18,15 @@ const FORMER_ROWS = {
 };
 const log = { debug: jest.fn(), info: jest.fn(), warn: jest.fn(), error: jest.fn() };
 let folder = '';
-const open = (failed: (error: unknown) => void = jest.fn()): Promise<NodeStorage> =>
-  openNodeStorage({ folder, nodeId: 's1', log, failed });
+const refuse = (corruption: Error): Promise<void> => Promise.reject(corruption);
+
+async function open(): Promise<{ store: LevelStore; close: () => Promise<void> }> {
+  const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log });
+  const release = (): Promise<void> => storage.data.release();
+  const store = await storage.openStore(refuse).catch((error: Error) => refuse(error).finally(release) as never);
+  return { store, close: () => store.close().then(release) };
+}
+
 const openAsFormerRelease = (): Promise<DataFolder> =>
   DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 1 });
 
@@ -73,14 +80,4 @@ it('the remains of the LMDB store are ignored after the commit of a migration', 
   await expectMigrated();
   await (await openStore({ folder: join(folder, 'store') })).close();
   await expectMigrated();
-});
-
-it('the scrub stops a node with a damaged block, and the node does not start again', async () => {
-  await expectMigrated();
-  const table = join(folder, 'level', readdirSync(join(folder, 'level')).find((name) => name.endsWith('.ldb')) ?? '');
-  writeFileSync(table, readFileSync(table, 'latin1').replace('old', 'odd'), 'latin1');
-  let opening!: Promise<NodeStorage>;
-  expect(await new Promise((failed) => void (opening = open(failed)))).toMatchObject({ kind: 'corrupt' });
-  await (await opening).close();
-  await expect(open()).rejects.toThrow(/offset 0 of \d+\.ldb has a wrong checksum; this node stays down/);
 });

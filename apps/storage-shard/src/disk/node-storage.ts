@@ -1,92 +1,108 @@
-import { rm } from 'node:fs/promises';
+import { access, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type Log, SynodError } from '@synod/runtime';
+import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
+import { type Log, openDisk, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { LevelStore } from '@synod/store';
+import { checkLog, WAL_FOLDER } from '../health/disk-recovery';
 import { migrateStore } from './migration';
 
 /** Format of the data folder. Format 1 kept the store in LMDB. */
 const FORMAT = 2;
 const LMDB_FOLDER = 'store';
 const LEVEL_FOLDER = 'level';
-/** Pause between two scrub steps. Keeps the scrub near 1% of one processor. */
-const SCRUB_STEP_PAUSE_MS = 250;
-const SCRUB_PASS_PAUSE_MS = 600_000;
 
 export interface NodeStorageOptions {
   readonly folder: string;
   readonly nodeId: string;
+  /** Number of bytes to keep free on the file system. */
+  readonly reserveBytes: number;
   readonly log: Log;
-  /** Called if the store is corrupt or cannot be read. The process must then end. */
-  readonly failed: (error: unknown) => void;
 }
 
-/** Locked data folder of a storage node, with its open store. */
-export interface NodeStorage {
-  readonly data: DataFolder;
-  readonly store: LevelStore;
-  close(): Promise<void>;
-}
+/** Locked data folder of a storage node. */
+export class NodeStorage {
+  /** Called whenever the open store finds corrupt data. */
+  onCorruption: (corruption: SynodError) => void = () => undefined;
 
-/**
- * Opens the data folder and its store, and scrubs the store in the background. Migrates a folder of an earlier format first.
- * @throws {SynodError} `corrupt` if this start or an earlier run has found corruption; see also `DataFolder.open`
- */
-export async function openNodeStorage(options: NodeStorageOptions): Promise<NodeStorage> {
-  const { folder, nodeId, failed } = options;
-  const data = await DataFolder.open({ folder, service: 'storage-shard', nodeId, format: FORMAT, oldestFormat: 1 });
-  let recorded: Promise<void> | undefined;
-  const onCorruption = ({ message }: SynodError): void => {
-    recorded ??= data.recordCorruption(message).then(() => failed(corruptFolder(message)), failed);
-  };
-  const release = async (): Promise<void> => {
-    await recorded;
-    await data.release();
-  };
-  const store = await openCurrentStore(data, options.log, onCorruption).catch(async (error: unknown) => {
-    await release();
-    throw error;
-  });
-  const closing = new AbortController();
-  const scrubbing = scrubForever(store, closing.signal).catch((error: unknown) => {
-    if (!closing.signal.aborted && recorded === undefined) failed(error);
-  });
-  const close = async (): Promise<void> => {
-    closing.abort();
-    await scrubbing;
-    await store.close();
-    await release();
-  };
-  return { data, store, close };
-}
+  private constructor(
+    readonly data: DataFolder,
+    private readonly options: NodeStorageOptions,
+  ) {}
 
-async function openCurrentStore(
-  data: DataFolder,
-  log: Log,
-  onCorruption: (found: SynodError) => void,
-): Promise<LevelStore> {
-  if (data.version.harm !== undefined) throw corruptFolder(data.version.harm);
-  const [lmdbFolder, folder] = [path.join(data.folder, LMDB_FOLDER), path.join(data.folder, LEVEL_FOLDER)];
-  if (data.version.format < FORMAT) {
-    await migrateStore(lmdbFolder, folder, log);
-    // This atomic write commits the migration. Until then, the earlier release can still use the folder.
-    await data.recordFormat(FORMAT);
+  /** Opens and locks the data folder. Throws like `DataFolder.open`. */
+  static async open(options: NodeStorageOptions): Promise<NodeStorage> {
+    const { folder, nodeId } = options;
+    const data = await DataFolder.open({ folder, service: 'storage-shard', nodeId, format: FORMAT, oldestFormat: 1 });
+    return new NodeStorage(data, options);
   }
-  await rm(lmdbFolder, { recursive: true, force: true });
-  return LevelStore.open({ folder, log, onCorruption });
-}
 
-async function scrubForever(store: LevelStore, signal: AbortSignal): Promise<never> {
-  for (;;) {
-    await store.scrub(() => sleep(SCRUB_STEP_PAUSE_MS, undefined, { signal }));
-    await sleep(SCRUB_PASS_PAUSE_MS, undefined, { signal });
+  get reserveBytes(): number {
+    return this.options.reserveBytes;
+  }
+
+  /** Operations that move the folder's contents to quarantine. */
+  get corrupt(): CorruptFolder {
+    const { data, reserveBytes } = this;
+    return corruptFolder(data, {
+      storeFolder: this.pathOf(LEVEL_FOLDER),
+      freeBytes: () => this.freeBytes(),
+      reserveBytes,
+    });
+  }
+
+  freeBytes(): Promise<number> {
+    return freeBytesOf([this.data.folder]);
+  }
+
+  /**
+   * Checks the log and opens the store. Migrates a folder of an earlier format first.
+   * @param recover called if this start or an earlier run has found corruption; must empty the folder, or reject
+   */
+  async openStore(recover: (corruption: SynodError) => Promise<void>): Promise<LevelStore> {
+    try {
+      return await this.openIntactStore();
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind !== 'corrupt') throw error;
+      await recover(error);
+      return this.openIntactStore();
+    }
+  }
+
+  /** Returns an error if a part of the folder was deleted. Open files stay writable after a deletion, so writes do not notice. */
+  async findLoss(): Promise<SynodError | undefined> {
+    if (this.data.version.clusterId === undefined) return undefined;
+    for (const file of [this.pathOf('VERSION'), this.pathOf(WAL_FOLDER), this.pathOf(LEVEL_FOLDER)]) {
+      if (await isMissing(file)) return new SynodError('corrupt', `${file} was deleted while the node was running`);
+    }
+    return undefined;
+  }
+
+  private async openIntactStore(): Promise<LevelStore> {
+    const { data } = this;
+    const { log } = this.options;
+    const { harm, clusterId, format } = data.version;
+    if (harm !== undefined) throw new SynodError('corrupt', harm);
+    if (clusterId !== undefined) await checkLog(openDisk(data.folder));
+    const [lmdbFolder, folder] = [this.pathOf(LMDB_FOLDER), this.pathOf(LEVEL_FOLDER)];
+    if (format < FORMAT) {
+      await migrateStore(lmdbFolder, folder, log);
+      // This atomic write commits the migration. Until then, the earlier release can still use the folder.
+      await data.recordFormat(FORMAT);
+    }
+    if (clusterId !== undefined && (await isMissing(folder))) throw new SynodError('corrupt', `${folder} is missing`);
+    await rm(lmdbFolder, { recursive: true, force: true });
+    return LevelStore.open({ folder, log, onCorruption: (corruption) => this.onCorruption(corruption) });
+  }
+
+  private pathOf(name: string): string {
+    return path.join(this.data.folder, name);
   }
 }
 
-function corruptFolder(finding: string): SynodError {
-  return new SynodError(
-    'corrupt',
-    `${finding}; this node stays down and the other replicas serve its shards; check the disk, and see "The disk of a storage node" in docs/operations.md`,
+function isMissing(file: string): Promise<boolean> {
+  return access(file).then(
+    () => false,
+    ({ code }: NodeJS.ErrnoException) => code === 'ENOENT',
   );
 }

@@ -17,6 +17,7 @@ import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Log, type Probes, SynodError, type Timers } from '@synod/runtime';
 import { type Decision, type ShardId, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
 import { KeyExpiry } from '../expiry/key-expiry';
+import { DigestingMachine } from '../health/digesting-machine';
 import { printableKey, keyText } from '../state/key-text';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
 import { InDoubt } from './in-doubt';
@@ -55,6 +56,8 @@ export interface ShardHostParts {
 /** Replica of one shard on this node. A follower handles only gets that accept an older value. */
 export class ShardHost {
   readonly stateMachine: ShardStateMachine;
+  /** Wrapper around `stateMachine` that the shard's Paxos group must use. */
+  readonly digesting: DigestingMachine;
   readonly replicaReads: ReplicaReads;
   private readonly options: ShardHostOptions;
   private readonly leadership: Leadership;
@@ -73,6 +76,7 @@ export class ShardHost {
     const { shard, ports, router, timestamps, addressOf } = parts;
     this.options = { ...DEFAULT_SHARD_OPTIONS, ...parts.options };
     this.stateMachine = new ShardStateMachine(shard, (event) => this.locksChanged(event));
+    this.digesting = new DigestingMachine(this.stateMachine);
     this.leadership = new Leadership(`shard ${shard}`, addressOf, () => this.resolves.flush());
     this.inDoubt = new InDoubt(ports.clock);
     const { stateMachine: state, leadership, inDoubt, options } = this;
@@ -107,7 +111,7 @@ export class ShardHost {
     return this.inDoubt.size;
   }
 
-  /** Connects this host to its Paxos group. Call this method once, before any other method. The group must use this host's `stateMachine`. */
+  /** Connects this host to its Paxos group. Call this method once, before any other method. */
   attach(group: Group<ShardResult>): void {
     this.leadership.attach(group);
   }
@@ -134,7 +138,10 @@ export class ShardHost {
         this.checkKeys(request.keys);
         return request.kind === 'get' ? this.reads.get(request) : this.replicaReads.get(request);
       case 'identify':
-        throw new Error('the node answers identify, because a shard does not know the caller');
+      case 'digest':
+      case 'expel':
+      case 'ping':
+        throw new Error(`the node answers ${request.kind} itself`);
       case 'read-index':
         return this.replicaReads.readIndex();
       case 'mutate': {

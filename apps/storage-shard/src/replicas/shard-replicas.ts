@@ -15,6 +15,7 @@ import type { ShardHost } from '../host/shard-host';
 import type { StorageNodeOptions } from '../node-options';
 import { foundingOf, prefixOf, shardOfGroup } from '../shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
+import { WAL_FOLDER } from '../health/disk-recovery';
 
 /** Log limits for one replica. They are low, because a node has many replicas. */
 const LOG_LIMITS: LogLimits = {
@@ -63,7 +64,7 @@ export class ShardReplicas {
       messaging: 'thrifty',
       // Version 3 changed commands and rows. An older node would install a snapshot and then find no values in it.
       release: { speaks: 3, understands: 3 },
-      walFolder: 'wal',
+      walFolder: WAL_FOLDER,
       failed,
       ...(times === undefined ? {} : { times }),
       ...(observer === undefined ? {} : { observer }),
@@ -116,7 +117,7 @@ export class ShardReplicas {
     const host = this.createHost(shard, placements.length);
     const options: GroupOptions<ShardResult> = {
       bootstrap,
-      stateMachine: host.stateMachine,
+      stateMachine: host.digesting,
       prefix: prefixOf(shard),
       preferred: placements[shard]?.members[0]?.nodeId === this.options.nodeId,
       leadershipChanged: (leads) => {

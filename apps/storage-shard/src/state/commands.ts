@@ -55,6 +55,8 @@ const KIND = {
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. The owner of the session follows the mutations. */
 const OWNED_MUTATE_KIND = 11;
+/** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
+export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;

@@ -29,6 +29,7 @@ import { RowKeys, ShardRowsReader, ShardRowsWriter } from './shard-rows';
 /** Result of applying a command. The proposer of the command receives it. */
 export type ShardResult =
   | PrepareOutcome
+  | { readonly kind: 'digesting' }
   /** Result of a `decide` command: the decision that the shard has stored. */
   | { readonly kind: 'record'; readonly record: Decision }
   | { readonly kind: 'resolved' }

@@ -1,4 +1,11 @@
-import { type Mutation, mutationBytes, type MutationResult, type NewestValue, VALUE_BYTES_MAX } from '@synod/messages';
+import {
+  addsData,
+  type Mutation,
+  mutationBytes,
+  type MutationResult,
+  type NewestValue,
+  VALUE_BYTES_MAX,
+} from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
@@ -35,7 +42,12 @@ export class DirectClient {
     private readonly timestamps: TimestampClient,
   ) {
     this.gets = new ShardBatcher(ports, routing, (batch) => this.sendGets(batch));
-    this.mutations = new ShardBatcher(ports, routing, (batch) => this.sendMutations(batch));
+    this.mutations = new ShardBatcher<Mutation, Mutated>(
+      ports,
+      routing,
+      (batch) => this.sendMutations(batch),
+      addsData,
+    );
   }
 
   /** Returns the newest value of a key. The caller must have validated the key. */

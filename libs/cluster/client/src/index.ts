@@ -13,6 +13,8 @@ export { KEY_BYTES_MAX, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX, VALUE_BYTES
 // Parts of the client. Synod's services use them to call one another.
 export type { ClientPorts } from './ports';
 export { Routing } from './routing';
+export { FailoverClient, type Target } from './failover-client';
+export { noSpace } from './no-space';
 export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './shard-router';
 export { TimestampClient } from './timestamp-client';
 export { DirectClient, type Mutated } from './direct-client';

@@ -4,9 +4,11 @@ import {
   type Coordination,
   NodeDirectory,
   type NodeRegistration,
+  type PlacedReplica,
   PlacementView,
   type Service,
   type ShardPlacement,
+  StoreView,
 } from '@synod/metadata';
 import { type Cancel, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
@@ -14,11 +16,14 @@ import type { Target } from './failover-client';
 
 /** The client's view of the cluster: nodes, shards, and the probable leader of each shard. All information may be outdated. */
 export class Routing {
+  readonly store: StoreView;
   private readonly directory: NodeDirectory;
   private readonly view: PlacementView;
   private readonly shards = new Map<ShardId, Target>();
   private readonly lastAddresses = new Map<string, string>();
   private readonly founding: Promise<ClusterRecord>;
+  /** Ids of the running storage nodes with a full disk. Cached, because every write asks. */
+  private fullNodes: readonly string[] | undefined;
   private known: ClusterRecord | undefined;
 
   constructor(ports: {
@@ -28,7 +33,9 @@ export class Routing {
     readonly log: Log;
   }) {
     this.directory = new NodeDirectory(ports);
+    this.directory.onChange(() => (this.fullNodes = undefined));
     this.view = new PlacementView(ports);
+    this.store = new StoreView(ports);
     this.founding = this.learnCluster();
     // Callers of `ready` receive the error from the same promise. This handler only prevents an unhandled rejection.
     this.founding.catch(() => undefined);
@@ -103,6 +110,17 @@ export class Routing {
     return this.view.placementOf(shard);
   }
 
+  /** Returns the last known members of a shard, learners included. */
+  membersOf(shard: ShardId): readonly PlacedReplica[] {
+    return (this.store.reportOf(shard) ?? this.placementOf(shard))?.members ?? [];
+  }
+
+  /** Returns the id of a node that has a replica of the shard and a full disk; undefined if there is none. */
+  fullNodeOf(shard: ShardId): string | undefined {
+    this.fullNodes ??= this.nodes('storage-shard').flatMap(({ nodeId, full }) => (full === true ? nodeId : []));
+    return this.fullNodes.find((full) => this.membersOf(shard).some(({ nodeId }) => nodeId === full));
+  }
+
   nodes(service?: Service): NodeRegistration[] {
     return this.directory.nodes(service);
   }
@@ -119,6 +137,7 @@ export class Routing {
   close(): void {
     this.directory.close();
     this.view.close();
+    this.store.close();
   }
 
   private async learnCluster(): Promise<ClusterRecord> {

@@ -51,6 +51,8 @@ export class ShardBatcher<Op, Result> {
     private readonly ports: { readonly clock: Clock; readonly timers: Timers },
     private readonly routing: Routing,
     private readonly send: SendBatch<Op, Result>,
+    /** Reports whether an operation needs free disk space. */
+    private readonly addsData: (operation: Op) => boolean = () => false,
   ) {
     this.waves = new Waves(ports.timers);
   }
@@ -114,8 +116,11 @@ export class ShardBatcher<Op, Result> {
     } catch (error) {
       const denied = error instanceof SynodError && error.kind === 'permission-denied';
       if (denied && calls.length > 1) return this.exchangeHalves(shard, calls, wait);
-      for (const call of calls) this.end(call).reject(error);
-      return [];
+      // A shard without space rejects a whole batch. The batch's deletions succeed when they travel alone.
+      const isFull = error instanceof SynodError && error.kind === 'no-space';
+      const mayPass = ({ operation }: Call<Op, Result>): boolean => isFull && !this.addsData(operation);
+      for (const call of calls) if (!mayPass(call)) this.end(call).reject(error);
+      return calls.filter(mayPass);
     }
   }
 

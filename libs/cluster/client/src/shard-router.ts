@@ -67,6 +67,8 @@ export class ShardRouter {
 function onlyReads(request: StorageRequest): boolean {
   switch (request.kind) {
     case 'identify':
+    case 'digest':
+    case 'ping':
     case 'get':
     case 'get-recent':
     case 'read-index':
@@ -77,6 +79,7 @@ function onlyReads(request: StorageRequest): boolean {
     case 'mutate':
     case 'prepare':
     case 'commit-one-phase':
+    case 'expel':
     case 'decide':
     case 'resolve':
       return false;

@@ -65,7 +65,7 @@ export {
   type StoreNode,
   type StoreSettings,
 } from './store/records';
-export { nextStep, type MoveStep } from './store/move';
+export { isSameFolder, nextStep, type MoveStep } from './store/move';
 export { StoreView } from './store/store-view';
 
 // Client for the etcd v3 API, which Synod's consensus members and etcd serve.

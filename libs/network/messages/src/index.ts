@@ -22,6 +22,7 @@ export {
   type Mutation,
   MUTATION_OUTCOMES,
   type MutationBatch,
+  addsData,
   mutationBytes,
   type MutationResult,
 } from './mutation';

@@ -48,6 +48,11 @@ export interface MutationBatch {
   readonly mutations: readonly Mutation[];
 }
 
+/** Reports whether a mutation or a transaction's write may store a value. Only deletions never do. */
+export function addsData(write: Mutation | { readonly value: Buffer | undefined }): boolean {
+  return 'by' in write || write.value !== undefined;
+}
+
 /** Returns the total size of a mutation's key and values, in bytes. */
 export function mutationBytes(mutation: Mutation): number {
   if (mutation.kind === 'increment') return mutation.key.length;

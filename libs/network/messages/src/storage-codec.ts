@@ -50,6 +50,12 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
       return { id, getRecent: { shard: body.shard, keys: [...body.keys], maxAgeUs: body.maxAgeUs } };
     case 'read-index':
       return { id, readIndex: { shard: body.shard } };
+    case 'digest':
+      return { id, digest: { shard: body.shard, replicaId: body.replicaId, instance: body.instance } };
+    case 'expel':
+      return { id, expel: { shard: body.shard, replicaId: body.replicaId } };
+    case 'ping':
+      return { id, ping: {} };
     case 'identify':
       return { id, identify: { shard: body.shard } };
     case 'mutate': {
@@ -92,6 +98,14 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
     }
     case 'readIndex':
       return { kind: 'read-index', shard: required(message.readIndex, 'read_index').shard };
+    case 'digest': {
+      const { shard, replicaId, instance } = required(message.digest, 'digest');
+      return { kind: 'digest', shard, replicaId, instance: Number(instance) };
+    }
+    case 'expel':
+      return { kind: 'expel', ...required(message.expel, 'expel') };
+    case 'ping':
+      return { kind: 'ping', shard: 0 };
     case 'identify':
       return { kind: 'identify', shard: required(message.identify, 'identify').shard };
     case 'mutate': {
@@ -161,6 +175,12 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return { id, gotRecent: { values: body.values.map(valueToWire), ageUs: body.ageUs } };
     case 'read-index':
       return { id, readIndex: { instance: body.instance } };
+    case 'digest':
+      return { id, digest: { hash: body.hash.toString() } };
+    case 'expelled':
+      return { id, expelled: {} };
+    case 'pong':
+      return { id, pong: { nodeId: body.nodeId, runId: body.runId } };
     case 'identity':
       return { id, identity: body.user === undefined ? {} : { user: body.user } };
     case 'mutated':
@@ -196,6 +216,12 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     }
     case 'readIndex':
       return { kind: 'read-index', instance: Number(required(message.readIndex, 'read_index').instance) };
+    case 'digest':
+      return { kind: 'digest', hash: BigInt(required(message.digest, 'digest').hash) };
+    case 'expelled':
+      return { kind: 'expelled' };
+    case 'pong':
+      return { kind: 'pong', ...required(message.pong, 'pong') };
     case 'identity':
       return { kind: 'identity', user: required(message.identity, 'identity').user };
     case 'mutated': {

@@ -11,7 +11,7 @@ interface VoteRequest extends Footprint {
   readonly alone: boolean;
 }
 
-/** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent` and `identify`. */
+/** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent`, `digest`, `ping` and `identify`. */
 export type StorageRequest =
   /** Reads the newest value of each key. With `wait`, the shard first waits for transactions that have locked the keys. */
   | { readonly kind: 'get'; readonly shard: ShardId; readonly keys: readonly Buffer[]; readonly wait: boolean }
@@ -24,6 +24,12 @@ export type StorageRequest =
     }
   /** Asks the leader how much of the log a replica must apply to be up to date. */
   | { readonly kind: 'read-index'; readonly shard: ShardId }
+  /** Asks a replica for the hash that it computed at the digest command in a log instance. */
+  | { readonly kind: 'digest'; readonly shard: ShardId; readonly replicaId: number; readonly instance: number }
+  /** Asks the leader to remove a replica whose digest differs from the majority's. */
+  | { readonly kind: 'expel'; readonly shard: ShardId; readonly replicaId: number }
+  /** Asks which storage node runs at an address. The shard does not matter. */
+  | { readonly kind: 'ping'; readonly shard: ShardId }
   /** Asks which user is calling. */
   | { readonly kind: 'identify'; readonly shard: ShardId }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
@@ -67,6 +73,9 @@ export type StorageResponse =
   /** Answer to a `get-recent`. The values include every write that had finished `ageUs` before the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }
+  | { readonly kind: 'digest'; readonly hash: bigint }
+  | { readonly kind: 'expelled' }
+  | { readonly kind: 'pong'; readonly nodeId: string; readonly runId: string }
   /** Name of the calling user; undefined in a cluster without users. */
   | { readonly kind: 'identity'; readonly user: string | undefined }
   | ({ readonly kind: 'mutated' } & BatchResult)

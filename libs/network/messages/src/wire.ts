@@ -89,6 +89,7 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'wrong-shard',
   'unavailable',
   'overloaded',
+  'no-space',
   'outcome-unknown',
   'corrupt',
   'unimplemented',

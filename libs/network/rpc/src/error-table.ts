@@ -15,6 +15,7 @@ const STATUS_OF = {
   'wrong-shard': status.FAILED_PRECONDITION,
   unavailable: status.UNAVAILABLE,
   overloaded: status.RESOURCE_EXHAUSTED,
+  'no-space': status.RESOURCE_EXHAUSTED,
   'outcome-unknown': status.UNKNOWN,
   corrupt: status.DATA_LOSS,
   unimplemented: status.UNIMPLEMENTED,

@@ -28,7 +28,7 @@ export {
   type ReplicationObserver,
   type ReplicationTimes,
 } from './options';
-export { lostLogError } from './startup-errors';
+export { LostData, lostLogError } from './startup-errors';
 export { ReplicaHost } from './replica-host';
 export { groupKeyOf, stateDigest, writeGroupState, type GroupState } from './group-states';
 export { writeBootstrapLog } from './bootstrap-log';

@@ -59,6 +59,7 @@ export class ReplicaHost {
   private backlog_!: Backlog;
   private turnScheduled = false;
   private stopped = false;
+  private closed = false;
   private readonly periodic = new Map<string, Cancel>();
 
   private constructor(private readonly options: ReplicaHostOptions) {
@@ -226,14 +227,17 @@ export class ReplicaHost {
 
   /** Stops all groups and connections, then closes the log. Does not close the store, because the store belongs to the caller. */
   async stop(): Promise<void> {
-    if (this.stopped) return;
-    this.stopped = true;
+    if (this.closed) return;
+    const hasFailed = this.stopped;
+    this.closed = this.stopped = true;
     for (const cancel of this.periodic.values()) cancel();
     for (const group of this.groups_.values()) group.stop();
     this.peers.stop();
     this.snapshotInstalls.stop();
     this.snapshotServer.stop();
-    await this.log.close();
+    await this.log.close().catch((error: unknown) => {
+      if (!hasFailed) throw error;
+    });
   }
 
   /** Flushes the store, then truncates the log. */

@@ -2,12 +2,15 @@ import { SynodError } from '@synod/runtime';
 import type { GroupId, NodeId } from './api';
 import type { RecoveredState } from './options';
 
+/** Error for a data folder whose log or store has lost records. */
+export class LostData extends SynodError {}
+
 /**
  * Returns the error for a node that has lost its log. Such a node must not vote, because it may have forgotten Paxos promises.
  * @param evidence sign of the loss, used to start the error message
  */
 export function lostLogError(evidence: string): SynodError {
-  return new SynodError(
+  return new LostData(
     'failed-precondition',
     `${evidence}, but the write-ahead log has no record of it; restore the whole data folder, because a node without its log must not vote`,
   );
@@ -15,7 +18,7 @@ export function lostLogError(evidence: string): SynodError {
 
 /** Returns the error for a node whose store is missing or does not match the node's log. */
 export function lostStoreError(group: GroupId, { truncatedThrough, appliedThrough }: RecoveredState): SynodError {
-  return new SynodError(
+  return new LostData(
     'corrupt',
     `the log of group ${group} begins after instance ${truncatedThrough}, but the store ends at instance ${appliedThrough}; restore the whole data folder`,
   );

@@ -37,6 +37,9 @@ export class ShardDouble {
         return { kind: 'got', values: request.keys.map((key) => this.at(key.toString('latin1'), this.nextTs())) };
       case 'get-recent':
       case 'read-index':
+      case 'digest':
+      case 'expel':
+      case 'ping':
         throw new SynodError('unimplemented', 'the double has no replicas');
       case 'identify':
         return { kind: 'identity', user: undefined };

@@ -257,6 +257,7 @@ export function describeEngine(engine: GrpcEngine): void {
       'wrong-shard': status.FAILED_PRECONDITION,
       unavailable: status.UNAVAILABLE,
       overloaded: status.RESOURCE_EXHAUSTED,
+      'no-space': status.RESOURCE_EXHAUSTED,
       'outcome-unknown': status.UNKNOWN,
       corrupt: status.DATA_LOSS,
       unimplemented: status.UNIMPLEMENTED,

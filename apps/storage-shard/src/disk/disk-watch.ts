@@ -1,0 +1,95 @@
+import { LostData } from '@synod/groups';
+import { Scrubber, SelfRepair, type Standing } from '@synod/membership';
+import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
+import { createFolder, RestartRequested } from '@synod/service-kit';
+import type { LevelStore } from '@synod/store';
+import type { NodeStorage } from './node-storage';
+
+/** Interval between two checks that the data folder still exists. */
+const CHECK_US = 500_000;
+
+export interface DiskWatchOptions {
+  readonly storage: NodeStorage;
+  readonly store: LevelStore;
+  readonly withdrawal: Standing & { begin(corruption: SynodError): void };
+  /** Pause between two scrubs of the store. */
+  readonly periodUs: number;
+  /** Ends the service. `RestartRequested` starts the service again. */
+  readonly end: (error: unknown) => void;
+  readonly ports: { readonly timers: Timers; readonly log: Log };
+}
+
+/** Watches the data folder of a running node. Records any damage and restarts the node, so that the next start replaces the data. */
+export class DiskWatch {
+  private readonly repair: SelfRepair;
+  private readonly scrubber: Scrubber;
+  private cancelCheck: Cancel | undefined;
+  /** Damage that the node cannot run with. */
+  private fatal: SynodError | undefined;
+  private stopped = false;
+
+  constructor(private readonly options: DiskWatchOptions) {
+    const { storage, store, withdrawal, periodUs, end, ports } = options;
+    this.repair = new SelfRepair({
+      checkRepairable: () => storage.corrupt.checkQuarantineRoom(),
+      record: (corruption) => storage.data.recordCorruption(corruption),
+      restart: () => end(new RestartRequested(`the data folder is corrupt: ${this.corruption?.message}`)),
+      ports,
+    });
+    this.repair.membership = withdrawal;
+    storage.onCorruption = (corruption) => {
+      withdrawal.begin(corruption);
+      void this.repair.handleCorruption(corruption);
+    };
+    this.scrubber = new Scrubber({ store, periodUs, found: storage.onCorruption, ports });
+    this.checkLater();
+  }
+
+  /** Damage found in this run, if any. */
+  get corruption(): SynodError | undefined {
+    return this.fatal ?? this.repair.corruption;
+  }
+
+  /** Handles an error that has stopped the node's replicas. Restarts the node if its folder is damaged; otherwise ends the process. */
+  async failed(error: unknown): Promise<void> {
+    const damage = error instanceof LostData ? error : (this.corruption ?? (await this.options.storage.findLoss()));
+    if (damage === undefined) this.options.end(error);
+    else this.restart(damage);
+  }
+
+  /** Stops watching, closes the store and unlocks the folder. */
+  async close(): Promise<void> {
+    const { store, storage, ports } = this.options;
+    this.stopped = true;
+    this.cancelCheck?.();
+    this.scrubber.stop();
+    this.repair.stop();
+    await store.close().catch((error: unknown) => {
+      if (this.corruption === undefined) throw error;
+      ports.log.warn('the damaged store cannot be written', { error: String(error) });
+    });
+    if (this.fatal !== undefined) {
+      // A deleted folder gets the record too. Files that the deletion has missed then go to quarantine.
+      await createFolder(storage.data.folder);
+      await storage.data.recordCorruption(this.fatal.message);
+    }
+    await storage.data.release();
+  }
+
+  private restart(damage: SynodError): void {
+    if (this.stopped || this.fatal !== undefined) return;
+    this.fatal = damage;
+    this.options.withdrawal.begin(damage);
+    this.options.end(new RestartRequested(damage.message));
+  }
+
+  private checkLater(): void {
+    if (!this.stopped) this.cancelCheck = this.options.ports.timers.after(CHECK_US, () => void this.check());
+  }
+
+  private async check(): Promise<void> {
+    const loss = await this.options.storage.findLoss();
+    if (loss === undefined) this.checkLater();
+    else this.restart(loss);
+  }
+}

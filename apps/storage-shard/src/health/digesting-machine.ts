@@ -1,0 +1,81 @@
+import type { Position, StateMachine } from '@synod/groups';
+import { type PointReader, type PointStore, type PointTransaction, withSnapshot } from '@synod/runtime';
+import { DIGEST_KIND } from '../state/commands';
+import { keyText } from '../state/key-text';
+import type { ShardResult } from '../state/shard-state-machine';
+import { digestRows, type EarlierValues, type RowsDigest } from './row-digest';
+
+/** Returns the command that makes every replica hash its rows from `start` on. `start` omits the shard's prefix. */
+export function digestCommand(start: Buffer): Buffer {
+  return Buffer.concat([Buffer.of(DIGEST_KIND), start]);
+}
+
+/**
+ * State machine that adds the digest command to a shard's state machine. Invariant `digest-is-of-its-position`.
+ *
+ * A range can be read only after the store transaction has ended, and later commands may share that transaction. So this class remembers
+ * the values that the later commands replace.
+ */
+export class DigestingMachine implements StateMachine<ShardResult> {
+  private prefix!: Buffer;
+  private store!: PointStore;
+  /** Digest command in the current store transaction. */
+  private pending: { instance: number; start: Buffer; earlier: EarlierValues } | undefined;
+  private latest: { instance: number; digest: Promise<RowsDigest> } | undefined;
+
+  constructor(private readonly inner: StateMachine<ShardResult>) {}
+
+  /** Returns the digest for a log instance; undefined unless the instance holds the latest digest command applied here. */
+  digestAt(instance: number): Promise<RowsDigest> | undefined {
+    return this.latest?.instance === instance ? this.latest.digest : undefined;
+  }
+
+  async preload(prefix: Buffer, store: PointStore): Promise<void> {
+    await this.inner.preload?.(prefix, store);
+  }
+
+  load(prefix: Buffer, store: PointStore): void {
+    this.prefix = prefix;
+    this.store = store;
+    this.inner.load(prefix, store);
+  }
+
+  apply(transaction: PointTransaction, command: Uint8Array, position: Position): ShardResult {
+    if (command[0] !== DIGEST_KIND) return this.inner.apply(this.remembering(transaction), command, position);
+    // The digest must include the writes that earlier commands have put off.
+    this.inner.finish?.(transaction);
+    this.pending = { instance: position.instance, start: Buffer.from(command.subarray(1)), earlier: new Map() };
+    return { kind: 'digesting' };
+  }
+
+  finish(transaction: PointTransaction): void {
+    this.inner.finish?.(this.remembering(transaction));
+  }
+
+  committed(reader: PointReader): void {
+    if (this.pending !== undefined) {
+      const { instance, start, earlier } = this.pending;
+      const digest = withSnapshot(this.store, (snapshot) => digestRows(snapshot, earlier, this.prefix, start));
+      // Nobody asks for the digests of a replayed log. The store reports corruption by itself.
+      digest.catch(() => undefined);
+      this.latest = { instance, digest };
+      this.pending = undefined;
+    }
+    this.inner.committed?.(reader);
+  }
+
+  private remembering(transaction: PointTransaction): PointTransaction {
+    if (this.pending === undefined) return transaction;
+    const { earlier } = this.pending;
+    const remember = (key: Uint8Array): Uint8Array => {
+      const text = keyText(Buffer.from(key));
+      if (!earlier.has(text)) earlier.set(text, transaction.get(key));
+      return key;
+    };
+    return {
+      get: (key) => transaction.get(key),
+      put: (key, value) => transaction.put(remember(key), value),
+      remove: (key) => transaction.remove(remember(key)),
+    };
+  }
+}

@@ -1,0 +1,62 @@
+import { noSpace, type Routing } from '@synod/client';
+import { DiskReserve } from '@synod/membership';
+import { addsData, type StorageRequest } from '@synod/messages';
+import type { Registration } from '@synod/metadata';
+import type { BackgroundTask } from '../background-task';
+import type { StorageNodeOptions } from '../node-options';
+
+/**
+ * Task that keeps new data away from full disks (invariant `reserve-is-for-making-room`). A follower cannot refuse a log entry. So a full
+ * node marks its registration, and the leaders of the node's shards refuse in its place.
+ */
+export class DiskSpace implements BackgroundTask {
+  private readonly reserve: DiskReserve | undefined;
+  private full = false;
+  private measuring = false;
+
+  constructor(
+    private readonly options: Pick<StorageNodeOptions, 'nodeId' | 'ports' | 'space'>,
+    private readonly routing: Routing,
+    private readonly registration: Registration,
+  ) {
+    const { space, ports } = options;
+    this.reserve = space && new DiskReserve(space, space.reserveBytes, ports.log);
+  }
+
+  get isFull(): boolean {
+    return this.full;
+  }
+
+  start(): void {
+    this.tick();
+  }
+
+  tick(): void {
+    if (this.reserve !== undefined && !this.measuring) void this.measure(this.reserve);
+  }
+
+  /**
+   * Checks a request for a shard on this node. Reads, deletions and the completion of prepared transactions always pass.
+   * @throws {SynodError} `no-space` if the request adds data and a replica of the shard is on a full disk
+   */
+  check(request: StorageRequest): void {
+    const fullNode = this.full ? this.options.nodeId : this.routing.fullNodeOf(request.shard);
+    if (fullNode === undefined) return;
+    const writes = request.kind === 'mutate' ? request.mutations : 'writes' in request ? request.writes : [];
+    if (writes.some(addsData)) throw noSpace(request.shard, fullNode);
+  }
+
+  private async measure(reserve: DiskReserve): Promise<void> {
+    this.measuring = true;
+    await reserve.measure();
+    this.measuring = false;
+    const full = this.full ? !reserve.hasRoomAgain : reserve.isInUse;
+    if (full === this.full) return;
+    this.full = full;
+    this.registration.update({ full });
+    const { log } = this.options.ports;
+    const { freeBytes } = reserve;
+    if (full) log.warn('no space left: rejecting requests that add data', { freeBytes });
+    else log.info('there is space again: accepting requests that add data', { freeBytes });
+  }
+}

@@ -1,0 +1,6 @@
+import type { Target } from '@synod/client';
+
+/** Returns the destination for a request that only one storage node can answer. */
+export function nodeAt(address: string): Target {
+  return { name: address, candidates: () => [address], led: false, leader: undefined };
+}

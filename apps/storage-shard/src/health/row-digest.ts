@@ -1,0 +1,54 @@
+import { hashRecord, SetHash } from '@synod/membership';
+import { type Entry, type ForwardRange, type PointSnapshot, prefixEnd } from '@synod/runtime';
+import { keyBytes, keyText } from '../state/key-text';
+
+/** Amount of data in one digest, in bytes. All replicas must agree on this value and on `ROW_BYTES`, so a change needs a new command. */
+const DIGEST_BYTES = 2 << 20;
+/** Fixed cost of hashing a row, expressed in bytes. */
+const ROW_BYTES = 1 << 10;
+
+/** Hash of consecutive rows of a shard. */
+export interface RowsDigest {
+  readonly hash: bigint;
+  /** First key after the hashed rows, without the shard's prefix; undefined at the end of the shard. */
+  readonly next: Buffer | undefined;
+}
+
+/** Values that rows had before they changed, by `keyText`. Undefined stands for a row that did not exist. */
+export type EarlierValues = Map<string, Buffer | undefined>;
+
+/** Hashes the first rows from `start` on, with their earlier values. The hash ignores `prefix`, which differs between replicas. */
+export async function digestRows(
+  snapshot: PointSnapshot,
+  earlier: EarlierValues,
+  prefix: Buffer,
+  start: Buffer,
+): Promise<RowsDigest> {
+  const range = { start: Buffer.concat([prefix, start]), end: prefixEnd(prefix) as Buffer };
+  const hash = new SetHash();
+  let bytes = 0;
+  for await (const { key, value } of earlierRows(snapshot, earlier, range)) {
+    const inShard = key.subarray(prefix.length);
+    if (bytes >= DIGEST_BYTES) return { hash: hash.value, next: inShard };
+    hash.add(hashRecord(inShard, value));
+    bytes += ROW_BYTES + value.length;
+  }
+  return { hash: hash.value, next: undefined };
+}
+
+/** Yields the rows of a range in order, as they were before the changes. */
+async function* earlierRows(
+  snapshot: PointSnapshot,
+  earlier: EarlierValues,
+  range: ForwardRange,
+): AsyncGenerator<Entry> {
+  const descending = [...earlier]
+    .flatMap(([key, value]) => (value === undefined ? [] : { key: keyBytes(key), value }))
+    .filter(({ key }) => key.compare(range.start) >= 0)
+    .sort((a, b) => b.key.compare(a.key));
+  for await (const row of snapshot.range(range)) {
+    while (descending.at(-1)?.key.compare(row.key) === -1) yield descending.pop() as Entry;
+    if (!earlier.has(keyText(row.key))) yield row;
+  }
+  yield* descending.reverse();
+}

@@ -1,0 +1,100 @@
+import type { Routing } from '@synod/client';
+import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
+import type { Standing } from '@synod/membership';
+import type { StorageRequest, StorageResponse } from '@synod/messages';
+import type { Registration } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import type { BackgroundTask } from '../background-task';
+import type { ShardReplicas } from '../replicas/shard-replicas';
+
+type ShardGroup = ReconfigurableGroup<unknown>;
+
+/** Task that takes damaged replicas out of service without costing a shard its majority (invariant `withdraws-when-spared`). */
+export class Withdrawal implements BackgroundTask, Standing {
+  private reason: string | undefined;
+
+  constructor(
+    private readonly node: { readonly nodeId: NodeId; readonly replicas: ShardReplicas; readonly routing: Routing },
+    private readonly registration: Registration,
+  ) {}
+
+  /** Reason why this node serves no requests; undefined while the node's store is trusted. */
+  get obstacle(): string | undefined {
+    return this.reason;
+  }
+
+  /** Whether no shard needs this node's vote. A shard with a single replica has no majority to protect. */
+  get canBeSpared(): boolean {
+    return [...this.node.replicas.groups.values()].every((group) => {
+      const { length } = votersOf(group);
+      return length === 1 || this.responsiveOthers(group).length > length / 2;
+    });
+  }
+
+  /** Number of corrupt peers that restart before this node. A corrupt peer still responds, but has no registration. */
+  get position(): number {
+    const { replicas, nodeId } = this.node;
+    const peers = [...replicas.groups.values()].flatMap((group) => this.responsiveOthers(group));
+    return new Set(peers.filter((peer) => peer < nodeId && !this.isRegistered(peer))).size;
+  }
+
+  /** Stops serving and leading, because the store is corrupt. The replicas keep voting, because votes depend only on the log. */
+  begin(corruption: SynodError): void {
+    if (this.reason !== undefined) return;
+    this.reason = `the data folder of ${this.node.nodeId} is corrupt: ${corruption.message}`;
+    void this.registration.stop();
+    this.tick();
+  }
+
+  tick(): void {
+    if (this.reason !== undefined) for (const group of this.node.replicas.groups.values()) void this.stepDown(group);
+  }
+
+  /**
+   * Removes a replica from a shard that this node leads. A leader that must remove itself transfers the leadership instead.
+   * @throws {SynodError} `unavailable` if the replica is still a member; the caller must ask again
+   */
+  async expel({ shard, replicaId }: StorageRequest & { kind: 'expel' }): Promise<StorageResponse> {
+    const group = this.node.replicas.groups.get(shard);
+    if (group?.status().replicaId === replicaId) await this.stepDown(group);
+    else if (group?.status().role === 'leader' && (await this.remove(group, replicaId))) return { kind: 'expelled' };
+    throw new SynodError('unavailable', `${this.node.nodeId} cannot remove replica ${replicaId} of shard ${shard} now`);
+  }
+
+  /** Removes another replica, unless the remaining voters would lack a responsive majority. Reports whether the replica is gone. */
+  private async remove(group: ShardGroup, replicaId: number): Promise<boolean> {
+    const { version, members, highestId } = group.configuration;
+    const staying = members.filter((member) => member.replicaId !== replicaId);
+    if (staying.length === members.length) return true;
+    const voters = staying.filter(({ learner }) => !learner);
+    if (1 + voters.filter((voter) => this.isResponsivePeer(voter)).length <= voters.length / 2) return false;
+    return (await group.change({ version: version + 1, members: staying, highestId })).kind === 'changed';
+  }
+
+  private async stepDown(group: ShardGroup): Promise<void> {
+    if (group.status().role !== 'leader') return;
+    const successor = this.responsiveOthers(group).find((peer) => this.isRegistered(peer));
+    if (successor !== undefined) await group.transferLeadership(successor);
+  }
+
+  private responsiveOthers(group: ShardGroup): NodeId[] {
+    return votersOf(group)
+      .filter((voter) => this.isResponsivePeer(voter))
+      .flatMap(({ nodeId }) => nodeId ?? []);
+  }
+
+  /** Reports whether a replica runs on another node. A node that responds with a new data folder has lost its earlier replicas. */
+  private isResponsivePeer({ nodeId, incarnation }: GroupMember): boolean {
+    const { routing, replicas } = this.node;
+    if (nodeId === undefined || nodeId === this.node.nodeId || !replicas.replication.isResponsive(nodeId)) return false;
+    return (routing.find('storage-shard', nodeId) ?? routing.store.node(nodeId))?.incarnation === incarnation;
+  }
+
+  private isRegistered(nodeId: NodeId): boolean {
+    return this.node.routing.find('storage-shard', nodeId) !== undefined;
+  }
+}
+
+function votersOf({ configuration }: ShardGroup): GroupMember[] {
+  return configuration.members.filter(({ learner }) => !learner);
+}

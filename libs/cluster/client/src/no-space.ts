@@ -1,0 +1,10 @@
+import { SynodError } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
+
+/** Returns the error for a write to a shard that has a replica on a full disk. */
+export function noSpace(shard: ShardId, nodeId: string): SynodError {
+  return new SynodError(
+    'no-space',
+    `the disk of ${nodeId} is full, so shard ${shard} accepts only deletions; delete keys, enlarge the disk, or add a node (see \`synod node list\`)`,
+  );
+}
