@@ -6,6 +6,7 @@ import { Gatekeeper, type AccessCheck } from './auth/gatekeeper';
 import type { Security } from './auth/security';
 import { SimpleTokens } from './auth/simple-tokens';
 import type { TokenProvider } from './auth/token-provider';
+import { checkTxnSize } from './auth/txn-size';
 import type { BackgroundTasks } from './background-task';
 import { Alarms } from './health/alarms';
 import { CorruptionAlarm } from './health/corruption-alarm';
@@ -238,6 +239,7 @@ export class CoordinationHost {
   }
 
   async txn(request: TxnRequest, caller: Caller, serializable = false): Promise<TxnResult> {
+    if (this.gatekeeper.secure && typeof caller === 'object') checkTxnSize(request, caller, this.limits);
     checkOperation(request, identityOf(caller), this.limits);
     if (!isReadOnly(request)) return resultOf('txn', await this.proposals.propose(request, caller));
     if (!serializable) await this.gate.pass();

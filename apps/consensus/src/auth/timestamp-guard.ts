@@ -2,6 +2,7 @@ import { type Audience, type Credential, Rights, SecureGuard, type User } from '
 import { type Caller, type Clock, SynodError } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
 import { EtcdError } from '../state/errors';
+import { RateLimit } from './rate-limit';
 import { resolveUser } from './resolve-user';
 import type { Security } from './security';
 
@@ -20,21 +21,19 @@ export const TIMESTAMP_CALLERS = [
  * the cluster's time far ahead of the clocks, and so expire everybody's snapshots and sessions.
  */
 const USER_TIMESTAMPS_MAX = 2 ** 22;
-const PERIOD_US = 1_000_000;
 const METHOD = 'synod.consensus.v1.TimestampOracle/Exchange';
 
 /** Admits the requests on the timestamp streams of a secure cluster. */
 export class TimestampGuard {
   private readonly guard: SecureGuard;
-  /** Number of timestamps that each user has requested in the current period. */
-  private readonly taken = new Map<string, number>();
-  private periodEndUs = 0;
+  private readonly rate: RateLimit;
 
   constructor(
-    private readonly clock: Clock,
+    clock: Clock,
     private readonly host: CoordinationHost,
     { refusals }: Security,
   ) {
+    this.rate = new RateLimit(clock, USER_TIMESTAMPS_MAX);
     this.guard = new SecureGuard({
       clock,
       resolve: (credential) => this.resolve(credential),
@@ -45,17 +44,9 @@ export class TimestampGuard {
   /** @throws {SynodError} the errors of `Guard.admit`; `overloaded` if the user has taken too many timestamps */
   async admit(caller: Caller | undefined, count: number): Promise<void> {
     const { user } = await this.guard.admit(caller, METHOD, TIMESTAMP_CALLERS);
-    if (user === undefined) return;
-    const nowUs = this.clock.monotonicUs();
-    if (nowUs >= this.periodEndUs) {
-      this.taken.clear();
-      this.periodEndUs = nowUs + PERIOD_US;
-    }
-    const taken = (this.taken.get(user.name) ?? 0) + count;
-    if (taken > USER_TIMESTAMPS_MAX) {
+    if (user !== undefined && !this.rate.take(user.name, count)) {
       throw new SynodError('overloaded', `a user may take ${USER_TIMESTAMPS_MAX} timestamps per second; back off`);
     }
-    this.taken.set(user.name, taken);
   }
 
   private async resolve(credential: Credential): Promise<User | undefined> {

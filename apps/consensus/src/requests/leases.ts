@@ -1,6 +1,7 @@
-import type { Random, Store } from '@synod/runtime';
+import type { Clock, Random, Store } from '@synod/runtime';
 import { identityOf, type Caller } from '../auth/caller';
 import type { Gatekeeper } from '../auth/gatekeeper';
+import { RateLimit } from '../auth/rate-limit';
 import type { LeaderAccess } from './leader-access';
 import type { Proposals } from './proposals';
 import type { ReadGate } from './read-gate';
@@ -8,6 +9,9 @@ import { resultOf } from './result-of';
 import { EtcdError } from '../state/errors';
 import type { KeySpaces } from '../state/key-spaces';
 import type { LeaseId, Revision } from '../state/requests';
+
+/** Maximum number of leases that a member grants to one worker per second. The leases of nodes are exempt from the storage quota. */
+const WORKER_LEASES_MAX = 4;
 
 /** State of a lease, as `timeToLive` returns it. */
 export interface LeaseState {
@@ -20,7 +24,7 @@ export interface LeaseState {
 
 /** Dependencies of `Leases`. */
 export interface LeaseParts {
-  readonly ports: { readonly random: Random };
+  readonly ports: { readonly clock: Clock; readonly random: Random };
   readonly store: Store;
   readonly keySpaces: KeySpaces;
   readonly access: LeaderAccess;
@@ -33,9 +37,11 @@ export interface LeaseParts {
 /** Handles clients' requests about leases. Any member can handle them. Every method throws `EtcdError` if the request fails. */
 export class Leases {
   private readonly ttlMinSeconds: bigint;
+  private readonly workerGrants: RateLimit;
 
   constructor(private readonly parts: LeaseParts) {
     this.ttlMinSeconds = ttlMinSeconds(parts.electionTimeoutUs);
+    this.workerGrants = new RateLimit(parts.ports.clock, WORKER_LEASES_MAX);
   }
 
   /** Grants a lease. @param id id of the new lease; 0n to let the server choose one */
@@ -49,6 +55,10 @@ export class Leases {
     if (!isService) proposals.admit(0);
     // With a chosen id, a node could take the place of another node's expired lease.
     if (isService && gatekeeper.secure && id !== 0n) throw new EtcdError('permission-denied');
+    const node = gatekeeper.secure && typeof caller === 'object' ? caller.node : undefined;
+    if (node?.role === 'mapreduce-worker' && !this.workerGrants.take(node.nodeId, 1)) {
+      throw new EtcdError('too-many-requests');
+    }
     // Raise the time to live to the minimum before the proposal. Members may have different minimums, but all must apply the same value.
     const raised = ttlSeconds < this.ttlMinSeconds ? this.ttlMinSeconds : ttlSeconds;
     for (;;) {

@@ -159,8 +159,9 @@ export function decodeWatch(message: etcdserverpb.WatchRequest__Output): WatchSt
       if (request == null) return undefined;
       return {
         kind: 'create',
-        key: request.key,
-        rangeEnd: request.rangeEnd,
+        // Copy the keys, or the watch would keep the whole message in memory.
+        key: Buffer.from(request.key),
+        rangeEnd: Buffer.from(request.rangeEnd),
         watchId: int64(request.watchId),
         startRevision: int64(request.startRevision),
         withoutPuts: request.filters.includes('NOPUT'),

@@ -75,17 +75,32 @@ describe('a secure cluster', () => {
 describe('a node', () => {
   it('writes only its own registration, and its refused writes stay out of the log', async () => {
     const bench = await SecureBench.ready();
-    expect(await bench.outcome(WORKER, KV.Put, { key: WORKER_KEY })).toBe('done');
+    const { ID: lease } = await bench.call(WORKER, LEASE.LeaseGrant, { TTL: 10 });
+    expect(await bench.outcome(WORKER, KV.Put, { key: WORKER_KEY, lease })).toBe('done');
     const { logLength } = bench.cluster;
     const registrations = [nodeKey('mapreduce-worker', 'w11'), nodeKey('storage-shard', 'w1')];
     for (const other of [key, ...registrations, clusterKey(), placementKey(0), oracleKey(), jobTokenKey('t')]) {
-      const nested = { failure: [{ requestTxn: { success: [{ requestPut: { key: other } }] } }] };
-      expect(await bench.outcome(WORKER, KV.Put, { key: other })).toBe(DENIED);
+      const nested = { failure: [{ requestTxn: { success: [{ requestPut: { key: other, lease } }] } }] };
+      expect(await bench.outcome(WORKER, KV.Put, { key: other, lease })).toBe(DENIED);
       expect(await bench.outcome(WORKER, KV.Txn, nested)).toBe(DENIED);
     }
     expect(await bench.outcome(WORKER, KV.DeleteRange, prefixRange(WORKER_KEY))).toBe(DENIED);
-    expect(await bench.outcome(WORKER, KV.Put, { key: WORKER_KEY, value: Buffer.alloc(20_000) })).toBe(DENIED);
+    expect(await bench.outcome(WORKER, KV.Put, { key: WORKER_KEY, lease, value: Buffer.alloc(20_000) })).toBe(DENIED);
     expect(bench.cluster.logLength).toBe(logLength);
+  });
+
+  it('cannot register without a lease', async () => {
+    const bench = await SecureBench.ready();
+    expect(await bench.outcome(WORKER, KV.Put, { key: WORKER_KEY })).toBe(DENIED);
+  });
+
+  it('gets 4 leases per second as a worker, and more as a master', async () => {
+    const bench = await SecureBench.ready();
+    const grant = (caller: TestCaller) => bench.outcome(caller, LEASE.LeaseGrant, { TTL: 10 });
+    for (let i = 0; i < 4; i++) expect([await grant(WORKER), await grant(MASTER)]).toEqual(['done', 'done']);
+    expect([await grant(WORKER), await grant(MASTER)]).toEqual(['overloaded', 'done']);
+    await bench.cluster.time.advance(1_000_000);
+    expect(await grant(WORKER)).toBe('done');
   });
 
   it('reads routing keys, but no keys of clients and no job tokens', async () => {
@@ -143,14 +158,15 @@ describe('a user', () => {
 
   it('loses the watches of a token with the password, and all watches when removed', async () => {
     const bench = await SecureBench.ready();
-    const byCertificate = await bench.watch(await bench.addUser('ann', ALL_KEYS), key);
-    const byToken = await bench.watch(await bench.logIn('ann'), key);
+    const byCertificate = await bench.watch(await bench.addUser('ann', ALL_KEYS), [key]);
+    const byToken = await bench.watch(await bench.logIn('ann'), [key]);
     await bench.call(AS_ROOT, AUTH.UserChangePassword, { name: 'ann', password: 'new' });
     await bench.call(AS_ROOT, KV.Put, { key });
     await bench.call(AS_ROOT, AUTH.UserDelete, { name: 'ann' });
     await bench.call(AS_ROOT, KV.Put, { key });
-    expect(byToken).toMatchObject([{ created: true }, { canceled: true }]);
-    expect(byCertificate).toMatchObject([{ created: true }, { events: [{}] }, { canceled: true }]);
+    expect([byToken.signal.aborted, byCertificate.signal.aborted]).toEqual([true, true]);
+    expect(byToken.responses).toMatchObject([{ created: true }, { canceled: true }]);
+    expect(byCertificate.responses).toMatchObject([{ created: true }, { events: [{}] }, { canceled: true }]);
   });
 
   it('is judged by the latest roles at a lagging member', async () => {
@@ -168,6 +184,49 @@ describe('a user', () => {
     await bench.cluster.time.settle();
     await bench.cluster.resume('n2');
     expect(await outcomes).toMatchObject(['done', 'done', 'unauthenticated', DENIED, { user: '' }]);
+  });
+});
+
+it('the limits on a transaction count the operations of nested transactions too', async () => {
+  const bench = await SecureBench.ready();
+  const ann = await bench.addUser('ann');
+  const read = (caller: TestCaller, key: Buffer, width: number) => {
+    const inner = { success: Array.from({ length: width }, () => ({ requestRange: { key } })) };
+    return bench.call(caller, KV.Txn, { success: inner.success.map(() => ({ requestTxn: inner })) });
+  };
+  for (const [caller, target, widthMax] of [
+    [WORKER, clusterKey(), 2],
+    [ann, clusterKey(), 2],
+    [STORAGE, clusterKey(), 31],
+    [AS_ROOT, key, 31],
+  ] as const) {
+    await read(caller, target, widthMax);
+    await expect(read(caller, target, widthMax + 1)).rejects.toThrow('too many operations');
+  }
+});
+
+describe('a watch stream', () => {
+  it('takes no more requests while a refusal is unread', async () => {
+    const bench = await SecureBench.ready();
+    expect((await bench.watch(WORKER, [key, key, key], false)).requestsTaken).toBe(1);
+  });
+
+  it('holds at most 16 watches of routing keys, and only of short keys', async () => {
+    const bench = await SecureBench.ready();
+    const long = nodeKey('consensus', 'n'.repeat(512));
+    const { responses } = await bench.watch(WORKER, [long, ...Array.from({ length: 17 }, clusterKey)]);
+    expect(responses.flatMap(({ canceled }, index) => (canceled ? [index] : []))).toEqual([0, 17]);
+  });
+
+  it('ends after its job', async () => {
+    const bench = await SecureBench.ready();
+    const job = await startJob(bench, 'root');
+    const { signal } = await bench.watch(job, []);
+    await bench.cluster.time.advance(5_000_000);
+    expect(signal.aborted).toBe(false);
+    await bench.call(MASTER, KV.DeleteRange, { key: jobTokenKey(job.token) });
+    await bench.cluster.time.advance(5_000_000);
+    expect(signal.aborted).toBe(true);
   });
 });
 

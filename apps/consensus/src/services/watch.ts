@@ -1,5 +1,6 @@
 import type { CallContext, ResponseWriter, ServiceHandlers } from '@synod/rpc';
 import type { etcdserverpb } from '@synod/messages';
+import type { Cancel } from '@synod/runtime';
 import type { Caller } from '../auth/caller';
 import type { Gatekeeper, AccessCheck } from '../auth/gatekeeper';
 import { NOBODY, type Authority } from '../state/auth/authority';
@@ -10,6 +11,7 @@ import { decodeWatch } from './decode';
 import { encodeWatch } from './encode';
 import { whileLed } from './leader-watch';
 import { statusText, wantsLeader, type ServedMember } from './member';
+import { endWithCredential, refuseExcess } from './secure-watch';
 
 type Create = Extract<WatchStreamRequest, { readonly kind: 'create' }>;
 
@@ -61,16 +63,19 @@ async function serve(
       return refusal === undefined ? undefined : statusText(new EtcdError(refusal));
     });
   });
+  let stopChecking: Cancel | undefined;
   try {
+    if (gatekeeper.secure) stopChecking = await endWithCredential(member, context);
     for await (const message of requests) {
       const request = decodeWatch(message);
       if (request === undefined) continue;
       if (request.kind === 'create' && gatekeeper.enabled) {
-        const admitted = await admit(gatekeeper, callerOf(context), request);
+        const excess = gatekeeper.secure ? refuseExcess(request, stream.size) : undefined;
+        const admitted = excess ?? (await admit(gatekeeper, callerOf(context), request));
         if (admitted instanceof EtcdError) {
           const { method, peer } = context;
           security?.refusals.note('watch', { method, peer, reason: admitted.message });
-          stream.refuse(statusText(admitted));
+          await stream.refuse(statusText(admitted));
           continue;
         }
         authority = admitted;
@@ -79,6 +84,7 @@ async function serve(
     }
   } finally {
     stopListening();
+    stopChecking?.();
     stream.close();
   }
 }

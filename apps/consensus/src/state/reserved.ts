@@ -20,7 +20,8 @@ export function usesReservedOnly(request: OperationRequest): boolean {
   return compare.every(isReservedRange) && success.every(usesReservedOnly) && failure.every(usesReservedOnly);
 }
 
-function isReservedRange({ key, rangeEnd }: Pick<CompareRequest, 'key' | 'rangeEnd'>): boolean {
+/** Reports whether the range of a request contains only Synod's internal keys. */
+export function isReservedRange({ key, rangeEnd }: Pick<CompareRequest, 'key' | 'rangeEnd'>): boolean {
   // Most keys belong to clients. So test the first key before the span is built.
   return spanIncludes(RESERVED, key) && isReserved(spanOf(key, rangeEnd));
 }

@@ -15,6 +15,13 @@ const AUTH = serviceDefinition('etcdserverpb.Auth');
 export type TestCaller = Partial<Caller> & { readonly at?: string; readonly metadata?: Record<string, string> };
 export const AS_ROOT: TestCaller = { commonName: 'root' };
 
+interface TestWatch {
+  readonly responses: etcdserverpb.WatchResponse[];
+  requestsTaken: number;
+  /** Aborted when the member ends the stream. */
+  readonly signal: AbortSignal;
+}
+
 type Handler = (...args: unknown[]) => Promise<never>;
 
 /** The gRPC methods of a secure cluster with the members `n1` and `n2`. */
@@ -79,19 +86,28 @@ export class SecureBench {
     );
   }
 
-  /** Watches a key at `n1`. Returns a list that grows with each response. */
-  async watch(caller: TestCaller, key: Buffer): Promise<etcdserverpb.WatchResponse[]> {
+  /**
+   * Watches keys on one stream at `n1`. The result follows the stream.
+   * @param reads false for a client that takes no responses
+   */
+  async watch(caller: TestCaller, keys: readonly Buffer[], reads = true): Promise<TestWatch> {
     const { Watch } = serviceDefinition('etcdserverpb.Watch');
-    const responses: etcdserverpb.WatchResponse[] = [];
+    const ending = new AbortController();
+    const watch: TestWatch = { responses: [], requestsTaken: 0, signal: ending.signal };
+    const never = new Promise(() => undefined);
     async function* requests(): AsyncGenerator<unknown> {
-      yield Watch.requestDeserialize(Watch.requestSerialize({ createRequest: { key } }));
-      await new Promise(() => undefined);
+      for (const key of keys) {
+        watch.requestsTaken++;
+        yield Watch.requestDeserialize(Watch.requestSerialize({ createRequest: { key } }));
+      }
+      await never;
     }
-    const writer = { send: (response: etcdserverpb.WatchResponse) => responses.push(response) > 0 };
-    const context = { ...caller, signal: new AbortController().signal, metadata: () => undefined };
-    void this.handlers.get(`n1${Watch.path}`)?.(requests(), writer, context);
+    const send = (response: etcdserverpb.WatchResponse): boolean => reads && watch.responses.push(response) > 0;
+    const context = { ...caller, signal: ending.signal, abort: () => ending.abort(), metadata: () => undefined };
+    void this.handlers.get(`n1${Watch.path}`)?.(requests(), { send, drained: () => never }, context);
     await this.cluster.time.settle();
-    return responses;
+    await new Promise((resolve) => setImmediate(resolve));
+    return watch;
   }
 
   /** Adds a user with the password `<name>-secret` and a role of the same name. Returns the user's certificate. */

@@ -98,9 +98,15 @@ export class WatchStream {
     await this.draining;
   }
 
-  /** Rejects a request to create a watch. */
-  refuse(cancelReason: string): void {
-    this.send({ watchId: NO_WATCH, revision: this.hub.revision, created: true, canceled: true, cancelReason });
+  /** Number of open watches. */
+  get size(): number {
+    return this.watches.size;
+  }
+
+  /** Rejects a request to create a watch. Resolves when all responses are sent. */
+  async refuse(cancelReason: string): Promise<void> {
+    this.sendRefusal(cancelReason);
+    await this.draining;
   }
 
   /** Cancels every watch for which `reasonFor` returns a reason. */
@@ -137,7 +143,7 @@ export class WatchStream {
       : span === undefined
         ? 'mvcc: watcher range is empty'
         : undefined;
-    if (rejection !== undefined || span === undefined) return this.refuse(rejection ?? '');
+    if (rejection !== undefined || span === undefined) return this.sendRefusal(rejection ?? '');
     const watch = this.hub.watch(
       { ...request, span },
       {
@@ -149,6 +155,10 @@ export class WatchStream {
     this.send({ watchId, revision: watch.revision, created: true });
     this.watches.set(watchId, { watch, key, rangeEnd, progressNotify: request.progressNotify, informed: true });
     if (request.progressNotify) this.notifyProgressLater();
+  }
+
+  private sendRefusal(cancelReason: string): void {
+    this.send({ watchId: NO_WATCH, revision: this.hub.revision, created: true, canceled: true, cancelReason });
   }
 
   private deliver(watchId: bigint, events: readonly WatchedEvent[], revision: Revision, split: boolean): boolean {

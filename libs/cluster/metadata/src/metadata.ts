@@ -133,8 +133,10 @@ export interface MetadataCodec<T> {
   decode(entry: Pick<CoordinationEntry, 'key' | 'value'>): T;
 }
 
-const name = z.string().min(1).max(128);
-const address = z.string().min(3).max(300);
+/** Text that is safe to print on a terminal. */
+const printable = z.string().regex(/^\P{Cc}*$/u, 'contains a control character');
+const name = printable.min(1).max(128);
+const address = printable.min(3).max(300);
 
 export const clusterCodec: MetadataCodec<ClusterRecord> = codec(
   z.object({ clusterId: name, shardCount: z.int().min(1).max(16_384), hash: name }),

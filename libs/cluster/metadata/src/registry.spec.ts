@@ -20,6 +20,14 @@ function bench() {
   return { coordination, time, ports };
 }
 
+it.each(['address', 'httpAddress', 'incarnation', 'zone'])(
+  'a terminal escape in %s makes a registration invalid',
+  (field) => {
+    const value = nodeCodec.encode({ ...s1, [field]: '\u001b[2Jhost:1' });
+    expect(() => nodeCodec.decode({ key: nodeKey('storage-shard', 's1'), value })).toThrow(`damaged at ${field}`);
+  },
+);
+
 describe('Registration', () => {
   it('announces the node under a lease and takes it off the list when it stops', async () => {
     const { coordination, time, ports } = bench();

@@ -11,13 +11,7 @@ import { spanOf } from '../span';
 import { ROOT } from './auth-commands';
 import type { AuthMeta, AuthRevision, AuthSpace } from './auth-space';
 import { Grants, type Use } from './grants';
-import {
-  grantsOfNode,
-  NODE_LEASE_SECONDS_MAX,
-  NODE_VALUE_BYTES_MAX,
-  type NodeName,
-  ROUTING_GRANTS,
-} from './metadata-grants';
+import { grantsOfNode, isFitForNode, NODE_LEASE_SECONDS_MAX, type NodeName, ROUTING_GRANTS } from './metadata-grants';
 
 /** Caller whose permissions apply to a command or a read. */
 export type Authority =
@@ -221,7 +215,7 @@ export class Authorities {
 
   private refusePut(reader: StoreReader, authority: Authority, request: PutRequest): EtcdErrorName | undefined {
     const { key, lease, previous } = request;
-    if (authority.kind === 'node' && request.value.length > NODE_VALUE_BYTES_MAX) return 'permission-denied';
+    if (authority.kind === 'node' && !isFitForNode(request)) return 'permission-denied';
     return (
       this.refuseUse(reader, authority, 'write', key, POINT) ??
       // A user who attaches a key to a lease can also end the lease. This deletes all keys attached to it, so the user needs permission for

@@ -1,4 +1,5 @@
 import { clusterKey, jobTokensPrefix, nodesPrefix, placementPrefix, prefixRange } from '@synod/metadata';
+import type { PutRequest } from '../requests';
 import type { Permission } from './auth-space';
 import { Grants } from './grants';
 
@@ -9,7 +10,7 @@ export interface NodeName {
 }
 
 /** Maximum size of a value that a node writes. The cluster's keys are exempt from the storage quota. */
-export const NODE_VALUE_BYTES_MAX = 16 * 1024;
+const NODE_VALUE_BYTES_MAX = 16 * 1024;
 /** Maximum time to live of a node's lease. Leases that were granted with a stolen key must not pile up. */
 export const NODE_LEASE_SECONDS_MAX = 120n;
 
@@ -22,6 +23,12 @@ const ROUTING: readonly Permission[] = [
 
 /** Permissions of every identified caller of a secure cluster: reading the keys that lead to nodes and shards. */
 export const ROUTING_GRANTS = new Grants(false, ROUTING);
+
+/** Reports whether a node may write a value. A registration needs a lease, or a forged registration would block the node id forever. */
+export function isFitForNode({ key, value, lease }: PutRequest): boolean {
+  const isRegistration = key.indexOf(nodesPrefix()) === 0;
+  return value.length <= NODE_VALUE_BYTES_MAX && (lease !== 0n || !isRegistration);
+}
 
 /** Returns the permissions of a node: routing, its own registration and, for a MapReduce master, the tokens of jobs. */
 export function grantsOfNode({ role, nodeId }: NodeName): Grants {

@@ -1,0 +1,32 @@
+import { EtcdError } from '../state/errors';
+import type { RequestLimits } from '../state/request-check';
+import type { TxnRequest } from '../state/requests';
+import { isReservedRange, usesReservedOnly } from '../state/reserved';
+import type { RemoteCaller } from './caller';
+
+/** Maximum number of comparisons and operations in a transaction, as a multiple of `--max-txn-ops`. */
+const TOTAL_FACTOR = 8;
+/** Maximum number of comparisons and operations in a transaction of a node. */
+const NODE_TOTAL_MAX = 1_024;
+/** Maximum number of uses of the cluster's own keys in a transaction of a user or a worker. Reading these keys needs no right. */
+const RESERVED_USES_MAX = 8;
+
+/**
+ * Bounds a transaction in a secure cluster, nested transactions included. The limit of etcd applies to each path of nesting, and so allows
+ * millions of operations.
+ * @throws {EtcdError} `too-many-operations`
+ */
+export function checkTxnSize(request: TxnRequest, caller: RemoteCaller, limits: RequestLimits): void {
+  const role = caller.token === undefined ? caller.node?.role : undefined;
+  let totalLeft = role === undefined ? TOTAL_FACTOR * limits.txnOperationsMax : NODE_TOTAL_MAX;
+  let reservedLeft = role === undefined || role === 'mapreduce-worker' ? RESERVED_USES_MAX : totalLeft;
+  const count = ({ compare, success, failure }: TxnRequest): void => {
+    const operations = [...success, ...failure];
+    totalLeft -= compare.length + operations.length;
+    reservedLeft -= compare.filter(isReservedRange).length;
+    reservedLeft -= operations.filter((operation) => operation.kind !== 'txn' && usesReservedOnly(operation)).length;
+    if (totalLeft < 0 || reservedLeft < 0) throw new EtcdError('too-many-operations');
+    for (const operation of operations) if (operation.kind === 'txn') count(operation);
+  };
+  count(request);
+}
