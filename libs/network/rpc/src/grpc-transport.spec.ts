@@ -108,6 +108,20 @@ describe('grpcTransport', () => {
     });
   });
 
+  it('logs only the first of many undecodable streams', async () => {
+    await withEnds({}, async ({ dialler, server, listen }) => {
+      const [warn, protocol] = [jest.fn(), testProtocol()];
+      const options = { log: { ...silentLog, warn }, fault: () => undefined, channels: new GrpcChannels(), server };
+      grpcTransport(options).serve(protocol, () => new Recorder());
+      const up: Codec<unknown> = { encode: () => Buffer.from('{'), decode: () => [] };
+      const address = await listen();
+      const ends = Array.from({ length: 30 }, () => new Recorder());
+      for (const end of ends) dialler.connect({ ...protocol, up }, address, end).send('anything');
+      await Promise.all(ends.map((end) => end.end()));
+      expect(warn).toHaveBeenCalledTimes(10);
+    });
+  });
+
   it('reports what a handler throws as a fault of the host, not of the network', async () => {
     await withEnds({}, async ({ dialler, serving, listen, faults }) => {
       const there = new Recorder();

@@ -5,7 +5,9 @@ import {
   type ConnectionHandler,
   type Log,
   type Protocol,
+  RefusalLog,
   SynodError,
+  systemClock,
   type Transport,
 } from '@synod/runtime';
 import { BatchConnection, type BatchStream } from './batch-connection';
@@ -33,13 +35,14 @@ const CLOSED_BY_OTHER = 'the other end closed';
 /** Creates a `Transport` over bidirectional gRPC streams. */
 export function grpcTransport(options: GrpcTransportOptions): Transport {
   const observer = options.observer ?? noObserver;
+  const serving = { ...options, refusals: new RefusalLog(options.log, systemClock) };
   return {
     connect: (protocol, address, handler, token) => dial(options, observer, protocol, address, handler, token),
     serve: (protocol, accept) => {
       if (options.server === undefined)
         throw new Error(`${protocol.name} cannot be served: this transport has no server`);
       options.server.addStream(protocol.name, (call, context) =>
-        serve(options, observer, protocol, accept, call, context),
+        serve(serving, observer, protocol, accept, call, context),
       );
     },
   };
@@ -92,7 +95,7 @@ function dial<Up, Down>(
 }
 
 function serve<Up, Down>(
-  { channels, log, fault }: GrpcTransportOptions,
+  { channels, refusals, fault }: GrpcTransportOptions & { readonly refusals: RefusalLog },
   observer: RpcObserver,
   protocol: Protocol<Up, Down>,
   accept: (connection: Connection<Down>) => ConnectionHandler<Up>,
@@ -105,7 +108,7 @@ function serve<Up, Down>(
       write: (bytes, left) => call.write(bytes, left),
       end: resolve,
       breakOff: (reason) => {
-        log.warn('a stream is broken off', { protocol: name, peer: context.peer, reason });
+        refusals.note('broken-stream', { protocol: name, peer: context.peer, reason });
         reject(new SynodError('invalid-argument', reason));
       },
       batchSent: (messages, bytes) => observer.batchSent?.(name, messages, bytes),
