@@ -91,7 +91,10 @@ function coordinationProbes() {
           ...only(['master'], { key: jobTokensPrefix(), value }),
           ...only([], ...metadataKeys.map((each) => ({ key: each, value }))),
         ],
-        DeleteRange: [...root({ key: other }), ...only([], { key: clusterKey() })],
+        DeleteRange: [
+          ...root({ key: other }),
+          ...only([], ...[clusterKey(), ...metadataKeys].map((each) => ({ key: each }))),
+        ],
         Txn: [...root(txn), ...root({ compare })],
         Compact: root({ revision: 1_000_000 }),
       },

@@ -2,7 +2,7 @@ import { status } from '@grpc/grpc-js';
 import { StatusError } from './error-table';
 import { headerBlock } from './http2/frames';
 import type { Http2Stream } from './http2/stream';
-import { framed, MessageReader } from './message-reader';
+import { framed, MessageReader, type PartialBudget } from './message-reader';
 import type { CertifiedIdentity } from './tls/certified-identity';
 
 /** Final status of a call. */
@@ -74,6 +74,7 @@ export class Http2IncomingCall implements IncomingCall {
     private readonly stream: Http2Stream,
     private readonly messageBytesMax: number,
     readonly deadlineAtMs: number,
+    private readonly budget?: PartialBudget,
   ) {
     stream.onClosed(() => this.close());
   }
@@ -101,13 +102,16 @@ export class Http2IncomingCall implements IncomingCall {
 
   receive(sink: MessageSink): void {
     this.sink = sink;
-    const reader = new MessageReader(this.messageBytesMax, this.metadata('grpc-encoding') ?? 'identity');
+    const reader = new MessageReader(this.messageBytesMax, this.metadata('grpc-encoding') ?? 'identity', this.budget);
+    if (this.budget !== undefined) this.onClosed(() => reader.release());
     const take = (message: Buffer): void => this.sink?.message(message);
     this.stream.receive({
       data: (chunk) => {
         if (this.sink === undefined) return; // A unary call has only one message.
         try {
           reader.push(chunk, take);
+          // A message may have closed the call before the reader kept the rest of the chunk.
+          if (this.closed) reader.release();
         } catch (error) {
           if (!(error instanceof StatusError)) throw error;
           this.breakOff({ code: error.code, details: error.details, metadata: ENCODINGS });

@@ -2,6 +2,8 @@
 export interface RpcLimits {
   /** Maximum size of a message, in bytes. */
   readonly messageBytesMax: number;
+  /** Maximum size of all partly received messages on one connection of a secure cluster. A call that exceeds the limit fails. */
+  readonly partialBytesMax: number;
   /** Maximum number of calls in progress. Long-lived streams do not count. Further calls fail with RESOURCE_EXHAUSTED. */
   readonly inflightMax: number;
   /** Maximum number of open streams. Further streams fail with RESOURCE_EXHAUSTED. */
@@ -35,6 +37,7 @@ export interface RpcLimits {
 
 export const DEFAULT_RPC_LIMITS: RpcLimits = {
   messageBytesMax: 16 * 1024 * 1024,
+  partialBytesMax: 64 * 1024 * 1024,
   inflightMax: 1024,
   streamsMax: 4096,
   connectionStreamsMax: 4_096,

@@ -4,6 +4,11 @@ import { StatusError } from './error-table';
 /** Size of a gRPC message header: a 1-byte compression flag and a 4-byte length. */
 const MESSAGE_HEADER_BYTES = 5;
 
+/** Memory for partly received messages. The calls of one connection share a budget. */
+export interface PartialBudget {
+  bytesLeft: number;
+}
+
 /**
  * Assembles the messages of a call from the chunks of its stream. Rejects compressed messages. Uses the error texts of grpc-go.
  * Source: "gRPC over HTTP2" (doc/PROTOCOL-HTTP2.md), Length-Prefixed-Message.
@@ -19,6 +24,7 @@ export class MessageReader {
     private readonly messageBytesMax: number,
     /** Value of the header `grpc-encoding`. */
     private readonly encoding: string,
+    private readonly budget: PartialBudget = { bytesLeft: Infinity },
   ) {}
 
   /** Whether a message has been only partly received. */
@@ -29,7 +35,7 @@ export class MessageReader {
   /**
    * Processes a chunk of the stream.
    * @param take receives each complete message; the message may share memory with `chunk`
-   * @throws {StatusError} if a message is too large or compressed
+   * @throws {StatusError} if a message is too large or compressed, or if the budget is used up
    */
   push(chunk: Buffer, take: (message: Buffer) => void): void {
     let bytes = chunk;
@@ -37,8 +43,7 @@ export class MessageReader {
       this.append(this.partialMessage, chunk);
       if (this.bytes < this.wanted) return;
       bytes = this.partialMessage.subarray(0, this.bytes);
-      this.partialMessage = undefined;
-      this.bytes = 0;
+      this.release();
     }
     let at = 0;
     for (; at < bytes.length; at += this.wanted) {
@@ -49,8 +54,20 @@ export class MessageReader {
     if (at < bytes.length) this.append(Buffer.alloc(0), bytes.subarray(at));
   }
 
+  /** Drops the partly received message, and returns its bytes to the budget. */
+  release(): void {
+    this.budget.bytesLeft += this.bytes;
+    this.partialMessage = undefined;
+    this.bytes = 0;
+  }
+
   /** Appends a chunk to the partially received message. One growing buffer needs less memory than many small chunks. */
   private append(beginning: Buffer, chunk: Buffer): void {
+    if (chunk.length > this.budget.bytesLeft) {
+      const details = 'too many bytes of unfinished messages on this connection; send fewer large requests at once';
+      throw new StatusError(status.RESOURCE_EXHAUSTED, details);
+    }
+    this.budget.bytesLeft -= chunk.length;
     const size = this.bytes + chunk.length;
     let buffer = beginning;
     if (buffer.length < size) {

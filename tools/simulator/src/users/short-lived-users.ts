@@ -43,7 +43,7 @@ export class ShortLivedUsers implements Workload<NodePorts> {
     const answers = await Promise.all(
       [WORKER, {}].flatMap((intruder) => [
         this.call(ports, intruder, KV.Range, { key, serializable: true }),
-        this.call(ports, intruder, KV.Put, { key: nodeKey('storage-shard', 's1') }),
+        this.call(ports, intruder, KV.DeleteRange, { key: nodeKey('storage-shard', 's1') }),
         this.call(ports, intruder, AUTH.UserAdd, { name: 'root', options: { noPassword: true } }),
       ]),
     );
