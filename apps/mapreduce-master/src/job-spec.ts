@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import type { mapreduceV1 } from '@synod/messages';
+import { KEY_BYTES_MAX, type mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { PathCheck } from './job-folders';
 
@@ -72,7 +72,11 @@ function programOf(spec: mapreduceV1.JobSpec__Output): Program {
 }
 
 function inputOf(spec: mapreduceV1.JobSpec__Output): Input {
-  if (spec.input === 'store' && spec.store) return { kind: 'store', prefix: spec.store.prefix };
+  if (spec.input === 'store' && spec.store) {
+    const { prefix } = spec.store;
+    if (prefix.length > KEY_BYTES_MAX) throw invalid(`store.prefix is longer than ${KEY_BYTES_MAX} bytes`);
+    return { kind: 'store', prefix };
+  }
   if (spec.input !== 'files' || !spec.files) throw invalid('input is missing: files or store');
   const { glob } = spec.files;
   checkPath('files.glob', glob);

@@ -134,3 +134,8 @@ describe('Mutate', () => {
     expect((await get('b')).value?.toString()).toBe('of b');
   });
 });
+
+it.each(['prefix', 'after'])('Scan refuses an oversized %s instead of forwarding it', async (field) => {
+  const { scan } = await served();
+  await expect(scan({ [field]: 'x'.repeat(99_999) })).rejects.toMatchObject({ kind: 'invalid-argument' });
+});

@@ -7,6 +7,7 @@ import {
   prepareOf,
   readOf,
   resolveOf,
+  scanOf,
   type TxnSketch,
 } from '../testing/requests';
 import { ShardBench } from '../testing/shard-bench';
@@ -107,43 +108,66 @@ describe('the queue of a contended key', () => {
 
 describe('a scanned range', () => {
   let scanner: TxnSketch;
+  const insert = () => bench.ask(onePhaseOf(0, { txn: 'young', priority: 9n, writes: { '0/{t}m5': 'x' } }));
   beforeEach(async () => {
-    await bench.ask(onePhaseOf(0, { txn: 'fill', writes: { '0/m1': '1', '0/m2': '2' } }));
-    const range = { start: Buffer.from('0/m'), end: Buffer.from('0/n'), readTs: bench.now(), rowCount: 2 };
-    scanner = { txn: 'scanner', priority: 2n, ranges: [range], writes: { '0/m9': 'own' } };
+    await bench.ask(onePhaseOf(0, { txn: 'fill', writes: { '0/{t}m1': '1', '0/{t}m2': '2' } }));
+    const range = { start: Buffer.from('0/{t}m'), end: Buffer.from('0/{t}n'), readTs: bench.now(), rowCount: 2 };
+    scanner = { txn: 'scanner', priority: 2n, ranges: [range], writes: { '0/{t}m9': 'own' } };
   });
 
   it.each([
-    ['an insert', { '0/m3': 'x' }],
-    ['an update', { '0/m1': 'x' }],
-    ['a deletion', { '0/m1': undefined }],
-    ['a move', { '0/m1': undefined, '0/m3': '1' }],
+    ['an insert', { '0/{t}m3': 'x' }],
+    ['an update', { '0/{t}m1': 'x' }],
+    ['a deletion', { '0/{t}m1': undefined }],
+    ['a move', { '0/{t}m1': undefined, '0/{t}m3': '1' }],
   ])('fails validation after %s, and so does a repeat', async (_what, change) => {
     await bench.ask(onePhaseOf(0, { txn: 'other', writes: change }));
-    for (let copy = 0; copy < 2; copy++)
-      expect(await bench.ask(onePhaseOf(0, scanner))).toMatchObject({ kind: 'conflict', final: false });
+    expect(await bench.ask(onePhaseOf(0, scanner))).toMatchObject({ kind: 'conflict', final: false });
+    expect(await bench.ask(onePhaseOf(0, scanner))).toMatchObject({ record: aborted() });
+    expect(await insert()).toMatchObject(COMMITTED);
+  });
+
+  it('is unlocked after a commit that fails', async () => {
+    await expect(bench.ask({ ...onePhaseOf(0, scanner), afterTs: 1n << 62n })).rejects.toThrow('oracle');
+    expect(await insert()).toMatchObject(COMMITTED);
+  });
+
+  it('does not reveal the transaction that locks it', async () => {
+    await prepare(scanner);
+    expect(await insert()).toMatchObject({ reason: expect.stringMatching(/held by another transaction$/) });
+  });
+
+  it('must lie within one hash tag', async () => {
+    const ranges = [{ start: Buffer.from('0/a'), end: Buffer.from('0/b'), readTs: bench.now(), rowCount: 0 }];
+    await expect(bench.ask(onePhaseOf(0, { ...scanner, ranges }))).rejects.toThrow('spans several hash tags');
+  });
+
+  it('cannot have a bound that is far longer than a key', async () => {
+    await expect(bench.ask(scanOf(0, '0/', 'x'.repeat(99_999), bench.now()))).rejects.toThrow('99999 bytes');
   });
 
   it('commits after changes outside the range', async () => {
-    await bench.ask(onePhaseOf(0, { txn: 'other', writes: { '0/l': 'x', '0/n': 'x' } }));
+    await bench.ask(onePhaseOf(0, { txn: 'other', writes: { '0/{t}l': 'x', '0/{t}n': 'x' } }));
     expect(await bench.ask(onePhaseOf(0, scanner))).toMatchObject(COMMITTED);
-    expect(await bench.ask(readOf(0, ['0/m9'], bench.now()))).toMatchObject({
+    expect(await bench.ask(readOf(0, ['0/{t}m9'], bench.now()))).toMatchObject({
       values: [{ value: Buffer.from('own') }],
     });
   });
 
   it('conflicts with an undecided insert', async () => {
-    await prepare({ txn: 'other', writes: { '0/m3': 'x' } });
+    await prepare({ txn: 'other', writes: { '0/{t}m3': 'x' } });
     expect(await prepare(scanner)).toMatchObject({ kind: 'conflict' });
   });
 
   it('blocks inserts until the decision, at the next leader too', async () => {
     await prepare(scanner);
     await bench.failOver(0);
-    expect(await bench.ask(putOf('0/m3'))).toMatchObject({ results: [{ outcome: 'locked' }] });
-    expect(await prepare({ txn: 'young', priority: 3n, writes: { '0/m3': 'x' } })).toMatchObject({ kind: 'conflict' });
+    expect(await bench.ask(putOf('0/{t}m3'))).toMatchObject({ results: [{ outcome: 'locked' }] });
+    expect(await prepare({ txn: 'young', priority: 3n, writes: { '0/{t}m3': 'x' } })).toMatchObject({
+      kind: 'conflict',
+    });
     await bench.ask(abortOf('scanner'));
-    expect(await bench.ask(putOf('0/m3'))).toMatchObject({ results: [{ outcome: 'written' }] });
+    expect(await bench.ask(putOf('0/{t}m3'))).toMatchObject({ results: [{ outcome: 'written' }] });
   });
 });
 

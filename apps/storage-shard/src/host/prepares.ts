@@ -1,12 +1,11 @@
 import type { StorageRequest, StorageResponse } from '@synod/messages';
-import type { Clock, Probes } from '@synod/runtime';
+import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import {
   covers,
   isFinal,
   type PrepareOutcome,
   type Refusal,
   type Timestamp,
-  txnName,
   validate,
   waitOrDie,
   type Work,
@@ -52,6 +51,22 @@ export class ShardPrepares {
       inOneEntry ? this.commit(work, request.afterTs) : this.lock(work),
     );
     if (vote.kind !== 'prepared') return vote;
+    if (request.kind === 'prepare') return (await this.rangeConflict(request, term)) ?? vote;
+    let response: StorageResponse | undefined;
+    try {
+      response = await this.rangeConflict(request, term);
+      response ??= responseTo(await this.commit({ attempt: work.attempt, reads: [], writes: [] }, request.afterTs));
+      return response;
+    } finally {
+      if (response?.kind !== 'record') await this.abort(request);
+    }
+  }
+
+  /** Returns a conflict if a range of a prepared attempt has changed since it was read. */
+  private async rangeConflict(
+    request: Prepare,
+    term: ReturnType<Leadership['current']>,
+  ): Promise<StorageResponse | undefined> {
     // Applying a command cannot scan. So the leader validates the ranges now, while their locks keep all writers out.
     for (const range of request.ranges) {
       if (await isUnchanged(this.state.rows, range)) continue;
@@ -59,8 +74,17 @@ export class ShardPrepares {
       return conflict(`the range from ${printableKey(keyText(range.start))} has changed since it was read`);
     }
     this.leadership.assertStill(term);
-    if (request.kind === 'prepare') return vote;
-    return responseTo(await this.commit({ attempt: work.attempt, reads: [], writes: [] }, request.afterTs));
+    return undefined;
+  }
+
+  /** Releases the locks of a failed one-phase commit, because its sender may never do so. A committed attempt stays committed. */
+  private async abort({ attempt: { txn, attempt } }: Prepare): Promise<void> {
+    try {
+      await this.leadership.propose({ kind: 'decide', txn, proposal: { state: 'aborted', attempt }, participants: [] });
+    } catch (error) {
+      // If the abort cannot be logged now, recovery releases the locks later.
+      if (!(error instanceof SynodError)) throw error;
+    }
   }
 
   /** Calls `propose` as soon as neither a lock nor an older write blocks the attempt. Votes no if the attempt may not wait. */
@@ -186,7 +210,7 @@ function reasonOf(refusal: Refusal): string {
     case 'unknown-version':
       return `key ${printableKey(refusal.key)} does not have the version that was read`;
     case 'locked':
-      return `key ${printableKey(refusal.key)} is held by transaction ${txnName(refusal.holder.txn)}`;
+      return `key ${printableKey(refusal.key)} is held by another transaction`;
     case 'earlier-attempt':
       return `attempt ${refusal.earlier.attempt} of this transaction is still in doubt`;
     case 'stale-attempt':

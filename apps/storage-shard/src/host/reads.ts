@@ -1,7 +1,7 @@
 import { type StorageRequest, type StorageResponse, TRANSACTION_BYTES_MAX } from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
-import { type Key, type Lock, type Timestamp, txnName } from '@synod/two-phase-commit';
+import { type Key, type Lock, type Timestamp } from '@synod/two-phase-commit';
 import { keyText, printableKey } from '../state/key-text';
 import type { ShardStateMachine } from '../state/shard-state-machine';
 import type { Leadership } from './leadership';
@@ -118,7 +118,7 @@ export class ShardReads {
     const giveUpUs = clock.monotonicUs() + this.options.readWaitUs;
     for (const key of keys) {
       for (let lock = this.intentAtOrBelow(key, readTs); lock !== undefined; lock = this.intentAtOrBelow(key, readTs)) {
-        if (clock.monotonicUs() >= giveUpUs) throw inDoubtTooLong(key, lock);
+        if (clock.monotonicUs() >= giveUpUs) throw inDoubtTooLong(key);
         probes.sometimes('read-met-intent');
         await this.waits.wait(lock);
       }
@@ -151,6 +151,6 @@ function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Ke
   return [...keys].filter((key) => key >= from && (to === undefined || key < to));
 }
 
-function inDoubtTooLong(key: Key, { txn }: Lock): SynodError {
-  return new SynodError('unavailable', `key ${printableKey(key)} waits for transaction ${txnName(txn)}; try again`);
+function inDoubtTooLong(key: Key): SynodError {
+  return new SynodError('unavailable', `key ${printableKey(key)} waits for another transaction; try again`);
 }

@@ -1,3 +1,4 @@
+import { checkRangeTags, checkScanBounds } from '@synod/client';
 import { unreachable } from '@synod/invariant';
 import {
   checkAttemptNumber,
@@ -147,6 +148,7 @@ export class ShardHost {
         checkTimestamp(request.readTs, 'readTs');
         return this.reads.read(request);
       case 'scan':
+        checkScanBounds(request);
         checkTimestamp(request.readTs, 'readTs');
         if (request.limit < 1 || request.limit > SCAN_ROWS_MAX)
           throw new SynodError('invalid-argument', `limit is ${request.limit}: 1 to ${SCAN_ROWS_MAX}`);
@@ -157,6 +159,7 @@ export class ShardHost {
         request.reads.forEach(({ key }, index) => this.checkOwn(key, 'reads', index));
         request.ranges.forEach(({ start }, index) => this.checkOwn(start, 'ranges', index));
         request.writes.forEach(({ key }, index) => this.checkOwn(key, 'writes', index));
+        checkRangeTags(request.ranges);
         if (request.kind === 'commit-one-phase') this.checkAnchor(request.attempt.txn.anchor);
         else this.checkAnchorExists(request.attempt.txn.anchor);
         return this.admit(bytes, () => this.prepares.prepare(request));

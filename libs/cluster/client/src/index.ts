@@ -22,7 +22,7 @@ export { BufferedTransaction } from './transaction';
 export { KeyValueClient } from './key-value-client';
 export { TransactionClient } from './transaction-client';
 export { scanShards } from './scan';
-export { checkRangeTags, rangeOf, type ScanRange } from './scan-range';
+export { checkRangeTags, checkScanBounds, rangeOf, type ScanRange } from './scan-range';
 export { readTimestamp } from './read-timestamp';
 
 // Client for MapReduce jobs.

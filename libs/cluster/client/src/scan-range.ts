@@ -1,5 +1,5 @@
 import { hashTag } from '@synod/consistent-hashing';
-import { SCAN_ROWS_MAX } from '@synod/messages';
+import { KEY_BYTES_MAX, SCAN_ROWS_MAX } from '@synod/messages';
 import { prefixEnd, successor, SynodError } from '@synod/runtime';
 import type { Bytes } from './limits';
 
@@ -28,7 +28,7 @@ const LIMIT_DEFAULT = 1_000;
 
 /**
  * Converts the options of a scan into a key range.
- * @throws {SynodError} `invalid-argument` if there is a prefix together with a start or an end
+ * @throws {SynodError} `invalid-argument` if there is a prefix together with a start or an end, or if a bound is too long
  */
 export function rangeOf({ prefix, start, end, after }: RangeOptions): ScanRange {
   if (prefix !== undefined && (start !== undefined || end !== undefined)) {
@@ -37,7 +37,22 @@ export function rangeOf({ prefix, start, end, after }: RangeOptions): ScanRange 
   const from = Buffer.from(prefix ?? start ?? '');
   const behind = after === undefined ? from : successor(Buffer.from(after));
   const stop = prefix === undefined ? Buffer.from(end ?? '') : (prefixEnd(Buffer.from(prefix)) ?? Buffer.alloc(0));
-  return { start: Buffer.compare(behind, from) > 0 ? behind : from, end: stop };
+  const range = { start: Buffer.compare(behind, from) > 0 ? behind : from, end: stop };
+  checkScanBounds(range);
+  return range;
+}
+
+/**
+ * Checks the length of a scan's bounds. The bound right after the longest key has one more byte than that key.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function checkScanBounds({ start, end }: ScanRange): void {
+  const bytes = Math.max(start.length, end.length);
+  if (bytes <= KEY_BYTES_MAX + 1) return;
+  throw new SynodError(
+    'invalid-argument',
+    `a bound of the scan has ${bytes} bytes: keys have at most ${KEY_BYTES_MAX}`,
+  );
 }
 
 /**

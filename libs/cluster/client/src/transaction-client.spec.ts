@@ -5,6 +5,7 @@ import { serveMemoryCoordinator } from './testing/memory-coordinator';
 import { oneShot } from './one-shot';
 import { OutcomeUnknownError } from './outcome-unknown-error';
 import type { SynodClient } from './synod-client';
+import { TransactionClient } from './transaction-client';
 
 const COORDINATOR = '/synod.txn.v1.TransactionCoordinator/Exchange';
 const T1 = 'txn-coordinator-1:2700';
@@ -351,4 +352,19 @@ it('a page of a scan ends at 8 MiB', async () => {
   const first = await time.until(client.kv.scan({}));
   const second = await time.until(client.kv.scan({ after: '8' }));
   expect([first.rows.length, first.more, second.rows.length, second.more]).toEqual([8, true, 1, false]);
+});
+
+it.each([
+  ['an error if a user shares the id', 'ada', { kind: 'outcome-unknown' }],
+  ['a broken invariant otherwise', undefined, { message: expect.stringContaining('one-attempt-commits') }],
+])('the commit of an attempt that the client never made is %s', async (_what, owner, error) => {
+  const { cluster, client } = bench();
+  const { routing, router, timestamps } = client;
+  const commit = jest.fn().mockResolvedValue({ outcome: { state: 'committed', attempt: 1_000, commitTs: 1n } });
+  const parts = { routing, router, timestamps, reader: undefined as never, committer: { commit, outcome: commit } };
+  const running = new TransactionClient(cluster.ports('c:1'), parts).run(
+    async (txn) => ['n', FAR].forEach((key) => txn.put(key, 'v')),
+    { owner },
+  );
+  await expect(cluster.time.until(running)).rejects.toMatchObject(error);
 });

@@ -134,6 +134,8 @@ export class TransactionClient {
       const commitUs = Math.max(0, deadlineUs - clock.monotonicUs());
       const ended = await this.paced(() => this.commit(lineage, named, footprint, { commitUs, settleUs }), 'costly');
       if (ended.outcome.state === 'committed') {
+        // The owner may commit under the same id, so a foreign attempt is bad input and must not stop a coordinator.
+        if (lineage.owner !== undefined && ended.outcome.attempt !== attempt) throw idReused();
         invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${lineage.id}: ${attempt}`);
         return { value, ts: ended.outcome.commitTs, attempts: attempt, settled: lineage.settled, txn: named.txn };
       }
@@ -240,6 +242,13 @@ export class TransactionClient {
       throw new OutcomeUnknownError(attempt.txn, attempt.attempt, lost);
     }
   }
+}
+
+function idReused(): SynodError {
+  return new SynodError(
+    'outcome-unknown',
+    'another request has committed under the id of this transaction; read the keys to see the result',
+  );
 }
 
 function aborted({ conflict, reason }: AttemptOutcome, attempts: number): SynodError {
