@@ -46,11 +46,14 @@ const BYTES_PER_PARTITION = 16 * 1024 * 1024;
 const PARTITIONS_MAX = 256;
 /** Maximum number of keys that the master lists explicitly in an input split. For a larger split, the worker scans the key range. */
 const KEYS_MAX = 64;
+/** Maximum number of map tasks in a job; about 6 TiB of input at the default split size. */
+const SPLITS_MAX = 100_000;
 
 /**
  * Finds the input of a job and divides it into splits.
  * @param readTs timestamp of the snapshot, for input from the store
- * @throws {SynodError} `not-found` if there is no input; `permission-denied` if the submitter may not read the input
+ * @throws {SynodError} `not-found` if there is no input; `permission-denied` if the submitter may not read the input;
+ * `invalid-argument` if the input needs too many splits
  */
 export function planInput(
   spec: JobSpec,
@@ -66,6 +69,9 @@ export function planInput(
 
 async function planFiles(glob: string, splitBytes: number, check: PathCheck): Promise<InputPlan> {
   const { folder, files } = await findFiles(glob, check);
+  const bytes = files.reduce((sum, { size }) => sum + size, 0);
+  // Check a lower bound first, because the plan itself could exhaust the memory.
+  checkSplitCount(bytes / splitBytes);
   const splits = planSplits(
     files.map(({ size }) => size),
     splitBytes,
@@ -77,7 +83,7 @@ async function planFiles(glob: string, splitBytes: number, check: PathCheck): Pr
     }));
     return { kind: 'files', folder, ranges };
   });
-  const bytes = files.reduce((sum, { size }) => sum + size, 0);
+  checkSplitCount(splits.length);
   return { splits, documents: files.length, bytes, partitions: partitionsFor(bytes) };
 }
 
@@ -99,6 +105,7 @@ async function planRows(
     bytes += value.length;
     if (value.length > room || splits.length === 0) {
       splits.push({ start: key, keys: [] });
+      checkSplitCount(splits.length);
       room = splitBytes;
       count = 0;
     }
@@ -114,6 +121,11 @@ async function planRows(
     return { kind: 'store', readTs, start, end: splits[at + 1]?.start ?? last, keys };
   });
   return { splits: ranges, documents, bytes, partitions: partitionsFor(bytes) };
+}
+
+function checkSplitCount(count: number): void {
+  if (count <= SPLITS_MAX) return;
+  throw new SynodError('invalid-argument', `the input needs more than ${SPLITS_MAX} map tasks; raise split_bytes`);
 }
 
 function partitionsFor(bytes: number): number {

@@ -15,11 +15,14 @@ export interface Glob {
   readonly plain: boolean;
 }
 
+/** Maximum number of patterns after brace expansion. Each pair of braces multiplies the number. */
+const ALTERNATIVES_MAX = 256;
 const SPECIAL = /[*?[\]{}\\]/;
 
 /**
  * Parses a glob pattern with the syntax of shells: `*` and `?` within a name, `[a-z]`, `[!a-z]`, `{a,b}`, `**` for any number of folders,
  * and `\` before a literal character. Special characters do not match a dot at the start of a name.
+ * @throws {SyntaxError} if the pattern is invalid, or has too many alternatives
  */
 export function parseGlob(pattern: string): Glob {
   const names = pattern.split('/');
@@ -100,6 +103,8 @@ function expandBraces(pattern: string): string[] {
       const choices = cuts
         .slice(1)
         .flatMap((cut, index) => expandBraces(pattern.slice((cuts[index] as number) + 1, cut)));
+      if (choices.length * tails.length > ALTERNATIVES_MAX)
+        throw new SyntaxError(`its braces expand to more than ${ALTERNATIVES_MAX} patterns`);
       const head = pattern.slice(0, open);
       return choices.flatMap((choice) => tails.map((tail) => head + choice + tail));
     }

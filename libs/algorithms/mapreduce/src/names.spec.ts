@@ -102,3 +102,8 @@ describe('parseGlob', () => {
     expect(matches(pattern, path)).toBe(expected);
   });
 });
+
+it('a glob has at most 256 alternatives', () => {
+  expect(parseGlob('{a,b}'.repeat(8)).alternatives).toHaveLength(256);
+  for (const pairs of [9, 40]) expect(() => parseGlob('{a,b}'.repeat(pairs))).toThrow('more than 256');
+});

@@ -204,3 +204,19 @@ describe('bundleProgram', () => {
     });
   });
 });
+
+it.each(['unavailable', 'overloaded', 'already-exists'] as const)(
+  'a lost submission stays unknown if its repeats fail with %s',
+  async (kind) => {
+    jest.useFakeTimers();
+    cleanups.push(() => void jest.useRealTimers());
+    const channels = new GrpcChannels();
+    jest
+      .spyOn(channels, 'callUnary')
+      .mockRejectedValueOnce(new SynodError('outcome-unknown', 'lost'))
+      .mockRejectedValue(new SynodError(kind, 'no'));
+    const failure = new MapReduceClient(channels, () => ['m:1']).submit(request).catch((error: unknown) => error);
+    await jest.runAllTimersAsync();
+    expect(await failure).toMatchObject({ kind: 'outcome-unknown' });
+  },
+);

@@ -113,7 +113,8 @@ export class MapReduceClient {
   /**
    * Runs a job and waits for its end.
    * @throws {SynodError} `already-exists` if the output folder exists; `not-found` if there is no input; `failed-precondition` if a task
-   * failed or the job was cancelled; `unavailable` if no master answers or the master restarted during the job
+   * failed or the job was cancelled; `unavailable` if no master answers or the master restarted during the job; `outcome-unknown` if the
+   * job may be running
    */
   async run(request: JobRequest, options: RunOptions = {}): Promise<JobProgress> {
     const { master, jobId } = await this.submit(request);
@@ -129,7 +130,7 @@ export class MapReduceClient {
 
   /**
    * Submits a job without waiting for its end.
-   * @throws {SynodError} `unavailable` with the tried addresses if no master answers
+   * @throws {SynodError} `unavailable` with the tried addresses if no master answers; `outcome-unknown` if the job may be running
    */
   async submit(request: JobRequest): Promise<{ master: string; jobId: string }> {
     const spec = jobSpec(request);
@@ -144,7 +145,8 @@ export class MapReduceClient {
           const { jobId } = await this.call(master, this.methods.SubmitJob, { requestId, spec }, options);
           return { master, jobId };
         } catch (error) {
-          if (asked !== undefined) throwIfRepeatDenied(error);
+          if (asked !== undefined && error instanceof SynodError && !mayResend(error, { idempotent: true }))
+            throw maybeSubmitted(error);
           refusal = resendable(error);
           if (refusal.kind !== 'outcome-unknown') continue;
           asked = master;
@@ -153,6 +155,7 @@ export class MapReduceClient {
       }
       await pause(RETRY_MS);
     }
+    if (asked !== undefined && refusal !== undefined) throw maybeSubmitted(refusal);
     throw new SynodError('unavailable', refusal?.message ?? 'no MapReduce master is registered; is one running?');
   }
 
@@ -242,12 +245,9 @@ function signed<Options extends CallOptions>(options: Options, token: string | u
   return token === undefined ? options : { ...options, metadata: { token } };
 }
 
-/** Turns the denial of a repeated submission into `outcome-unknown`, because the master may have accepted the first submission. */
-function throwIfRepeatDenied(error: unknown): void {
-  if (!(error instanceof SynodError) || !['unauthenticated', 'permission-denied'].includes(error.kind)) return;
-  throw new SynodError('outcome-unknown', `the job may be running; its repeat was refused: ${error.message}`, {
-    cause: error,
-  });
+/** Returns the error for a failed repeat of a submission. The master may have accepted the first submission. */
+function maybeSubmitted(cause: SynodError): SynodError {
+  return new SynodError('outcome-unknown', `the job may be running; its repeat failed: ${cause.message}`, { cause });
 }
 
 /** Returns the error of a broken watch if the watch may be opened again. Throws otherwise. */
