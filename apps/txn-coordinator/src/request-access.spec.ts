@@ -91,3 +91,11 @@ it('Execute checks the conditions and both branches, and its transaction belongs
   const { txn } = await (run.mock.results[0]!.value as ReturnType<typeof node.transactions.run>);
   expect(() => ada.checkOwnTxn(txn!)).not.toThrow();
 });
+
+it('a repeated thin commit returns its result after the user has lost all rights', async () => {
+  const { thin, name, until, node } = await begun();
+  const { commitTs } = await until(thin.commit(ada, name));
+  const { Commit } = coordinatorService(node, guardOf({ ...tenant('ada'), rights: new Rights([]) }));
+  const repeat = Commit!({ transaction: name }, { peer: 'a:1', token: 'ada' } as CallContext);
+  expect(await until(repeat)).toMatchObject({ commitTs: String(commitTs) });
+});

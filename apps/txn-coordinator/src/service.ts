@@ -64,7 +64,8 @@ export function coordinatorService(
       },
     },
     Commit: {
-      admits: ['store-user'],
+      // A user who has lost all rights must still learn the result of an earlier commit. A first commit checks its keys.
+      admits: ['user', 'job'],
       handle: async ({ transaction }, _context, permit) => {
         const { commitTs, txn } = await thin.commit(permit, transaction);
         return { commitTs: commitTs.toString(), handle: txn === undefined ? '' : formatHandle(txn) };
