@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { clusterGuard, openGuard } from '@synod/access';
+import { clusterGuard, identifyWith, openGuard } from '@synod/access';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
@@ -64,8 +64,11 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     times: { heartbeatMs: HEARTBEAT_MS, sessionTimeoutMs: config.sessionTimeoutMs },
     fault: end,
   });
-  server.addService('synod.mapreduce.v1.MapReduce', clientService({ node, clock: systemClock, guard, folders }));
-  server.addService('synod.mapreduce.v1.Master', bundleService(node, guard));
+  const identify = identifyWith(guard, SERVICE);
+  server.addService('synod.mapreduce.v1.MapReduce', clientService({ node, clock: systemClock, guard, folders }), {
+    identify,
+  });
+  server.addService('synod.mapreduce.v1.Master', bundleService(node, guard), { identify });
   transport.serve(workerSessionProtocol(), (connection) =>
     secure ? acceptCertifiedWorker(node, refusals, connection) : node.accept(connection),
   );

@@ -1,4 +1,4 @@
-import { type Guard, Permit } from '@synod/access';
+import { identifyWith, type Guard, Permit } from '@synod/access';
 import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/client';
 import { type Coordination, type FoundedCluster, Registration, type ShardPlacement } from '@synod/metadata';
 import {
@@ -128,6 +128,7 @@ export class StorageNode {
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
     serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
+      identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
       inflightMax: REQUESTS_INFLIGHT_MAX,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),
     });

@@ -1,4 +1,4 @@
-import { clusterGuard, openGuard } from '@synod/access';
+import { clusterGuard, identifyWith, openGuard } from '@synod/access';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
@@ -79,7 +79,9 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     failed: end,
   });
   exposeNode(metrics, node);
-  clientServer.addService('synod.storage.v1.Storage', storageService(node, guard));
+  clientServer.addService('synod.storage.v1.Storage', storageService(node, guard), {
+    identify: identifyWith(guard, 'synod.storage.v1.Storage'),
+  });
   clientServer.health.set(false);
   const status = new StatusServer(metrics, () => node.obstacle, tls.clients);
   if (config.httpListen !== undefined) await status.listen(config.httpListen, tls.clients);

@@ -1,4 +1,4 @@
-import { type Guard, Permit } from '@synod/access';
+import { identifyWith, type Guard, Permit } from '@synod/access';
 import { Routing, ShardRouter, SnapshotReader, TimestampClient, TransactionClient } from '@synod/client';
 import { type Coordination, Registration } from '@synod/metadata';
 import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse } from '@synod/messages';
@@ -92,7 +92,11 @@ export class CoordinatorNode {
       this.parts.ports,
       coordinatorProtocol(),
       (request, caller) => this.handle(request, caller),
-      { inflightMax: this.options.inflightMax, failed: (error) => this.parts.fault(error) },
+      {
+        identify: identifyWith(this.parts.guard, 'synod.txn.v1.TransactionCoordinator/Exchange'),
+        inflightMax: this.options.inflightMax,
+        failed: (error) => this.parts.fault(error),
+      },
     );
   }
 

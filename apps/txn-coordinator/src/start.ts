@@ -1,4 +1,4 @@
-import { clusterGuard, openGuard } from '@synod/access';
+import { clusterGuard, identifyWith, openGuard } from '@synod/access';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, systemClock, systemRandom, systemTimers } from '@synod/runtime';
@@ -66,7 +66,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     options: { inflightMax: config.inflightMax, sessionsMax: config.sessionsMax },
     fault: end,
   });
-  server.addService(GRPC_SERVICE, coordinatorService(node, guard));
+  server.addService(GRPC_SERVICE, coordinatorService(node, guard), { identify: identifyWith(guard, GRPC_SERVICE) });
   setServing(server, false);
   exposeLoad(metrics, node);
   const status = new StatusServer(metrics, () => node.obstacle(), tls.clients);

@@ -21,3 +21,9 @@ export interface TokenSource {
   /** Replaces a token that a server has rejected. Returns the same token if the client cannot get another. */
   renewToken(rejected?: string): Promise<string | undefined>;
 }
+
+/**
+ * Checks a caller's credentials before the server decodes the caller's bytes. Returns a promise only if the check must wait.
+ * @throws {SynodError} `unauthenticated`; `unavailable` or `overloaded` if the credentials cannot be checked now
+ */
+export type Identify = (caller: Caller) => unknown;

@@ -16,7 +16,7 @@ export {
 } from './point-store';
 export { type KeyRange, type Store, type StoreReader, type StoreSnapshot, type StoreTransaction } from './store';
 export type { Codec, Connection, ConnectionHandler, Protocol, Traffic, Transport } from './transport';
-export { posesAs, type Caller, type TokenSource } from './caller';
+export { posesAs, type Caller, type Identify, type TokenSource } from './caller';
 export type { CalledMethod, CallOptions, Channels, ClientStream, StreamHandler } from './channels';
 export { silentLog, type Log, type LogFields } from './log';
 export { RefusalLog } from './refusal-log';

@@ -1,8 +1,8 @@
-import type { Caller, TokenSource } from './caller';
+import type { Caller, Identify, TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
 import type { Random } from './random';
-import type { Connection, Protocol, Transport } from './transport';
+import type { Connection, ConnectionHandler, Protocol, Transport } from './transport';
 
 /** Request or response tagged with a correlation id. Ids are unique per connection. */
 export interface Numbered<T> {
@@ -158,7 +158,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       this.address,
       {
         receive: (response) => this.settle(response),
-        closed: (reason) => this.disconnect(reason),
+        closed: (reason, _refused, rejection) => this.disconnect(reason, rejection),
       },
       this.token,
     );
@@ -191,19 +191,22 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     else waiting.resolve(body as Exclude<Res, ErrorResponse>);
   }
 
-  private disconnect(reason: string): void {
+  private disconnect(reason: string, rejection?: SynodError): void {
     this.connection = undefined;
     this.unanswered = false;
     this.cancelCheck?.();
     this.cancelCheck = undefined;
     this.brokenReason = reason;
     const backoff = BACKOFF_MIN_US + this.ports.random.below(BACKOFF_MAX_US - BACKOFF_MIN_US);
-    this.brokenUntilUs = this.ports.clock.monotonicUs() + backoff;
+    // A pause would hide bad credentials behind `unavailable`.
+    if (rejection?.kind !== 'unauthenticated') this.brokenUntilUs = this.ports.clock.monotonicUs() + backoff;
     const lost = [...this.waiting.values()];
     this.waiting.clear();
     for (const waiting of lost) {
       waiting.cancelTimeout();
-      waiting.reject(new SynodError('outcome-unknown', `the connection to ${this.address} broke: ${reason}`));
+      waiting.reject(
+        rejection ?? new SynodError('outcome-unknown', `the connection to ${this.address} broke: ${reason}`),
+      );
     }
   }
 }
@@ -219,10 +222,10 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
   { transport, timers }: { readonly transport: Transport; readonly timers: Timers },
   protocol: RequestProtocol<Req, Res>,
   handle: (request: Req, caller: Caller | undefined) => Promise<Res | ErrorResponse>,
-  options: { readonly inflightMax: number; readonly failed?: (error: unknown) => void },
+  options: { readonly inflightMax: number; readonly failed?: (error: unknown) => void; readonly identify?: Identify },
 ): void {
   let inflight = 0;
-  transport.serve(protocol, (connection) => {
+  const accept = (connection: Connection<Numbered<Res | ErrorResponse>>): ConnectionHandler<Numbered<Req>> => {
     /** Number of in-flight requests on this connection. */
     let handled = 0;
     let signing = false;
@@ -264,7 +267,8 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
       },
       closed: () => undefined,
     };
-  });
+  };
+  transport.serve(protocol, accept, options.identify);
 }
 
 function isError(body: { readonly kind: string }): body is ErrorResponse {

@@ -1,4 +1,5 @@
-import type { Caller } from './caller';
+import type { Caller, Identify } from './caller';
+import type { SynodError } from './errors';
 
 /**
  * Encoding for the messages that are sent in one direction. Messages that are sent in the same event-loop turn are encoded together, as one
@@ -51,8 +52,9 @@ export interface ConnectionHandler<In> {
   /**
    * Called once when the connection ends. No message arrives afterwards. Not called if this end has called `close()`.
    * @param refused true if the other machine refused the connection, because the service is not running there
+   * @param rejection set if the other node could not identify this end; the other node has then handled no message
    */
-  closed(reason: string, refused?: boolean): void;
+  closed(reason: string, refused?: boolean, rejection?: SynodError): void;
 }
 
 /** Interface to the network. A transport never reconnects by itself; the owner of the connection decides whether to connect again. */
@@ -71,6 +73,11 @@ export interface Transport {
   /**
    * Accepts connections for one protocol.
    * @param accept called for each new connection; returns its callbacks
+   * @param identify lets the transport reject strangers cheaply; the handler must still authorize each message
    */
-  serve<Up, Down>(protocol: Protocol<Up, Down>, accept: (connection: Connection<Down>) => ConnectionHandler<Up>): void;
+  serve<Up, Down>(
+    protocol: Protocol<Up, Down>,
+    accept: (connection: Connection<Down>) => ConnectionHandler<Up>,
+    identify?: Identify,
+  ): void;
 }

@@ -1,5 +1,5 @@
-import { type Audience, type Credential, Rights, SecureGuard, type User } from '@synod/access';
-import { type Caller, type Clock, SynodError } from '@synod/runtime';
+import { type Audience, type Credential, identifyWith, Rights, SecureGuard, type User } from '@synod/access';
+import { type Caller, type Clock, type Identify, SynodError } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
 import { EtcdError } from '../state/errors';
 import { RateLimit } from './rate-limit';
@@ -25,6 +25,7 @@ const METHOD = 'synod.consensus.v1.TimestampOracle/Exchange';
 
 /** Admits the requests on the timestamp streams of a secure cluster. */
 export class TimestampGuard {
+  readonly identify: Identify;
   private readonly guard: SecureGuard;
   private readonly rate: RateLimit;
 
@@ -39,6 +40,7 @@ export class TimestampGuard {
       resolve: (credential) => this.resolve(credential),
       refused: ({ kind, message }, request) => refusals.note(kind, { ...request, reason: message }),
     });
+    this.identify = identifyWith(this.guard, METHOD);
   }
 
   /** @throws {SynodError} the errors of `Guard.admit`; `overloaded` if the user has taken too many timestamps */

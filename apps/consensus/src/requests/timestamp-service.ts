@@ -63,6 +63,7 @@ export class TimestampService implements BackgroundTask {
     for (const transport of new Set([clientTransport, peerTransport])) {
       serveRequests({ ...ports, transport }, this.protocol, handle, {
         inflightMax: INFLIGHT_MAX,
+        identify: (caller) => guard?.identify(caller),
         failed: (error) => ports.log.error('a request for timestamps failed', { error: String(error) }),
       });
     }

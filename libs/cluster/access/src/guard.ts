@@ -1,4 +1,4 @@
-import { type Caller, type Clock, SynodError } from '@synod/runtime';
+import { type Caller, type Clock, type Identify, NODE_ROLES, SynodError } from '@synod/runtime';
 import { grantHint, Permit } from './permit';
 import { type Audience, belongsTo, type Principal } from './principal';
 import { type Credential, type ResolveUser, UserCache } from './user-cache';
@@ -16,6 +16,11 @@ export interface Guard {
 
 /** Guard of a cluster without users. Admits every request. */
 export const openGuard: Guard = { admit: () => Permit.OPEN };
+
+/** Returns a check that refuses only callers without valid credentials. */
+export function identifyWith(guard: Guard, service: string): Identify {
+  return (caller) => guard.admit(caller, service, ['user', 'job', ...NODE_ROLES]);
+}
 
 export interface GuardPorts {
   readonly clock: Clock;

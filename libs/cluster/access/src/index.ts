@@ -4,7 +4,7 @@ export type { Audience, Principal, User } from './principal';
 export { ownedTxnId, ownerIdOf } from './ownership';
 
 // Admission of requests.
-export { openGuard, SecureGuard, type Guard, type GuardPorts } from './guard';
+export { identifyWith, openGuard, SecureGuard, type Guard, type GuardPorts } from './guard';
 export { Permit } from './permit';
 export { guardedService, type GuardedMethods } from './guarded-service';
 export { RIGHTS_AGE_US_MAX, type Credential, type ResolveUser } from './user-cache';

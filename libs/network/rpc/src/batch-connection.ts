@@ -1,4 +1,4 @@
-import type { Caller, Codec, Connection, ConnectionHandler } from '@synod/runtime';
+import type { Caller, Codec, Connection, ConnectionHandler, SynodError } from '@synod/runtime';
 import { asBuffer } from './as-buffer';
 import type { RpcLimits } from './limits';
 import { OutgoingQueue, type ByteSink } from './outgoing-queue';
@@ -77,10 +77,10 @@ export class BatchConnection<Out, In> implements Connection<Out> {
    * Notifies the handler that the stream has ended. Does nothing if this end has already closed the connection.
    * @param refused true if no server listens at the address
    */
-  ended(reason: string, refused = false): void {
+  ended(reason: string, refused = false, rejection?: SynodError): void {
     if (!this.open) return;
     this.finish();
-    this.guarded(() => this.handler?.closed(reason, refused));
+    this.guarded(() => this.handler?.closed(reason, refused, rejection));
   }
 
   private get isOpen(): boolean {

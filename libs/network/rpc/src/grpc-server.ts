@@ -6,7 +6,7 @@ import {
   type ServiceName,
 } from '@synod/messages';
 import type { InvariantViolation } from '@synod/invariant';
-import type { Log, Traffic } from '@synod/runtime';
+import type { Identify, Log, Traffic } from '@synod/runtime';
 import type { Address } from './address';
 import type { CallContext } from './call-context';
 import { CallGate, type CallPolicy, type Tracing } from './call-gate';
@@ -62,6 +62,8 @@ export interface ServiceOptions {
   readonly messageBytesMax?: number;
   /** Custom error factory for malformed requests. Used by APIs that prescribe the error, such as etcd's. */
   readonly undecodable?: Undecodable;
+  /** Check of the caller before a large request is decoded. Does not apply to methods with a stream of requests. */
+  readonly identify?: Identify;
 }
 
 /** Default maximum duration of a unary call. A call that takes longer is probably stuck. */
@@ -192,7 +194,7 @@ export class GrpcServer {
       // Streams have no time limit, because a watch or a large snapshot may take a long time.
       deadlineMsMax: stream ? Infinity : (deadlineMsMax ?? DEADLINE_MS_MAX),
     };
-    const served = new ServedMethod(this.gate, policy, definition, this.limits, undecodable);
+    const served = new ServedMethod(this.gate, policy, definition, this.limits, undecodable, options.identify);
     const register = (serve: ServeCall): void => this.register(path, { serve, messageBytesMax });
     if (requestStream && responseStream) register(served.bidi(handler));
     else if (requestStream) register(served.clientStream(handler));

@@ -3,6 +3,7 @@ import {
   type Caller,
   type Connection,
   type ConnectionHandler,
+  type Identify,
   type Log,
   type Protocol,
   RefusalLog,
@@ -14,7 +15,8 @@ import { BatchConnection, type BatchStream } from './batch-connection';
 import type { CallContext } from './call-context';
 import type { GrpcChannels } from './channels';
 import type { GrpcServer } from './grpc-server';
-import type { IncomingCall } from './incoming-call';
+import { receiveIdentified, rejectionIn } from './identified-stream';
+import type { IncomingCall, MessageSink } from './incoming-call';
 import { noObserver, type RpcObserver } from './observer';
 import type { CallEvents, OutgoingCall } from './outgoing-call';
 
@@ -38,11 +40,11 @@ export function grpcTransport(options: GrpcTransportOptions): Transport {
   const serving = { ...options, refusals: new RefusalLog(options.log, systemClock) };
   return {
     connect: (protocol, address, handler, token) => dial(options, observer, protocol, address, handler, token),
-    serve: (protocol, accept) => {
+    serve: (protocol, accept, identify) => {
       if (options.server === undefined)
         throw new Error(`${protocol.name} cannot be served: this transport has no server`);
       options.server.addStream(protocol.name, (call, context) =>
-        serve(serving, observer, protocol, accept, call, context),
+        serve(serving, observer, protocol, accept, identify, call, context),
       );
     },
   };
@@ -83,7 +85,7 @@ function dial<Up, Down>(
       ended: ({ code, details, refused }) => {
         clearTimeout(patience);
         if (code === status.OK) connection.ended(CLOSED_BY_OTHER);
-        else connection.ended(`${status[code]}: ${details}`, refused);
+        else connection.ended(`${status[code]}: ${details}`, refused, rejectionIn(details));
       },
     };
     call = channels.dial(address, name, events, token === undefined ? {} : { token });
@@ -99,6 +101,7 @@ function serve<Up, Down>(
   observer: RpcObserver,
   protocol: Protocol<Up, Down>,
   accept: (connection: Connection<Down>) => ConnectionHandler<Up>,
+  identify: Identify | undefined,
   call: IncomingCall,
   context: CallContext,
 ): Promise<void> {
@@ -127,12 +130,16 @@ function serve<Up, Down>(
       reject(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    call.receive({
+    const sink: MessageSink = {
       message: (bytes) => connection.arrived(bytes),
       ended: () => {
         connection.ended(CLOSED_BY_OTHER);
         resolve();
       },
+    };
+    receiveIdentified(call, sink, () => identify?.(caller), channels.limits.messageBytesMax).catch((error: Error) => {
+      connection.ended(error.message);
+      reject(error);
     });
     context.signal.addEventListener('abort', () => connection.ended((context.signal.reason as Error).message), {
       once: true,

@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import type { MessageShape, MethodDefinition } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type Identify, SynodError } from '@synod/runtime';
 import type { CallContext } from './call-context';
 import type { CallGate, CallPolicy, Outcome } from './call-gate';
 import type {
@@ -15,6 +15,9 @@ import type { RpcLimits } from './limits';
 import { OutgoingQueue } from './outgoing-queue';
 
 type Definition = MethodDefinition<MessageShape, MessageShape>;
+
+/** Size up to which a request is cheap enough to decode for a stranger. */
+const UNIDENTIFIED_BYTES_MAX = 4_096;
 
 /** Serves the calls of one method. */
 export type ServeCall = (call: IncomingCall) => void;
@@ -36,6 +39,7 @@ export class ServedMethod {
     private readonly definition: Definition,
     private readonly limits: RpcLimits,
     private readonly undecodable: Undecodable,
+    private readonly identify?: Identify,
   ) {}
 
   unary(handler: AnyUnaryHandler): ServeCall {
@@ -43,6 +47,7 @@ export class ServedMethod {
       call.receiveOne((request) => {
         void this.gate
           .run(call, this.policy, async (context) => {
+            if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
             return this.definition.responseSerialize(await handler(this.decode(request), context));
           })
           .then((outcome) => answer(outcome, call));
@@ -65,6 +70,7 @@ export class ServedMethod {
       call.receiveOne((request) => {
         void this.gate
           .run(call, this.policy, async (context) => {
+            if (this.identify && request.length > UNIDENTIFIED_BYTES_MAX) await this.identify(context);
             const responses = this.responses(call, context);
             for await (const response of handler(this.decode(request), context)) {
               while (!context.aborted && !responses.send(response)) await responses.drained();

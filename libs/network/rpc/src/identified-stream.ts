@@ -1,0 +1,64 @@
+import { SynodError } from '@synod/runtime';
+import type { IncomingCall, MessageSink } from './incoming-call';
+
+/** Maximum wait for the identification of a caller. The wait must end before the client takes the silent server for dead. */
+const IDENTIFY_MS_MAX = 750;
+/** Minimum size that a waiting message counts for, so that empty messages are bounded too. */
+const HELD_MESSAGE_BYTES_MIN = 1_024;
+/** Status text of a stream that the server has ended without handling any message. */
+const REJECTION = /^stream rejected as (unauthenticated|unavailable|overloaded): (.*)$/s;
+
+/**
+ * Delivers the messages of a call once its caller is identified. Earlier messages wait undecoded, up to `heldBytesMax`.
+ * @throws {SynodError} if the caller is not identified; no message reaches `sink` in this case
+ */
+export async function receiveIdentified(
+  call: IncomingCall,
+  sink: MessageSink,
+  identify: () => unknown,
+  heldBytesMax: number,
+): Promise<void> {
+  try {
+    const identified = identify();
+    if (identified instanceof Promise) await holdUntil(identified, call, sink, heldBytesMax);
+    else call.receive(sink);
+  } catch (error) {
+    if (!(error instanceof SynodError)) throw error;
+    throw new SynodError(error.kind, `stream rejected as ${error.kind}: ${error.message}`);
+  }
+}
+
+/** Returns the error of `receiveIdentified` in a status text; undefined if the stream has ended for another reason. */
+export function rejectionIn(details: string): SynodError | undefined {
+  const [, kind, message = ''] = REJECTION.exec(details) ?? [];
+  return kind === undefined ? undefined : new SynodError(kind as SynodError['kind'], message);
+}
+
+async function holdUntil(
+  identified: Promise<unknown>,
+  call: IncomingCall,
+  sink: MessageSink,
+  bytesMax: number,
+): Promise<void> {
+  const held: (() => void)[] = [];
+  let holding = true;
+  let timer: NodeJS.Timeout | undefined;
+  const gaveUp = new Promise<never>((_, reject) => {
+    const giveUp = (): void =>
+      reject(new SynodError('unavailable', 'the credentials are still being checked; try again'));
+    timer = setTimeout(giveUp, IDENTIFY_MS_MAX);
+    let heldBytes = 0;
+    call.receive({
+      message: (bytes) => {
+        if (!holding) return sink.message(bytes);
+        heldBytes += Math.max(bytes.length, HELD_MESSAGE_BYTES_MIN);
+        held.push(() => sink.message(bytes));
+        if (heldBytes > bytesMax) giveUp();
+      },
+      ended: () => (holding ? void held.push(() => sink.ended()) : sink.ended()),
+    });
+  });
+  await Promise.race([identified, gaveUp]).finally(() => clearTimeout(timer));
+  holding = false;
+  for (const deliver of held.splice(0)) deliver();
+}
