@@ -134,7 +134,7 @@ describe('a scanned range', () => {
 
   it('does not reveal the transaction that locks it', async () => {
     await prepare(scanner);
-    expect(await insert()).toMatchObject({ reason: expect.stringMatching(/held by another transaction$/) });
+    expect(await insert()).toMatchObject({ reason: expect.stringMatching(/held by another transaction$/) as string });
   });
 
   it('must lie within one hash tag', async () => {

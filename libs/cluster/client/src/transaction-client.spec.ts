@@ -356,7 +356,7 @@ it('a page of a scan ends at 8 MiB', async () => {
 
 it.each([
   ['an error if a user shares the id', 'ada', { kind: 'outcome-unknown' }],
-  ['a broken invariant otherwise', undefined, { message: expect.stringContaining('one-attempt-commits') }],
+  ['a broken invariant otherwise', undefined, { message: expect.stringContaining('one-attempt-commits') as string }],
 ])('the commit of an attempt that the client never made is %s', async (_what, owner, error) => {
   const { cluster, client } = bench();
   const { routing, router, timestamps } = client;
