@@ -249,7 +249,7 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
         Get: root({ transaction, key }),
         Put: root({ transaction, ...written }),
         Delete: root({ transaction, key }),
-        Commit: only([...USERS, 'jobOfAnn'], { transaction: absent }),
+        Commit: only([...USERS, 'userPosingAsNode', 'jobOfAnn'], { transaction: absent }),
         Rollback: only(STORE_USERS, { transaction: absent }),
         Outcome: only(['operator', 'root'], { handle: `${txn.id}@${shard}`, attempt: 1 }),
         Exchange: [
