@@ -1,4 +1,4 @@
-import { Permit } from '@synod/access';
+import { identifyWith, Permit } from '@synod/access';
 import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/client';
 import { type FoundedCluster, Registration, type ShardPlacement } from '@synod/metadata';
 import { type Caller, serveRequests, SynodError } from '@synod/runtime';
@@ -65,6 +65,7 @@ export class StorageNode {
     this.tasks.add(new PeerAddresses(this.routing, this.replicas));
     this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
     serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
+      identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
       inflightMax: REQUESTS_INFLIGHT_MAX,
       clusterId: () => this.routing.cluster?.clusterId,
       failed: (error) => ports.log.error('a storage request failed', { error: String(error) }),

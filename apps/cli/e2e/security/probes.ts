@@ -91,7 +91,10 @@ function coordinationProbes() {
           ...only(['master'], { key: jobTokensPrefix(), value }),
           ...only([], ...metadataKeys.map((each) => ({ key: each, value }))),
         ],
-        DeleteRange: [...root({ key: other }), ...only([], { key: clusterKey() })],
+        DeleteRange: [
+          ...root({ key: other }),
+          ...only([], ...[clusterKey(), ...metadataKeys].map((each) => ({ key: each }))),
+        ],
         Txn: [...root(txn), ...root({ compare })],
         Compact: root({ revision: 1_000_000 }),
       },
@@ -256,7 +259,7 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
         Get: root({ transaction, key }),
         Put: root({ transaction, ...written }),
         Delete: root({ transaction, key }),
-        Commit: only(STORE_USERS, { transaction: absent }),
+        Commit: only([...USERS, 'userPosingAsNode', 'jobOfAnn'], { transaction: absent }),
         Rollback: only(STORE_USERS, { transaction: absent }),
         Outcome: only(['operator', 'root'], { handle: `${txn.id}@${shard}`, attempt: 1 }),
         Exchange: [

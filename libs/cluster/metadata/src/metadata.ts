@@ -140,11 +140,13 @@ export interface MetadataCodec<T> {
   decode(entry: Pick<CoordinationEntry, 'key' | 'value'>): T;
 }
 
-export const name = z.string().min(1).max(128);
+/** Text that is safe to print on a terminal. */
+const printable = z.string().regex(/^\P{Cc}*$/u, 'contains a control character');
+export const name = printable.min(1).max(128);
+const address = printable.min(3).max(300);
 /** Range of a storage node's weight. The hash ring grows with the weights. */
 export const WEIGHT_RANGE = { min: 0.01, max: 100 } as const;
 export const weight = z.number().min(WEIGHT_RANGE.min).max(WEIGHT_RANGE.max);
-const address = z.string().min(3).max(300);
 
 export const clusterCodec: MetadataCodec<ClusterRecord> = codec(
   z.object({ clusterId: name, shardCount: z.int().min(1).max(16_384), hash: name }),

@@ -3,16 +3,20 @@ import {
   type Caller,
   type Connection,
   type ConnectionHandler,
+  type Identify,
   type Log,
   type Protocol,
+  RefusalLog,
   SynodError,
+  systemClock,
   type Transport,
 } from '@synod/runtime';
 import { BatchConnection, type BatchStream } from './batch-connection';
 import type { CallContext } from './call-context';
 import type { GrpcChannels } from './channels';
 import type { GrpcServer } from './grpc-server';
-import type { IncomingCall } from './incoming-call';
+import { receiveIdentified, rejectionIn } from './identified-stream';
+import type { IncomingCall, MessageSink } from './incoming-call';
 import { noObserver, type RpcObserver } from './observer';
 import type { CallEvents, OutgoingCall } from './outgoing-call';
 
@@ -33,13 +37,14 @@ const CLOSED_BY_OTHER = 'the other end closed';
 /** Creates a `Transport` over bidirectional gRPC streams. */
 export function grpcTransport(options: GrpcTransportOptions): Transport {
   const observer = options.observer ?? noObserver;
+  const serving = { ...options, refusals: new RefusalLog(options.log, systemClock) };
   return {
     connect: (protocol, address, handler, token) => dial(options, observer, protocol, address, handler, token),
-    serve: (protocol, accept) => {
+    serve: (protocol, accept, identify) => {
       if (options.server === undefined)
         throw new Error(`${protocol.name} cannot be served: this transport has no server`);
       options.server.addStream(protocol.name, (call, context) =>
-        serve(options, observer, protocol, accept, call, context),
+        serve(serving, observer, protocol, accept, identify, call, context),
       );
     },
   };
@@ -80,7 +85,7 @@ function dial<Up, Down>(
       ended: ({ code, details, refused }) => {
         clearTimeout(patience);
         if (code === status.OK) connection.ended(CLOSED_BY_OTHER);
-        else connection.ended(`${status[code]}: ${details}`, refused);
+        else connection.ended(`${status[code]}: ${details}`, refused, rejectionIn(details));
       },
     };
     call = channels.dial(address, name, events, token === undefined ? {} : { token });
@@ -92,10 +97,11 @@ function dial<Up, Down>(
 }
 
 function serve<Up, Down>(
-  { channels, log, fault }: GrpcTransportOptions,
+  { channels, refusals, fault }: GrpcTransportOptions & { readonly refusals: RefusalLog },
   observer: RpcObserver,
   protocol: Protocol<Up, Down>,
   accept: (connection: Connection<Down>) => ConnectionHandler<Up>,
+  identify: Identify | undefined,
   call: IncomingCall,
   context: CallContext,
 ): Promise<void> {
@@ -105,7 +111,7 @@ function serve<Up, Down>(
       write: (bytes, left) => call.write(bytes, left),
       end: resolve,
       breakOff: (reason) => {
-        log.warn('a stream is broken off', { protocol: name, peer: context.peer, reason });
+        refusals.note('broken-stream', { protocol: name, peer: context.peer, reason });
         reject(new SynodError('invalid-argument', reason));
       },
       batchSent: (messages, bytes) => observer.batchSent?.(name, messages, bytes),
@@ -124,12 +130,16 @@ function serve<Up, Down>(
       reject(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    call.receive({
+    const sink: MessageSink = {
       message: (bytes) => connection.arrived(bytes),
       ended: () => {
         connection.ended(CLOSED_BY_OTHER);
         resolve();
       },
+    };
+    receiveIdentified(call, sink, () => identify?.(caller), channels.limits.messageBytesMax).catch((error: Error) => {
+      connection.ended(error.message);
+      reject(error);
     });
     context.signal.addEventListener('abort', () => connection.ended((context.signal.reason as Error).message), {
       once: true,
