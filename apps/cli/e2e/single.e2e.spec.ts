@@ -122,7 +122,7 @@ describe('synod up --single', () => {
 describe('startCluster', () => {
   const program = builtProgram('cli');
 
-  it('gives each test a cluster of its own, and removes it', async () => {
+  it('gives each test a cluster of its own; a backup carries keys and deadlines into the other, secure cluster', async () => {
     const clusters = await Promise.all([startCluster({ program }), startCluster({ program, secure: true })]);
     const tls = [undefined, clientTlsFiles(clusters[1].certsDir!, 'root')];
     const [one, two] = await Promise.all(
@@ -132,6 +132,17 @@ describe('startCluster', () => {
     await one?.kv.put(key, Buffer.from('one'));
     expect((await one?.kv.get(key))?.toString()).toBe('one');
     expect(await two?.kv.get(key)).toBeUndefined();
+
+    const folder = path.join(place.folder, 'backup');
+    const atOne = ['--endpoints', clusters[0].endpoints.join()];
+    const atTwo = ['--endpoints', clusters[1].endpoints.join(), '--certs-dir', clusters[1].certsDir!];
+    expect((await place.synod(['kv', 'put', 'lasting', 'a day', '--ttl', '1d', ...atOne])).code).toBe(0);
+    expect((await place.synod(['backup', 'save', folder, ...atOne])).out).toMatch(/^Saved 2 keys/);
+    expect((await place.synod(['backup', 'restore', folder, ...atTwo])).out).toBe('Restored 2 keys.\n');
+    expect((await two?.kv.scan())?.rows).toMatchObject([
+      { key, value: Buffer.from('one'), deadline: undefined },
+      { value: Buffer.from('a day'), deadline: expect.any(BigInt) as bigint },
+    ]);
     one?.close();
     two?.close();
     await Promise.all(clusters.map((cluster) => cluster.stop()));

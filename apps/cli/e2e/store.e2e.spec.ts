@@ -143,6 +143,23 @@ describe('the SDK', () => {
     ]);
   });
 
+  it('lets the keys of all kinds of writes expire', async () => {
+    const { kv } = synod;
+    const brief = { ttlMs: 1 };
+    await kv.put('ttl/lasting', 'x', { ttlMs: 3_600_000 });
+    await Promise.all([
+      kv.putJson('ttl/1', 1, brief),
+      kv.insert('ttl/2', 'x', brief),
+      kv.compareAndSet('ttl/3', undefined, 'x', brief),
+      kv.increment('ttl/4', 1, brief),
+      kv.append('ttl/5', 'x', brief),
+    ]);
+    for (const key of '12345')
+      await eventually(`ttl/${key} to expire`, async () => (await kv.get(`ttl/${key}`)) === undefined);
+    expect(await kv.get('ttl/lasting')).toBe('x');
+    await expect(kv.put('ttl/0', 'x', { ttlMs: 0 })).rejects.toThrow('ttlMs is 0');
+  });
+
   it('splits concurrent calls that exceed the limit of one batch', async () => {
     const sums = await Promise.all(Array.from({ length: 2_500 }, () => synod.kv.increment('many')));
     expect([new Set(sums).size, Math.max(...sums)]).toEqual([2_500, 2_500]);

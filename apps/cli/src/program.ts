@@ -3,6 +3,7 @@ import { Command, CommanderError, Help, type Option } from 'commander';
 import { exitCodeOf, lineOf, UsageError } from './failure';
 import { CONNECTION_OPTIONS } from './session';
 import { colorsOf, SYNOD, type TextStream } from './terminal';
+import { backupCommand } from './commands/backup';
 import { completionCommand } from './commands/completion';
 import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
@@ -25,7 +26,7 @@ const HELP = 'Get help';
 const COMMANDS = {
   'Run a cluster': () => [upCommand(), serveCommand()],
   'Look at a cluster': () => [statusCommand(), ringCommand()],
-  'Use the sharded store': () => [kvCommand(), txnCommand()],
+  'Use the sharded store': () => [kvCommand(), txnCommand(), backupCommand()],
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
   'Secure a cluster': () => [certsCommand(), userCommand(), roleCommand(), tokenCommand()],

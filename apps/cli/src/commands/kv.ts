@@ -5,9 +5,11 @@ import { ConditionError, UsageError } from '../failure';
 import { escapeBytes } from '../format';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
 import { SYNOD } from '../terminal';
+import { parseDuration } from '../units';
 
 interface WriteOptions extends EndpointOptions {
-  readonly ttlMs?: number;
+  /** Time to live, in milliseconds. */
+  readonly ttl?: number;
 }
 
 interface ScanOptions extends EndpointOptions {
@@ -22,7 +24,11 @@ export function kvCommand(): Command {
   const onKey = (name: string, description: string): Command =>
     withEndpoints(kv.command(name)).description(description).argument('<key>', '1 to 1,024 bytes', keyOf);
   const writing = (name: string, description: string): Command =>
-    onKey(name, description).option('--ttl-ms <ms>', 'delete the key after this time', atLeast(1));
+    onKey(name, description).option(
+      '--ttl <duration>',
+      'delete the key after this time, such as 30s or 7d',
+      parseDuration,
+    );
   writing('put', 'Write a key.').argument('<value>', VALUE_HELP).action(put);
   onKey('get', 'Print the value of a key. The exit code is 1 if the key does not exist.')
     .option('--max-age-ms <ms>', 'accept a value that is up to this old, from any replica', atLeast(0))
@@ -52,7 +58,7 @@ export function kvCommand(): Command {
 
 async function put(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  await withClient(options, ({ kv }) => kv.put(key, bytes, options.ttlMs));
+  await withClient(options, ({ kv }) => kv.put(key, bytes, options.ttl));
 }
 
 async function get(key: string, options: EndpointOptions & { readonly maxAgeMs?: number }): Promise<void> {
@@ -69,23 +75,23 @@ function remove(key: string, options: EndpointOptions): Promise<void> {
 
 async function insert(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  if (await withClient(options, ({ kv }) => kv.insert(key, bytes, options.ttlMs))) return;
+  if (await withClient(options, ({ kv }) => kv.insert(key, bytes, options.ttl))) return;
   throw new ConditionError(`the key ${key} already exists; "${SYNOD} kv put" overwrites it`);
 }
 
 async function compareAndSet(key: string, expected: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  if (await withClient(options, ({ kv }) => kv.compareAndSet(key, expected, bytes, options.ttlMs))) return;
+  if (await withClient(options, ({ kv }) => kv.compareAndSet(key, expected, bytes, options.ttl))) return;
   throw new ConditionError(`the key ${key} does not have the expected value; "${SYNOD} kv get" shows its value`);
 }
 
 async function increment(key: string, amount: number, options: WriteOptions): Promise<void> {
-  process.stdout.write(`${await withClient(options, ({ kv }) => kv.increment(key, amount, options.ttlMs))}\n`);
+  process.stdout.write(`${await withClient(options, ({ kv }) => kv.increment(key, amount, options.ttl))}\n`);
 }
 
 async function append(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  process.stdout.write(`${await withClient(options, ({ kv }) => kv.append(key, bytes, options.ttlMs))}\n`);
+  process.stdout.write(`${await withClient(options, ({ kv }) => kv.append(key, bytes, options.ttl))}\n`);
 }
 
 async function scan(prefix: string, options: ScanOptions): Promise<void> {

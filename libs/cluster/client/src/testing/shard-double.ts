@@ -65,12 +65,19 @@ export class ShardDouble {
     }
   }
 
-  /** Executes a batch of puts. This test double supports no other mutations, no sessions and no locks. */
+  /** Executes puts and compare-and-sets. This test double supports no other mutations, no sessions and no locks. */
   private put({ mutations }: Asked<'mutate'>): StorageResponse {
     const firstTs = this.nextTs() + 1n;
     const results = mutations.map((mutation) => {
-      if (mutation.kind !== 'put') throw new SynodError('unimplemented', `the double cannot ${mutation.kind}`);
-      this.state.write(mutation.key.toString('latin1'), this.nextTs(), mutation.value);
+      if (mutation.kind !== 'put' && mutation.kind !== 'compare-and-set')
+        throw new SynodError('unimplemented', `the double cannot ${mutation.kind}`);
+      const [key, ts] = [mutation.key.toString('latin1'), this.nextTs()];
+      if (
+        mutation.kind === 'compare-and-set' &&
+        this.at(key, ts).value?.toString('latin1') !== mutation.expected?.toString('latin1')
+      )
+        return { outcome: 'mismatch', number: 0 } as const;
+      this.state.write(key, ts, mutation.value);
       return { outcome: 'written', number: 0 } as const;
     });
     return { kind: 'mutated', firstTs, results };

@@ -1,0 +1,100 @@
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { SingleBar } from 'cli-progress';
+import { Command } from 'commander';
+import { type Manifest, type OnProgress, restoreBackup, saveBackup, totalsOf, verifyBackup } from '@synod/backup';
+import { LOGICAL_BITS } from '@synod/metadata';
+import { type ErrorKind, openDisk, SynodError } from '@synod/runtime';
+import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { countText, durationText, sizeText } from '../units';
+
+/** Failures after which a restore can continue. */
+const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown'];
+
+export function backupCommand(): Command {
+  const backup = new Command('backup').description('Save the store to a folder, and restore it into a new cluster.');
+  withEndpoints(backup.command('save'))
+    .description('Save all keys as they are at one moment. Clients can continue to write.')
+    .argument('<folder>', 'a new or empty folder')
+    .action(save);
+  backup
+    .command('verify')
+    .description('Check that a backup is complete and undamaged. Needs no cluster.')
+    .argument('<folder>')
+    .action(verify);
+  withEndpoints(backup.command('restore'))
+    .description('Write a backup into an empty store of any size, or continue an interrupted restore.')
+    .argument('<folder>')
+    .action(restore);
+  return backup;
+}
+
+async function save(folder: string, options: EndpointOptions): Promise<void> {
+  const manifest = await withClient(options, async (client) => {
+    // The backup contains the data of all users, without encryption.
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    await openDisk(path.dirname(path.resolve(folder))).syncDirectory('');
+    return withBar((onProgress) => saveBackup(client, openDisk(folder), { onProgress }));
+  });
+  process.stdout.write(`Saved ${summaryOf(manifest)}.\n`);
+}
+
+async function verify(folder: string): Promise<void> {
+  const manifest = await withBar((onProgress) => verifyBackup(openDisk(folder), onProgress));
+  process.stdout.write(`The backup is intact: ${summaryOf(manifest)}.\n`);
+}
+
+async function restore(folder: string, options: EndpointOptions): Promise<void> {
+  const { written, earlier, expired, conflicting } = await withClient(options, (client) =>
+    withBar((onProgress) => restoreBackup(client, openDisk(folder), onProgress)).catch(explainInterruption),
+  );
+  if (earlier > 0) process.stdout.write(`Continued an interrupted restore after ${countText(earlier, 'key')}.\n`);
+  process.stdout.write(`Restored ${countText(written, 'key')}.\n`);
+  if (expired > 0) process.stdout.write(`Left out ${countText(expired, 'expired key')}.\n`);
+  if (conflicting === 0) return;
+  throw new SynodError(
+    'conflict',
+    `other clients wrote ${countText(conflicting, 'key')} during the restore, and their values were kept; ` +
+      'for an exact copy, stop these clients and restore into a new cluster',
+  );
+}
+
+function explainInterruption(error: unknown): never {
+  if (!(error instanceof SynodError) || !INTERRUPTIONS.includes(error.kind)) throw error;
+  throw new SynodError(error.kind, `the restore was interrupted (${error.message}); run the same command to continue`, {
+    cause: error,
+  });
+}
+
+function summaryOf(manifest: Manifest): string {
+  const { keyCount, bytes } = totalsOf(manifest);
+  const time = new Date(Number(manifest.timestamp >> LOGICAL_BITS)).toISOString();
+  return `${countText(keyCount, 'key')} (${sizeText(bytes)}) of cluster ${manifest.clusterId} as of ${time}`;
+}
+
+/** Shows the progress of `work` and the time left, if stderr is a terminal. */
+async function withBar<T>(work: (onProgress: OnProgress) => Promise<T>): Promise<T> {
+  const bar = new SingleBar({
+    format: '{bar} {phase} {percentage}%{left}',
+    stream: process.stderr,
+    barCompleteChar: '█',
+    barIncompleteChar: '░',
+    barsize: 24,
+    // Ctrl-C would leave line wrapping turned off.
+    linewrap: true,
+    clearOnComplete: true,
+  });
+  let start = { phase: 'starting', fraction: 0, atMs: 0 };
+  bar.start(1, 0, { phase: start.phase, left: '' });
+  try {
+    return await work(({ phase, fraction }) => {
+      const atMs = performance.now();
+      if (phase !== start.phase) start = { phase, fraction, atMs };
+      const leftMs = ((atMs - start.atMs) * (1 - fraction)) / (fraction - start.fraction);
+      const left = fraction > start.fraction ? `, about ${durationText(Math.ceil(leftMs / 1_000) * 1_000)} left` : '';
+      bar.update(fraction, { phase, left });
+    });
+  } finally {
+    bar.stop();
+  }
+}

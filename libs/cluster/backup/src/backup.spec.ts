@@ -1,0 +1,157 @@
+import { MemoryCluster } from '@synod/client/testing';
+import { LOGICAL_BITS } from '@synod/metadata';
+import { writeManifest } from './manifest';
+import { PartWriter } from './part';
+import type { OnProgress } from './progress';
+import { restoreBackup } from './restore';
+import { saveBackup } from './save';
+import { MemoryFolder } from './testing/memory-folder';
+
+const pairs = (count: number): Record<string, string> =>
+  Object.fromEntries(Array.from({ length: count }, (_, index) => [`key/${index}`, 'v'.repeat(index % 5)]));
+
+function storeOf(shardCount: number) {
+  const cluster = new MemoryCluster(shardCount);
+  const client = cluster.client();
+  const { time } = cluster;
+  return {
+    cluster,
+    client,
+    put: (values: Record<string, string>) =>
+      time.until(Promise.all(Object.entries(values).map(([key, value]) => client.kv.put(key, value)))),
+    save: async (folder = new MemoryFolder(), onProgress: OnProgress = () => undefined) => {
+      await time.until(saveBackup(client, folder, { partBytes: 1, onProgress }));
+      return folder;
+    },
+    restore: (folder: MemoryFolder, onProgress?: OnProgress) => time.until(restoreBackup(client, folder, onProgress)),
+    contents: async () => {
+      const { rows } = await time.until(client.kv.scan({ limit: 10_000 }));
+      return Object.fromEntries(rows.map(({ key, value }) => [key.toString(), value.toString()]));
+    },
+  };
+}
+
+async function backupOf(values: Record<string, string>, shardCount = 4): Promise<MemoryFolder> {
+  const source = storeOf(shardCount);
+  await source.put(values);
+  return source.save();
+}
+
+/** Returns a store in which the restore of `folder` has stopped halfway. */
+async function halfRestored(folder: MemoryFolder) {
+  const target = storeOf(2);
+  const stop: OnProgress = ({ phase, fraction }) => {
+    if (phase === 'restoring' && fraction >= 0.5) throw new Error('stopped');
+  };
+  await expect(target.restore(folder, stop)).rejects.toThrow('stopped');
+  return target;
+}
+
+describe('saving', () => {
+  it('ignores the writes during the backup', async () => {
+    const [source, target] = [storeOf(16), storeOf(1)];
+    await source.put(pairs(40));
+    const overwrite = (): void => {
+      for (const { state } of source.cluster.shards)
+        for (const key of state.keys()) state.write(key, source.cluster.nextTs(), undefined);
+    };
+    await target.restore(await source.save(undefined, overwrite));
+    expect(await source.contents()).toEqual({});
+    expect(await target.contents()).toEqual(pairs(40));
+  });
+
+  it('writes no manifest after a failed read', async () => {
+    const [source, folder] = [storeOf(8), new MemoryFolder()];
+    await source.put(pairs(40));
+    await expect(source.save(folder, () => source.client.router.close())).rejects.toMatchObject({
+      kind: 'unavailable',
+    });
+    await expect(storeOf(1).restore(folder)).rejects.toThrow('the backup was cut short');
+  });
+
+  it('refuses a folder that is not empty, and a partly restored store', async () => {
+    const folder = await backupOf(pairs(40));
+    await expect(storeOf(1).save(folder)).rejects.toMatchObject({ kind: 'already-exists' });
+    await expect((await halfRestored(folder)).save()).rejects.toThrow('only partly restored');
+  });
+});
+
+describe('a restore', () => {
+  it.each([
+    [0, 2, 2],
+    [1_001, 1, 8],
+    [40, 8, 1],
+  ])('copies %i keys from %i to %i shards', async (count, from, to) => {
+    const target = storeOf(to);
+    expect(await target.restore(await backupOf(pairs(count), from))).toMatchObject({ written: count });
+    expect(await target.contents()).toEqual(pairs(count));
+  });
+
+  it.each<[string, string, (text: string) => string | undefined]>([
+    ['000003.rows', 'is missing', () => undefined],
+    ['000003.rows', 'has 9 bytes', (text) => text.slice(0, 9)],
+    ['000003.rows', 'has a wrong checksum', (text) => text.replace('key', 'kez')],
+    ['manifest.json', 'is malformed', (text) => text.slice(0, -9)],
+    ['manifest.json', 'has a wrong checksum', (text) => text.replace(/\{\s*"file"[^}]*\},/, '')],
+    ['manifest.json', 'has format 2', (text) => text.replace('"format": 1', '"format": 2')],
+  ])('writes nothing if %s %s', async (name, reason, damage) => {
+    const [folder, target] = [await backupOf(pairs(40)), storeOf(2)];
+    const text = damage(folder.contentsOf(name).toString('latin1'));
+    if (text === undefined) folder.files.delete(name);
+    else folder.files.set(name, Buffer.from(text, 'latin1'));
+    await expect(target.restore(folder)).rejects.toThrow(reason);
+    expect(await target.contents()).toEqual({});
+  });
+
+  it('leaves a store with keys unchanged', async () => {
+    const target = storeOf(2);
+    await target.put({ own: '1' });
+    await expect(target.restore(await backupOf(pairs(4)))).rejects.toThrow('the store is not empty');
+    expect(await target.contents()).toEqual({ own: '1' });
+  });
+
+  it('continues after an interruption, but only with the same backup', async () => {
+    const folder = await backupOf(pairs(40));
+    const target = await halfRestored(folder);
+    await expect(target.restore(await backupOf(pairs(4)))).rejects.toThrow('another backup is unfinished');
+    const { earlier, written } = await target.restore(folder);
+    expect(earlier).toBeGreaterThan(0);
+    expect(earlier + written).toBe(40);
+    expect(await target.contents()).toEqual(pairs(40));
+  });
+
+  it('keeps and counts the values that other clients have written meanwhile', async () => {
+    const folder = await backupOf(pairs(40));
+    const target = await halfRestored(folder);
+    const restored = await target.contents();
+    const [changed = '', same = ''] = Object.keys(pairs(40)).filter((key) => !(key in restored));
+    await target.put({ [changed]: 'newer', [same]: pairs(40)[same] ?? '' });
+    expect(await target.restore(folder)).toMatchObject({ conflicting: 1 });
+    expect(await target.contents()).toEqual({ ...pairs(40), [changed]: 'newer' });
+  });
+
+  it('yields to a concurrent restore', async () => {
+    const [folder, { cluster, client, contents }] = [await backupOf(pairs(40)), storeOf(2)];
+    const both = await cluster.time.until(
+      Promise.allSettled([restoreBackup(client, folder), restoreBackup(client, folder)]),
+    );
+    expect(both).toMatchObject([{ status: 'fulfilled' }, { reason: { kind: 'conflict' } }]);
+    expect(await contents()).toEqual(pairs(40));
+  });
+
+  it.each([
+    { clockMs: 250, ttlsMs: [50] },
+    { clockMs: 0, ttlsMs: [100, 200] },
+  ])('keeps the deadlines of a backup from 100 ms if the new clock shows $clockMs ms', async ({ clockMs, ttlsMs }) => {
+    const [folder, target] = [new MemoryFolder(), storeOf(1)];
+    const writer = new PartWriter(folder, 1);
+    await writer.add(
+      [200n, 300n].map((ms) => ({ key: Buffer.from(`${ms}`), value: Buffer.of(), deadline: ms << LOGICAL_BITS })),
+    );
+    await writeManifest(folder, { clusterId: 'old', timestamp: 100n << LOGICAL_BITS, parts: writer.parts });
+    target.cluster.nextTs(clockMs << Number(LOGICAL_BITS));
+    const insert = jest.spyOn(target.client.kv, 'insert');
+    expect(await target.restore(folder)).toMatchObject({ expired: 2 - ttlsMs.length });
+    expect(insert.mock.calls.map(([, , ttlMs]) => ttlMs)).toEqual(ttlsMs);
+  });
+});
