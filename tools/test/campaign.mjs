@@ -31,7 +31,13 @@ async function besideNodeHttp2() {
 }
 
 const STAGES = {
-  simulation: inSequence(seedsOf('cluster'), seedsOf('store'), seedsOf('consensus'), seedsOf('users')),
+  simulation: inSequence(
+    seedsOf('cluster'),
+    seedsOf('store'),
+    seedsOf('consensus'),
+    seedsOf('users'),
+    seedsOf('backup'),
+  ),
   mutants: () => simulator(['--mutants'], LIMIT),
   e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),
   http2: besideNodeHttp2,

@@ -1,3 +1,4 @@
+import { runBackupSeed } from './backup/backup-area';
 import { runClusterSeed } from './cluster-area';
 import { runConsensusSeed } from './consensus/consensus-area';
 import { CLUSTER_STATES, CONSENSUS_STATES, STORE_STATES } from './rare-states';
@@ -7,7 +8,7 @@ import type { SeedOptions } from './seed-run';
 import { runUsersSeed } from './users/users-area';
 
 /** Subject of a simulation: the whole cluster, the store under heavy load, only the consensus service, or its users in secure mode. */
-export type AreaName = 'cluster' | 'store' | 'consensus' | 'users';
+export type AreaName = 'cluster' | 'store' | 'consensus' | 'users' | 'backup';
 
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
@@ -23,6 +24,11 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     runSeed: (options) => runClusterSeed(storeScenario(options.seed), options),
     rareStates: STORE_STATES,
     rareStatesFromSeeds: 200,
+  },
+  backup: {
+    runSeed: runBackupSeed,
+    rareStates: ['expiry-met-lock', 'restore-skipped-parts'],
+    rareStatesFromSeeds: 100,
   },
   cluster: {
     runSeed: (options) => runClusterSeed(clusterScenario(options.seed), options),

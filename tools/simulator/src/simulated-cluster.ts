@@ -50,7 +50,7 @@ const named = (service: string, count: number): string[] =>
 
 /** Simulated cluster and its clients. The consensus members, storage nodes and coordinators run production code on simulated machines. */
 export class SimulatedCluster {
-  readonly watcher = new ReplicaWatcher();
+  watcher = new ReplicaWatcher();
   readonly consensus: readonly SimNode<ConsensusNode>[];
   readonly storage: readonly SimNode<StorageNode>[];
   readonly coordinators: readonly SimNode<CoordinatorNode>[];
@@ -67,7 +67,7 @@ export class SimulatedCluster {
 
   constructor(
     readonly world: World,
-    readonly shape: ClusterShape,
+    public shape: ClusterShape,
   ) {
     this.users = shape.secure === true ? new SimulatedUsers(world) : undefined;
     const members = named('consensus', shape.consensus);
@@ -91,6 +91,18 @@ export class SimulatedCluster {
 
   start(): void {
     for (const node of [...this.servers, ...this.clients]) node.start();
+  }
+
+  /** Destroys all servers with their disks, and starts a new cluster at the same addresses. The clients keep running. */
+  replace(changes: Pick<ClusterShape, 'shards'>): void {
+    this.shape = { ...this.shape, ...changes };
+    this.watcher = Object.assign(new ReplicaWatcher(), { leaderChanges: this.watcher.leaderChanges });
+    this.joined.clear();
+    for (const node of this.servers) {
+      node.kill('process');
+      node.replaceDisk();
+    }
+    this.start();
   }
 
   /** Whether consensus has a leader, and all storage nodes and coordinators are ready. */
@@ -149,7 +161,11 @@ export class SimulatedCluster {
       maintenance: { digestPeriodUs: AUDIT_PERIOD_US },
     });
     const { coordination } = node;
-    const shape = { clusterId: 'simulated', shards: this.shape.shards, foundingStorageNodes: this.shape.storage };
+    const shape = {
+      clusterId: node.cluster.clusterId,
+      shards: this.shape.shards,
+      foundingStorageNodes: this.shape.storage,
+    };
     node.tasks.add(new ClusterPlanner({ ...ports, coordination }, shape));
     this.joined.set(name, node.cluster.clusterId);
     addEtcdServices(simulatedServer(ports), node, new Passwords(4));

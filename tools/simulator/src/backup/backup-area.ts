@@ -1,0 +1,172 @@
+import { type Manifest, restoreBackup, saveBackup } from '@synod/backup';
+import { type Disk, SynodError } from '@synod/runtime';
+import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
+import { Broken } from '../broken';
+import { DATAGRAM_PROTOCOLS } from '../cluster-area';
+import { drawLogLimits } from '../log-limits';
+import type { SeedFault, SeedResult } from '../seed-result';
+import { runSeed, SeedRun, type SeedOptions } from '../seed-run';
+import { SimulatedCluster } from '../simulated-cluster';
+import { Bank } from '../workload/bank';
+import { type ClientHost, pause, type Tally } from '../workload/workload';
+import { ExpiringKeys } from './expiring-keys';
+import { SavedCounters } from './saved-counters';
+
+const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
+/** Length of the phase with faults. The backup starts in its second half. */
+const WORK_US = 3_000_000;
+/** Time for which the clients of the old cluster repeat their requests to the restored cluster. */
+const REPEAT_US = 3_000_000;
+const ACKNOWLEDGED_MIN = 100;
+
+/**
+ * Simulates a backup under faults, the loss of the whole cluster, and an interrupted restore into a new cluster at the same addresses. The
+ * old clients keep running. Never rejects.
+ */
+export function runBackupSeed(options: SeedOptions): Promise<SeedResult> {
+  return runSeed(() => new BackupArea(options));
+}
+
+class BackupArea {
+  private readonly world: World;
+  private readonly draws: Draws;
+  private readonly cluster: SimulatedCluster;
+  private readonly nemesis: Nemesis;
+  private readonly run: SeedRun<ClientHost>;
+  private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
+  private readonly counters: SavedCounters;
+  private readonly expiring: ExpiringKeys;
+  /** Machine that saves and restores. The backup lies on its disk. */
+  private readonly operator: SimNode<ClientHost>;
+  private readonly oldClients: readonly SimNode<ClientHost>[];
+
+  constructor(options: SeedOptions) {
+    const { seed } = options;
+    const plan = drawFaultPlan(seed, { servers: SERVERS, horizonUs: WORK_US, datagramProtocols: DATAGRAM_PROTOCOLS });
+    this.world = new World({ ...options, shape: plan.shape });
+    this.draws = new Draws(seed, 'plan', 'backup');
+    this.cluster = new SimulatedCluster(this.world, {
+      consensus: 1,
+      storage: 3,
+      coordinators: 2,
+      clients: 4,
+      shards: this.draws.pick([2, 4]),
+      logLimits: drawLogLimits(seed),
+      sessionRetentionMs: 600_000,
+    });
+    this.operator = this.cluster.clients[0] as SimNode<ClientHost>;
+    this.oldClients = this.cluster.clients.slice(1);
+    this.nemesis = new Nemesis(this.world, plan, { leader: () => this.cluster.leader() });
+    const context = { world: this.world, tally: this.tally };
+    this.counters = new SavedCounters(context);
+    this.expiring = new ExpiringKeys(context);
+    this.run = new SeedRun({
+      ...context,
+      nemesis: this.nemesis,
+      workloads: [this.counters, this.expiring, new Bank(context)],
+      thinkUsMax: 60_000,
+      patienceUs: 60_000_000,
+      acknowledgedMin: ACKNOWLEDGED_MIN,
+      excuse: () => undefined,
+    });
+  }
+
+  async go(): Promise<void> {
+    const { world, cluster, run } = this;
+    cluster.start();
+    await run.until('cluster-bootstrapped', () => cluster.healthy);
+    await run.prepare(this.host);
+    run.startClients(this.oldClients.map(({ host }) => host));
+    await this.saveUnderFaults();
+    await run.finished('expired-keys-are-deleted', () => this.expiring.finish(this.host));
+    await run.until('seed-floor', () => this.tally.acknowledged >= ACKNOWLEDGED_MIN);
+    const diverged = cluster.diverged();
+    if (diverged.length > 0) throw new Broken('invariant', 'replicas-agree', diverged.join(', '));
+    if (this.draws.chance(1, 2)) this.deafen(this.oldClients);
+    cluster.replace({ shards: this.draws.pick([1, 2, 4, 8]) });
+    await run.until('cluster-bootstrapped', () => cluster.healthy);
+    await this.restoreWithCrash();
+    world.network.clear();
+    await world.run(world.now + REPEAT_US);
+    await run.finish(this.host);
+    run.checkHistories();
+  }
+
+  result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult {
+    const states = Object.fromEntries(this.world.probes.counts());
+    return this.run.result(fault, { cpuSeconds, leaderChanges: this.cluster.watcher.leaderChanges, states });
+  }
+
+  private get host(): ClientHost {
+    return this.operator.host as ClientHost;
+  }
+
+  private get folder(): Disk {
+    const { disk, incarnation } = this.operator;
+    if (incarnation === undefined) throw new Broken('crash', 'client-started', 'the operator has no process');
+    return disk.port(incarnation);
+  }
+
+  private async saveUnderFaults(): Promise<void> {
+    const { world, cluster, nemesis } = this;
+    const endUs = world.now + WORK_US;
+    nemesis.start();
+    cluster.turbulent = this.draws.chance(1, 2);
+    await world.run(endUs - this.draws.below(WORK_US / 2));
+    // The backup will contain writes whose answers this client never receives.
+    const deaf = this.oldClients.slice(0, 1);
+    this.deafen(deaf);
+    world.after(endUs - world.now, () => {
+      nemesis.heal();
+      cluster.turbulent = false;
+      this.deafen(deaf);
+    });
+    await this.run.finished('backup-saved', async () => {
+      this.counters.savedTs = (await saveUntilDone(this.host, this.folder)).timestamp;
+    });
+    await this.run.until('cluster-heals', () => world.now > endUs && cluster.healthy);
+  }
+
+  /** Starts a restore, cuts the operator's power before the last part is finished, and restores again. */
+  private async restoreWithCrash(): Promise<void> {
+    const { world, run } = this;
+    await this.restartOperator();
+    let startedParts = 0;
+    const crashPart = this.draws.between(1, 2);
+    restoreBackup(this.host.client, this.folder, ({ phase }) => void (phase === 'restoring' && startedParts++)).catch(
+      (error: unknown) => world.fail(error),
+    );
+    await run.until('restore-started', () => startedParts >= crashPart);
+    await world.run(() => startedParts > crashPart, crashPart === 1 ? this.draws.below(20_000) : 0);
+    await this.restartOperator();
+    await run.finished('restore-finished', async () => {
+      const { earlier, conflicting } = await restoreBackup(this.host.client, this.folder);
+      if (earlier > 0) world.probes.sometimes('restore-skipped-parts');
+      if (conflicting > 0) throw new Broken('invariant', 'requests-stay-in-their-cluster', 'an old client has written');
+    });
+  }
+
+  private async restartOperator(): Promise<void> {
+    this.operator.kill('power');
+    this.operator.start();
+    await this.run.until('client-started', () => this.operator.host !== undefined);
+  }
+
+  /** Drops all messages from the servers to the given clients. */
+  private deafen(clients: readonly SimNode<ClientHost>[]): void {
+    this.world.network.cut(clients.flatMap(({ name: to }) => SERVERS.map((from) => ({ from, to }))));
+  }
+}
+
+/** Saves a backup with one part for each page. Starts over if the cluster is unavailable. */
+async function saveUntilDone(host: ClientHost, folder: Disk): Promise<Manifest> {
+  for (;;) {
+    await pause(host, 200_000);
+    try {
+      return await saveBackup(host.client, folder, { partBytes: 1 });
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
+      for (const name of await folder.list('')) await folder.remove(name);
+    }
+  }
+}

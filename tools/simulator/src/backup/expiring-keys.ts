@@ -1,0 +1,54 @@
+import { LOGICAL_BITS } from '@synod/metadata';
+import { type Anomaly, verdictOf } from '@synod/simulation';
+import { type ClientHost, endOfFailure, pause, type Workload, type WorkloadContext } from '../workload/workload';
+
+const PREFIX = 'expiring/';
+const RENEWALS_MS = [undefined, 20, 300, 3_600_000];
+const TIMEOUT_US = 30_000_000;
+
+/** Renews keys just when they expire. A snapshot before the new deadline must still contain the key. */
+export class ExpiringKeys implements Workload {
+  readonly name = 'expiring keys';
+  readonly clients = 6;
+  private readonly anomalies: Anomaly[] = [];
+  private keyCount = 0;
+
+  constructor(private readonly context: WorkloadContext) {}
+
+  async step(host: ClientHost): Promise<void> {
+    const { client, random } = host;
+    const name = `${PREFIX}${this.keyCount++}`;
+    const ttlMs = RENEWALS_MS[random.below(RENEWALS_MS.length)];
+    try {
+      await client.kv.put(name, 'old', 1);
+      // The transaction locks the key while the key is due.
+      if (random.below(3) === 0)
+        await client.transaction(async (each) => each.put(`copy/${random.below(8)}`, (await each.get(name)) ?? ''));
+      const renewal = { kind: 'put', key: Buffer.from(name), value: Buffer.from('new'), ttlMs } as const;
+      const { ts } = await client.direct.mutate(renewal, TIMEOUT_US);
+      await pause(host, 40_000);
+      const { rows, readTs } = await client.kv.scan({ start: name, end: `${name}\0` });
+      if (rows.length === 0 && (ttlMs === undefined || readTs < ts + (BigInt(ttlMs) << LOGICAL_BITS))) {
+        const detail = `${name} was renewed at ${ts} for ${ttlMs ?? Infinity} ms, but is missing at ${readTs}`;
+        this.anomalies.push({ name: 'early expiry', detail, operations: [] });
+      }
+      this.context.tally.acknowledged++;
+    } catch (error) {
+      this.context.tally[endOfFailure(error) === 'fail' ? 'failed' : 'unknown']++;
+    }
+  }
+
+  /** Waits until all keys that are due now have been deleted. */
+  async finish(host: ClientHost): Promise<void> {
+    const now = await host.timestamps.next();
+    for (;;) {
+      const { rows } = await host.client.kv.scan({ prefix: PREFIX });
+      if (rows.every(({ deadline = now }) => deadline >= now)) return;
+      await pause(host, 500_000);
+    }
+  }
+
+  check() {
+    return [{ name: 'keys-live-until-their-deadline', verdict: verdictOf(this.anomalies) }];
+  }
+}

@@ -1,0 +1,66 @@
+import type { Mutated } from '@synod/client';
+import { type Anomaly, verdictOf } from '@synod/simulation';
+import { type ClientHost, endOfFailure, type Workload, type WorkloadContext } from '../workload/workload';
+
+/** Time limit of an increment. A client still repeats the increment when the restore has finished. */
+const TIMEOUT_US = 600_000_000;
+
+interface Counter {
+  readonly key: string;
+  /** Number of increments that were started. */
+  started: number;
+  readonly acknowledged: Mutated[];
+  restored: number;
+}
+
+/** Increments counters across a backup and a restore. A restored counter must contain exactly the increments before the backup. */
+export class SavedCounters implements Workload {
+  readonly name = 'saved counters';
+  readonly clients = 6;
+  /** Timestamp of the restored backup. */
+  savedTs = 0n;
+  private readonly counters = Array.from({ length: this.clients }, (_, index): Counter => ({
+    key: `counter/${index}`,
+    started: 0,
+    acknowledged: [],
+    restored: 0,
+  }));
+
+  constructor(private readonly context: WorkloadContext) {}
+
+  async step({ client }: ClientHost, index: number): Promise<void> {
+    const counter = this.counters[index] as Counter;
+    counter.started++;
+    try {
+      counter.acknowledged.push(
+        await client.direct.mutate({ kind: 'increment', key: Buffer.from(counter.key), by: 1 }, TIMEOUT_US),
+      );
+      this.context.tally.acknowledged++;
+    } catch (error) {
+      this.context.tally[endOfFailure(error) === 'fail' ? 'failed' : 'unknown']++;
+    }
+  }
+
+  async finish({ client }: ClientHost): Promise<void> {
+    for (const counter of this.counters) counter.restored = Number((await client.kv.get(counter.key))?.toString() ?? 0);
+  }
+
+  check() {
+    const repeated = this.counters.filter(({ restored, started }) => restored > started);
+    const torn = this.counters.filter(({ restored, acknowledged }) =>
+      acknowledged.some(({ ts, number }) => (ts <= this.savedTs ? restored < number : restored >= number)),
+    );
+    return [
+      { name: 'requests-stay-in-their-cluster', verdict: verdictOf(repeated.map(anomalyOf)) },
+      { name: 'backup-shows-one-moment', verdict: verdictOf(torn.map(anomalyOf)) },
+    ];
+  }
+}
+
+function anomalyOf({ key, restored, started }: Counter): Anomaly {
+  return {
+    name: 'wrong count',
+    detail: `${key} is ${restored} after the restore; ${started} increments were started`,
+    operations: [],
+  };
+}
