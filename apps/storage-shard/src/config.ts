@@ -1,4 +1,4 @@
-import { credentialsSetting } from '@synod/metadata';
+import { credentialsSetting, WEIGHT_RANGE } from '@synod/metadata';
 import {
   addressesSetting,
   addressSetting,
@@ -9,6 +9,10 @@ import {
   loadConfig,
   readSecurity,
 } from '@synod/service-kit';
+import * as z from 'zod';
+
+const WEIGHT_WANTED = `a number from ${WEIGHT_RANGE.min} to ${WEIGHT_RANGE.max} is wanted`;
+const ZONE_WANTED = 'a name of 1 to 63 letters, digits, dots, hyphens or underscores is wanted';
 import { CHECK_PERIOD_US } from './health/digest-checks';
 
 const settings = {
@@ -18,6 +22,17 @@ const settings = {
   ...consensusTlsSettings(),
   peerListen: addressSetting('where the other storage nodes are served').default('127.0.0.1:2600'),
   peerAdvertise: addressSetting('what the other storage nodes dial; --peer-listen if absent').optional(),
+  zone: z
+    .string({ error: ZONE_WANTED })
+    .regex(/^[\w.-]{1,63}$/, ZONE_WANTED)
+    .optional()
+    .describe('failure domain, such as a rack; the replicas of a shard go to different zones'),
+  weight: z.coerce
+    .number({ error: WEIGHT_WANTED })
+    .min(WEIGHT_RANGE.min, WEIGHT_WANTED)
+    .max(WEIGHT_RANGE.max, WEIGHT_WANTED)
+    .default(1)
+    .describe('capacity relative to the other storage nodes; twice the weight gets twice the replicas'),
   diskReserveBytes: countSetting('bytes to keep free on the disk of --data-dir; below it puts are rejected', {
     min: 0,
     max: Number.MAX_SAFE_INTEGER,

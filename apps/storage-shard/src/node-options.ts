@@ -14,8 +14,14 @@ export interface StorageNodeOptions {
   readonly returnsTo?: string | undefined;
   /** Writes the cluster id to the data folder durably. */
   readonly join: (clusterId: string) => Promise<void>;
-  /** Addresses at which other nodes and clients reach this node. */
-  readonly advertised: { readonly address: string; readonly peerAddress: string; readonly httpAddress?: string };
+  /** Addresses at which other nodes and clients reach this node, and the node's zone and weight for the planner. */
+  readonly advertised: {
+    readonly address: string;
+    readonly peerAddress: string;
+    readonly httpAddress?: string;
+    readonly zone?: string | undefined;
+    readonly weight?: number;
+  };
   readonly ports: {
     readonly clock: Clock;
     readonly timers: Timers;

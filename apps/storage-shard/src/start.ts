@@ -81,6 +81,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     advertised: {
       address: config.advertise,
       peerAddress: config.peerAdvertise,
+      zone: config.zone,
+      weight: config.weight,
       ...(config.httpListen === undefined ? {} : { httpAddress: config.httpListen }),
     },
     ports,

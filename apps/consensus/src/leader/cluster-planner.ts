@@ -1,6 +1,6 @@
 import { SLOT_HASH } from '@synod/consistent-hashing';
 import { type Coordination, Planner, PLANNER_DEFAULTS, type ShardPlacement } from '@synod/metadata';
-import type { Clock, Log, Probes, Random, Timers } from '@synod/runtime';
+import type { Clock, Log, LogFields, Probes, Random, Timers } from '@synod/runtime';
 import type { AuditLog } from '../auth/security';
 import type { BackgroundTask } from '../background-task';
 
@@ -22,7 +22,7 @@ export interface ClusterShape {
   readonly foundingStorageNodes: number;
 }
 
-/** Assigns shards to storage nodes. Works only while this member is the leader. */
+/** Assigns shards to storage nodes, and moves replicas when the nodes change. Works only while this member is the leader. */
 export class ClusterPlanner implements BackgroundTask {
   private planner: Planner | undefined;
 
@@ -37,7 +37,8 @@ export class ClusterPlanner implements BackgroundTask {
     const cluster = { clusterId, shardCount, hash: SLOT_HASH };
     const placed = ({ shard, members }: ShardPlacement): void =>
       this.ports.audit?.recordOwn('ShardPlace', { shard, nodes: members.map(({ nodeId }) => nodeId).join() });
-    this.planner = new Planner(this.ports, { ...PLANNER_DEFAULTS, cluster, foundingNodes, placed });
+    const ordered = (move: LogFields): void => this.ports.audit?.recordOwn('ShardMove', move);
+    this.planner = new Planner(this.ports, { ...PLANNER_DEFAULTS, cluster, foundingNodes, placed, ordered });
     this.planner.start();
   }
 

@@ -27,6 +27,7 @@ export type ServedService =
   | 'v3lockpb.Lock'
   | 'v3electionpb.Election'
   | 'synod.consensus.v1.Access'
+  | 'synod.consensus.v1.StoreAdmin'
   | 'synod.consensus.v1.TimestampOracle'
   | 'synod.consensus.v1.KvStream';
 
@@ -101,6 +102,13 @@ export const ACCESS_RULES = {
   },
   // Only a secure cluster serves this service, and only to nodes.
   'synod.consensus.v1.Access': { Resolve: 'administrator' },
+  'synod.consensus.v1.StoreAdmin': {
+    DrainNode: 'administrator',
+    UndrainNode: 'administrator',
+    RemoveNode: 'administrator',
+    ChangeSettings: 'administrator',
+    FinalizeUpgrade: 'administrator',
+  },
   // Everybody may get timestamps, because a timestamp reveals no data.
   'synod.consensus.v1.TimestampOracle': { Exchange: 'open', GetTimestamp: 'open' },
   // Each request in the stream follows the rule of the same request as a single call.

@@ -1,6 +1,7 @@
 import type { ServiceHandlers } from '@synod/rpc';
 import type { LogFields } from '@synod/runtime';
 import type { ServedService } from './access-rules';
+import { settingsChangeOf } from './store-admin';
 
 type Details<Handler> = Handler extends (request: infer Request, context: never) => unknown
   ? (request: Request) => LogFields | undefined
@@ -31,6 +32,13 @@ const AUDITED: Table = {
     MemberRemove: ({ ID }) => member(ID),
     MemberUpdate: ({ ID, peerURLs }) => ({ ...member(ID), peerUrls: peerURLs.join() }),
     MemberPromote: ({ ID }) => member(ID),
+  },
+  'synod.consensus.v1.StoreAdmin': {
+    DrainNode: ({ nodeId }) => ({ storageNode: nodeId }),
+    UndrainNode: ({ nodeId }) => ({ storageNode: nodeId }),
+    RemoveNode: ({ nodeId }) => ({ storageNode: nodeId }),
+    ChangeSettings: (request) => settingsChangeOf(request),
+    FinalizeUpgrade: () => ({}),
   },
   'etcdserverpb.Maintenance': {
     Alarm: ({ action, alarm, memberID }) =>

@@ -14,6 +14,7 @@ import { lockService } from './lock';
 import { maintenanceService } from './maintenance';
 import { ServedMember } from './member';
 import { secured } from './secure-calls';
+import { storeAdminService } from './store-admin';
 import { timestampOracleService } from './timestamp-oracle';
 import { undecodable } from './undecodable';
 import { watchService } from './watch';
@@ -62,5 +63,6 @@ export function addEtcdServices(
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
   server.addService(stream, checked(stream, kvStreamService(kv)));
+  add('synod.consensus.v1.StoreAdmin', storeAdminService(member), {});
   if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), {});
 }

@@ -31,6 +31,13 @@ const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof Service
     // The revision in the answer shows when users change.
     'etcdserverpb.Auth': { AuthStatus: ['user'] },
     'synod.consensus.v1.TimestampOracle': { GetTimestamp: TIMESTAMP_CALLERS },
+    'synod.consensus.v1.StoreAdmin': {
+      DrainNode: ['operator'],
+      UndrainNode: ['operator'],
+      RemoveNode: ['operator'],
+      ChangeSettings: ['operator'],
+      FinalizeUpgrade: ['operator'],
+    },
     'synod.consensus.v1.Access': { Resolve: ['storage-shard', 'txn-coordinator', 'mapreduce-master'] },
   };
 
@@ -98,8 +105,9 @@ class SecureCall implements Interception {
       // Changes of members are not checked again in the log, so a lagging member must not rely on a role that was just revoked. A snapshot
       // must stay possible without a majority.
       if (audited !== undefined && method !== 'Snapshot') await this.host.readBarrier();
-      // Only administrators get as far as the audit log, which has no rate limit.
-      await gatekeeper.confirm(this.authority, belongsTo(audited === undefined ? audiences : ['administrator']));
+      // Only administrators and operators get as far as the audit log, which has no rate limit.
+      const privileged = audiences.includes('operator') ? ['operator'] : ['administrator'];
+      await gatekeeper.confirm(this.authority, belongsTo(audited === undefined ? audiences : privileged));
     } catch (error) {
       throw asStatus(error);
     }

@@ -4,5 +4,6 @@ export { murmur3 } from './murmur3';
 // Functions that place shards on nodes. Only the planner uses them.
 export { NotEnoughNodesError, Ring, tokenOfShard, VNODES_PER_WEIGHT, type RingNode } from './ring';
 export { loadBounds, type LoadBounds } from './load';
+export type { PlanNode } from './draft';
 export { planPlacement, type Move, type PlacementPlan, type PlanRequest } from './plan';
 export { spreadLeaders } from './leaders';

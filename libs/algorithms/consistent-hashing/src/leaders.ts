@@ -1,75 +1,50 @@
-/** Leadership transfer of a shard to another node. */
-type LeaderMove = { readonly shard: number; readonly to: string };
+import { balance, type Loaded, type Transfer } from './balance';
+
+class Candidate implements Loaded {
+  readonly share = 1;
+  readonly led = new Set<number>();
+
+  constructor(readonly id: string) {}
+
+  get load(): number {
+    return this.led.size;
+  }
+}
 
 /**
- * Chooses each shard's leader from its replicas, spreading the leaders evenly across nodes (invariant `leaders-are-spread`). A leader
- * changes only if that improves the balance.
- * @param replicas replica nodes of each shard; never empty
+ * Chooses each shard's leader, spreading the leaders evenly across nodes (invariant `leaders-are-spread`). A leader changes only if that
+ * improves the balance.
+ * @param candidates nodes that may lead each shard
  * @param present current leader of each shard, if any
- * @returns the new leader of each shard
+ * @returns the new leader of each shard; undefined for a shard without candidates
  */
 export function spreadLeaders(
-  replicas: readonly (readonly string[])[],
+  candidates: readonly (readonly string[])[],
   present: readonly (string | undefined)[] = [],
-): string[] {
-  const leaders = replicas.map((nodes, shard) => {
-    const leader = present[shard];
-    return leader !== undefined && nodes.includes(leader) ? leader : (nodes[0] as string);
-  });
-  for (let chain = findChain(replicas, leaders); chain !== undefined; chain = findChain(replicas, leaders)) {
-    for (const { shard, to } of chain) leaders[shard] = to;
+): (string | undefined)[] {
+  const nodes = new Map([...new Set(candidates.flat())].sort().map((id) => [id, new Candidate(id)]));
+  const choices = candidates.map((ids) => ids.map((id) => nodes.get(id) as Candidate));
+  const leaders = candidates.map((): string | undefined => undefined);
+  const appoint = (shard: number, node: Candidate | undefined): void => {
+    node?.led.add(shard);
+    leaders[shard] = node?.id;
+  };
+  for (const [shard, choice] of choices.entries()) {
+    const incumbent = choice.find(({ id }) => id === present[shard]);
+    appoint(shard, incumbent);
   }
+  for (const [shard, choice] of choices.entries()) {
+    if (leaders[shard] === undefined) appoint(shard, choice.toSorted((a, b) => a.load - b.load)[0]);
+  }
+  function* transfersFrom(from: Candidate): Generator<Transfer<Candidate>> {
+    for (const shard of from.led) for (const to of choices[shard] ?? []) yield { shard, from, to };
+  }
+  balance([...nodes.values()], {
+    search: () => transfersFrom,
+    apply: ({ shard, from, to }) => {
+      from.led.delete(shard);
+      appoint(shard, to);
+    },
+  });
   return leaders;
-}
-
-/**
- * Finds a chain of leadership transfers (`a` → `b` → `c`) that spreads shard leaders more evenly. The first node must lead at least two
- * more shards than the last node. Returns `undefined` if there is no such chain.
- */
-function findChain(replicas: readonly (readonly string[])[], leaders: readonly string[]): LeaderMove[] | undefined {
-  const led = new Map<string, number>();
-  for (const node of new Set(replicas.flat())) led.set(node, 0);
-  for (const leader of leaders) led.set(leader, (led.get(leader) ?? 0) + 1);
-  const edges = movesByLeader(replicas, leaders);
-  for (const [start, count] of [...led].sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1))) {
-    const chain = shortestChain(start, edges, (node) => (led.get(node) ?? 0) <= count - 2);
-    if (chain !== undefined) return chain;
-  }
-  return undefined;
-}
-
-/**
- * Finds the possible leadership transfers between nodes. In the result, `get(a).get(b)` is a shard whose leadership can move from node `a`
- * to node `b`.
- */
-function movesByLeader(
-  replicas: readonly (readonly string[])[],
-  leaders: readonly string[],
-): Map<string, Map<string, number>> {
-  const edges = new Map<string, Map<string, number>>();
-  leaders.forEach((leader, shard) => {
-    const targets = edges.get(leader) ?? new Map<string, number>();
-    edges.set(leader, targets);
-    for (const node of replicas[shard] ?? []) {
-      if (node !== leader && !targets.has(node)) targets.set(node, shard);
-    }
-  });
-  return edges;
-}
-
-/** Finds the shortest chain of leadership transfers from the node `start` to a node that satisfies `isGoal`. */
-function shortestChain(
-  start: string,
-  edges: ReadonlyMap<string, ReadonlyMap<string, number>>,
-  isGoal: (node: string) => boolean,
-): LeaderMove[] | undefined {
-  const reached = new Map<string, readonly LeaderMove[]>([[start, []]]);
-  // A loop over a `Map` also visits entries that are added during the loop. So the map also serves as the queue of the search.
-  for (const [node, chain] of reached) {
-    if (isGoal(node)) return [...chain];
-    for (const [to, shard] of edges.get(node) ?? []) {
-      if (!reached.has(to)) reached.set(to, [...chain, { shard, to }]);
-    }
-  }
-  return undefined;
 }

@@ -1,4 +1,4 @@
-import { weightOf, type RingNode } from './ring';
+import { weightOf, zoneOf, type RingNode } from './ring';
 
 /** Minimum, maximum and ideal replica count per node. */
 export interface LoadBounds {
@@ -14,7 +14,7 @@ export interface LoadBounds {
 }
 
 /**
- * Computes the load bounds of every node.
+ * Computes the load bounds of every node. Divides the replicas among the zones first, because a large zone cannot use all its weight.
  * @param slack allowed relative deviation from the fair share, for example 0.05
  */
 export function loadBounds(
@@ -23,28 +23,60 @@ export function loadBounds(
   replicas: number,
   slack: number,
 ): Map<string, LoadBounds> {
-  const shares = new Map<string, number>();
-  let open = [...nodes];
-  let left = shardCount * replicas;
-  while (open.length > 0) {
-    const weight = open.reduce((sum, node) => sum + weightOf(node), 0);
-    const share = (node: RingNode): number => (left * weightOf(node)) / weight;
-    const full = open.filter((node) => share(node) >= shardCount);
-    if (full.length === 0) {
-      for (const node of open) shares.set(node.id, share(node));
-      break;
+  const zones = zonesOf(nodes);
+  const perZone = replicasPerZone(zones, replicas);
+  const zoneWeight = (zone: RingNode[]): number => zone.reduce((sum, node) => sum + weightOf(node), 0);
+  const zoneLimit = (zone: RingNode[]): number => shardCount * Math.min(perZone, zone.length);
+  const bounds = new Map<string, LoadBounds>();
+  for (const [zone, zoneShare] of divide(shardCount * replicas, zones, zoneWeight, zoneLimit)) {
+    for (const [{ id }, share] of divide(zoneShare, zone, weightOf, () => shardCount)) {
+      bounds.set(id, boundsOf(share, shardCount, slack));
     }
-    for (const node of full) shares.set(node.id, shardCount);
-    left -= shardCount * full.length;
-    open = open.filter((node) => !full.includes(node));
   }
-  return new Map([...shares].map(([id, share]) => [id, boundsOf(share, shardCount, slack)]));
+  return bounds;
 }
 
+/** Groups nodes by zone. */
+export function zonesOf<Node extends RingNode>(nodes: readonly Node[]): Node[][] {
+  const zones = new Map<string, Node[]>(nodes.map((node) => [zoneOf(node), []]));
+  for (const node of nodes) zones.get(zoneOf(node))?.push(node);
+  return [...zones.values()];
+}
+
+/** Returns the lowest limit for one shard's replicas in one zone that leaves room for all replicas. */
+export function replicasPerZone(zones: readonly (readonly unknown[])[], replicas: number): number {
+  let limit = 1;
+  while (limit < replicas && zones.reduce((room, zone) => room + Math.min(limit, zone.length), 0) < replicas) limit++;
+  return limit;
+}
+
+/** Divides `total` in proportion to the weights. The excess of a part above its limit goes to the other parts. */
+function divide<Part>(
+  total: number,
+  parts: readonly Part[],
+  weight: (part: Part) => number,
+  limit: (part: Part) => number,
+): Map<Part, number> {
+  const shares = new Map<Part, number>();
+  let left = total;
+  let weightLeft = parts.reduce((sum, part) => sum + weight(part), 0);
+  for (const part of parts.toSorted((a, b) => limit(a) / weight(a) - limit(b) / weight(b))) {
+    const share = Math.min(limit(part), (left * weight(part)) / weightLeft);
+    shares.set(part, share);
+    left -= share;
+    weightLeft -= weight(part);
+  }
+  return shares;
+}
+
+/** Returns the loads within `slack` of the share. The two whole numbers next to the share are always allowed. */
 function boundsOf(share: number, shardCount: number, slack: number): LoadBounds {
+  // A rounding error must not give equal nodes different bounds.
+  const up = (value: number): number => Math.ceil(value - 1e-6);
+  const down = (value: number): number => Math.floor(value + 1e-6);
   return {
     share,
-    cap: Math.min(shardCount, Math.ceil((1 + slack) * share)),
-    floor: Math.floor((1 - slack) * share),
+    cap: Math.min(shardCount, Math.max(up(share), down((1 + slack) * share))),
+    floor: Math.min(down(share), up((1 - slack) * share)),
   };
 }

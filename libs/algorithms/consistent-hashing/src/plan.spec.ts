@@ -157,7 +157,7 @@ describe('spreadLeaders', () => {
   it('balances the leaders of a new cluster to within one shard', () => {
     const plan = planPlacement({ shardCount: 64, replicas: 3, nodes: named(5) });
     const led = new Map<string, number>();
-    for (const [leader] of plan.replicas) led.set(leader as string, (led.get(leader as string) ?? 0) + 1);
+    for (const leader of spreadLeaders(plan.replicas)) led.set(leader as string, (led.get(leader as string) ?? 0) + 1);
     expect([...led.values()].sort()).toEqual([12, 13, 13, 13, 13]);
   });
 

@@ -1,8 +1,8 @@
-import { NotEnoughNodesError, Ring, type RingNode } from './ring';
+import { Ring, tokenOfShard, type RingNode } from './ring';
 
 const named = (count: number): RingNode[] => Array.from({ length: count }, (_, index) => ({ id: `s${index + 1}` }));
 const owners = (ring: Ring): string[] =>
-  Array.from({ length: 4_096 }, (_, shard) => ring.replicasOf(shard, 1)[0] as string);
+  Array.from({ length: 4_096 }, (_, shard) => (ring.walk(tokenOfShard(shard)).next().value as RingNode).id);
 
 describe('Ring', () => {
   it('does not depend on the order of the nodes', () => {
@@ -13,7 +13,7 @@ describe('Ring', () => {
   it('moves about 1/N of the shards to a new node, and no others', () => {
     const ring = new Ring(named(4));
     const before = owners(ring);
-    const after = owners(ring.with({ id: 's5' }));
+    const after = owners(new Ring(named(5)));
     const moved = after.filter((owner, shard) => owner !== before[shard]);
     expect(new Set(moved)).toEqual(new Set(['s5']));
     expect(moved.length / before.length).toBeGreaterThan(0.16);
@@ -23,7 +23,7 @@ describe('Ring', () => {
   it('moves only the shards of a node that leaves, and spreads them over the other nodes', () => {
     const ring = new Ring(named(5));
     const before = owners(ring);
-    const after = owners(ring.without('s3'));
+    const after = owners(new Ring(named(5).filter(({ id }) => id !== 's3')));
     const moved = after.filter((owner, shard) => owner !== before[shard]);
     expect(before.filter((owner) => owner === 's3')).toHaveLength(moved.length);
     expect(new Set(moved)).toEqual(new Set(['s1', 's2', 's4', 's5']));
@@ -37,22 +37,11 @@ describe('Ring', () => {
     expect((counts.get('heavy') ?? 0) / 4_096).toBeLessThan(0.57);
   });
 
-  it('places replicas on distinct nodes, and in distinct zones if there are enough', () => {
-    const ring = new Ring([
-      { id: 'a1', zone: 'a' },
-      { id: 'a2', zone: 'a' },
-      { id: 'b1', zone: 'b' },
-      { id: 'b2', zone: 'b' },
-    ]);
-    for (let shard = 0; shard < 256; shard++) {
-      expect(new Set(ring.replicasOf(shard, 3)).size).toBe(3);
-      const zones = ring.replicasOf(shard, 2).map((id) => id[0]);
-      expect(new Set(zones).size).toBe(2);
-    }
+  it('visits every node once', () => {
+    expect([...new Ring(named(4)).walk(7)].map(({ id }) => id).sort()).toEqual(['s1', 's2', 's3', 's4']);
   });
 
-  it('throws if there are fewer nodes than replicas', () => {
-    expect(() => new Ring(named(2)).replicasOf(0, 3)).toThrow(NotEnoughNodesError);
+  it('rejects repeated ids and weights of zero', () => {
     expect(() => new Ring([{ id: 'a' }, { id: 'a' }])).toThrow('ring-nodes-are-distinct');
     expect(() => new Ring([{ id: 'a', weight: 0 }])).toThrow('ring-weights-are-positive');
   });

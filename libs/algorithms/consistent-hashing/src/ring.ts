@@ -5,9 +5,9 @@ import { murmur3 } from './murmur3';
 export interface RingNode {
   readonly id: string;
   /** Weight of the node. The number of replicas on a node is proportional to its weight. Default: 1. */
-  readonly weight?: number;
+  readonly weight?: number | undefined;
   /** Failure domain of the node, for example a data centre. A node without a zone counts as a zone of its own. */
-  readonly zone?: string;
+  readonly zone?: string | undefined;
 }
 
 /** Error for a ring that has fewer nodes than the requested number of replicas. */
@@ -26,6 +26,7 @@ export const VNODES_PER_WEIGHT = 256;
 
 /** Hash seed for all positions on the consistent-hash ring. Keys are hashed with another seed. */
 const TOKEN_SEED = 0x53796e6f;
+const UTF8 = new TextEncoder();
 
 interface Vnode {
   readonly token: number;
@@ -52,44 +53,16 @@ export class Ring {
     this.vnodes = nodes.flatMap(vnodesOf).sort(compareVnodes);
   }
 
-  with(node: RingNode): Ring {
-    return new Ring([...this.nodes, node]);
-  }
-
-  without(id: string): Ring {
-    return new Ring(this.nodes.filter((node) => node.id !== id));
-  }
-
-  /**
-   * Returns the nodes for a shard, the preferred leader first. Walks clockwise from the shard's position (DeCandia et al., "Dynamo", SOSP
-   * 2007, §4.3). All nodes are in different zones if there are enough zones.
-   * @param replicas number of nodes to return, at least 1
-   * @returns exactly `replicas` distinct nodes
-   * @throws {NotEnoughNodesError} if the ring has fewer nodes
-   */
-  replicasOf(shard: number, replicas: number): string[] {
-    if (this.nodes.length < replicas) throw new NotEnoughNodesError(replicas, this.nodes.length);
-    const order = this.walk(tokenOfShard(shard));
-    const taken: RingNode[] = [];
-    while (taken.length < replicas) {
-      const zones = new Set(taken.map(zoneOf));
-      const left = order.filter((node) => !taken.includes(node));
-      const next = left.find((node) => !zones.has(zoneOf(node))) ?? left[0];
-      invariant(next !== undefined, 'replicas-are-distinct-nodes');
-      taken.push(next);
-    }
-    return taken.map((node) => node.id);
-  }
-
-  /** Returns every node once, in clockwise order from the position `token`. */
-  walk(token: number): RingNode[] {
+  /** Yields every node once, clockwise from the position `token` (DeCandia et al., "Dynamo", SOSP 2007, §4.3). */
+  *walk(token: number): Generator<RingNode, void> {
     const start = this.firstAtOrAfter(token);
     const seen = new Set<RingNode>();
     for (let step = 0; step < this.vnodes.length && seen.size < this.nodes.length; step++) {
       const vnode = this.vnodes[(start + step) % this.vnodes.length];
-      if (vnode !== undefined) seen.add(vnode.node);
+      if (vnode === undefined || seen.has(vnode.node)) continue;
+      seen.add(vnode.node);
+      yield vnode.node;
     }
-    return [...seen];
   }
 
   private firstAtOrAfter(token: number): number {
@@ -131,5 +104,5 @@ function compareVnodes(a: Vnode, b: Vnode): number {
 }
 
 function tokenOf(name: string): number {
-  return murmur3(new TextEncoder().encode(name), TOKEN_SEED);
+  return murmur3(UTF8.encode(name), TOKEN_SEED);
 }

@@ -66,6 +66,9 @@ export {
   type StoreSettings,
 } from './store/records';
 export { isSameFolder, nextStep, type MoveStep } from './store/move';
+export { readStoreState, wantedReplicas, type ShardState, type StoreState } from './store/store-state';
+export { planTargets, remainingMoves, type RemainingMove } from './store/plan-targets';
+export { StoreAdmin, type SettingsChange } from './store/store-admin';
 export { StoreView } from './store/store-view';
 
 // Client for the etcd v3 API, which Synod's consensus members and etcd serve.

@@ -1,4 +1,4 @@
-import { isShardCount, planPlacement } from '@synod/consistent-hashing';
+import { isShardCount, planPlacement, spreadLeaders } from '@synod/consistent-hashing';
 import { invariant } from '@synod/invariant';
 import { type Cancel, type Clock, type Log, type Probes, type Random, SynodError, type Timers } from '@synod/runtime';
 import {
@@ -17,9 +17,10 @@ import {
 import type { Compare, Coordination, CoordinationEntry, Operation } from './port';
 import { PlacementView } from './placement';
 import { NodeDirectory } from './registry';
+import { Rebalancer, type RebalancerEvents } from './store/rebalancer';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from './store/records';
 
-export interface PlannerOptions {
+export interface PlannerOptions extends RebalancerEvents {
   /** Settings for a new cluster. Ignored if the cluster exists already. */
   readonly cluster: ClusterRecord;
   /** Number of storage nodes to wait for before the shards are created. */
@@ -43,7 +44,8 @@ export type PlannerStatus =
 const RETRY_US = 500_000;
 
 /**
- * Creates the shards of a new cluster, and assigns them to storage nodes. The planner runs on the leader of the consensus service.
+ * Creates the shards of a new cluster, and assigns them to storage nodes. Afterwards runs the `Rebalancer`. The planner runs on the leader
+ * of the consensus service.
  * Invariant `founding-is-written-once`: one transaction writes the cluster record and all placements. The transaction fails if one of these
  * entries already exists.
  * Invariant `data-is-never-founded-over`: if a storage node already has shards, the planner creates no new shards.
@@ -55,6 +57,7 @@ export class Planner {
   private current: PlannerStatus = { state: 'waiting', reason: 'the coordination store has not been read yet' };
   private waitingSinceUs: number | undefined;
   private cancelRetry: Cancel = () => undefined;
+  private rebalancer: Rebalancer | undefined;
   private busy = false;
   private stopped = false;
 
@@ -88,6 +91,7 @@ export class Planner {
     this.stopped = true;
     this.cancelRetry();
     for (const cancel of this.cancels) cancel();
+    this.rebalancer?.stop();
     this.view.close();
     this.directory.close();
   }
@@ -120,6 +124,7 @@ export class Planner {
         });
     }
     if (this.current.state !== 'founded') this.lookLater(RETRY_US);
+    else if (!this.stopped) this.rebalancer ??= new Rebalancer(this.ports, this.view, this.directory, this.options);
   }
 
   /**
@@ -177,10 +182,13 @@ export class Planner {
     const { cluster, replicas: wanted } = this.options;
     const replicas = nodes.length >= wanted ? wanted : 1;
     if (replicas < wanted) {
-      this.ports.log.warn('too few storage nodes for replication: every shard gets a single replica', {
-        nodes: nodes.length,
-        wanted,
-      });
+      this.ports.log.warn(
+        'too few storage nodes for replication: every shard gets a single replica until more nodes join',
+        {
+          nodes: nodes.length,
+          wanted,
+        },
+      );
       this.ports.probes.sometimes('founded-without-replication');
     }
     const placements = initialPlacements(cluster.shardCount, replicas, nodes);
@@ -236,22 +244,25 @@ export class Planner {
 export function initialPlacements(
   shardCount: number,
   replicas: number,
-  nodes: readonly Pick<NodeRegistration, 'nodeId' | 'incarnation' | 'zone'>[],
+  nodes: readonly Pick<NodeRegistration, 'nodeId' | 'incarnation' | 'zone' | 'weight'>[],
 ): ShardPlacement[] {
   const plan = planPlacement({
     shardCount,
     replicas,
-    nodes: nodes.map(({ nodeId, zone }) => (zone === undefined ? { id: nodeId } : { id: nodeId, zone })),
+    nodes: nodes.map(({ nodeId, zone, weight }) => ({ id: nodeId, zone, weight })),
   });
+  const leaders = spreadLeaders(plan.replicas);
   const incarnations = new Map(nodes.map(({ nodeId, incarnation }) => [nodeId, incarnation]));
   return plan.replicas.map((holders, shard) => ({
     shard,
     version: 1,
-    members: holders.map((nodeId, index) => ({
-      replicaId: index + 1,
-      nodeId,
-      incarnation: incarnations.get(nodeId) ?? '',
-    })),
+    members: holders
+      .toSorted((a, b) => Number(b === leaders[shard]) - Number(a === leaders[shard]))
+      .map((nodeId, index) => ({
+        replicaId: index + 1,
+        nodeId,
+        incarnation: incarnations.get(nodeId) ?? '',
+      })),
   }));
 }
 

@@ -1,0 +1,32 @@
+import { type SettingsChange, STORE_VERSION, StoreAdmin } from '@synod/metadata';
+import type { ServiceHandlers } from '@synod/rpc';
+import type { ServedMember } from './member';
+
+type Handlers = Required<ServiceHandlers<'synod.consensus.v1.StoreAdmin'>>;
+
+/** Serves the gRPC service `StoreAdmin`, with which operators change the nodes and settings of the store. */
+export function storeAdminService({ node }: ServedMember): Handlers {
+  const admin = new StoreAdmin(node.coordination);
+  return {
+    DrainNode: ({ nodeId }) => admin.drain(nodeId).then(() => ({})),
+    UndrainNode: ({ nodeId }) => admin.undrain(nodeId).then(() => ({})),
+    RemoveNode: ({ nodeId }) => admin.remove(nodeId).then(() => ({})),
+    ChangeSettings: (request) => admin.changeSettings(settingsChangeOf(request)).then(() => ({})),
+    FinalizeUpgrade: async () => {
+      await admin.finalizeUpgrade(node.members.flatMap(({ nodeId }) => nodeId ?? []));
+      return { storeVersion: STORE_VERSION };
+    },
+  };
+}
+
+/** Returns the settings that are present in a request. */
+export function settingsChangeOf(request: Parameters<Handlers['ChangeSettings']>[0]): SettingsChange {
+  const { paused, replicas, moveBytesPerSecond, graceMs, retentionMs } = request;
+  return {
+    ...(paused !== undefined && { paused }),
+    ...(replicas !== undefined && { replicas }),
+    ...(moveBytesPerSecond !== undefined && { moveBytesPerSecond: Number(moveBytesPerSecond) }),
+    ...(graceMs !== undefined && { graceMs: Number(graceMs) }),
+    ...(retentionMs !== undefined && { retentionMs: Number(retentionMs) }),
+  };
+}

@@ -1,0 +1,190 @@
+import { planPlacement, spreadLeaders } from '@synod/consistent-hashing';
+import { invariant } from '@synod/invariant';
+import { isSameFolder, nextStep } from './move';
+import {
+  type NodeFolder,
+  type ShardMember,
+  type ShardMove,
+  type ShardTarget,
+  STORE_VERSION,
+  type StoreNode,
+} from './records';
+import { Roster, votersOf } from './roster';
+import { type ShardState, type StoreState, wantedReplicas } from './store-state';
+
+/** Maximum number of replicas that one node receives at a time. A leader is given no further copy to send beyond the same number. */
+export const COPIES_PER_NODE_MAX = 4;
+
+/** Move between two nodes that is running or waiting. A move without `from` only adds a replica. A move without `to` only removes one. */
+export interface RemainingMove {
+  readonly shard: number;
+  readonly from: string | undefined;
+  readonly to: string | undefined;
+}
+
+/** Difference between the present and the wanted replicas of a shard. */
+interface Gap extends ShardState {
+  readonly shard: number;
+  readonly voters: readonly ShardMember[];
+  /** Move that is under way. The following fields describe the shard after this move. */
+  readonly running: ShardMove | undefined;
+  readonly missing: readonly StoreNode[];
+  /** Voters to remove, the least healthy first. */
+  readonly surplus: readonly ShardMember[];
+}
+
+/**
+ * Returns the next orders for every shard. The result depends only on `state`, so a new planner continues where the last one stopped.
+ * Joins, drains, lost disks and changed weights need no code of their own: each only changes the input of `planPlacement`.
+ */
+export function planTargets(state: StoreState): ShardTarget[] {
+  const roster = new Roster(state);
+  const gaps = findGaps(state, roster);
+  const mayMove = state.settings.storeVersion >= STORE_VERSION && !state.settings.paused;
+  const started = mayMove ? startMoves(gaps, roster, wantedReplicas(state)) : undefined;
+  const moves = gaps.map((gap) => gap.running ?? started?.get(gap));
+  const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster));
+  const incumbents = gaps.map((gap) => incumbentOf(gap, candidates[gap.shard] ?? []));
+  return spreadLeaders(candidates, incumbents).map((leader, shard) => ({ shard, leader, move: moves[shard] }));
+}
+
+/** Returns all moves that separate the store from its wanted placement. */
+export function remainingMoves(state: StoreState): RemainingMove[] {
+  return findGaps(state, new Roster(state)).flatMap(({ shard, report, running, missing, surplus }) => {
+    const length = Math.max(missing.length, surplus.length);
+    const waiting = Array.from({ length }, (_, index) => ({
+      shard,
+      from: surplus[index]?.nodeId,
+      to: missing[index]?.nodeId,
+    }));
+    if (running === undefined) return waiting;
+    const from = report.members.find(({ replicaId }) => replicaId === running.remove)?.nodeId;
+    return [{ shard, from, to: running.add?.nodeId }, ...waiting];
+  });
+}
+
+function findGaps(state: StoreState, roster: Roster): Gap[] {
+  const shards = state.shards.map(({ report, target }) => {
+    const voters = votersOf(report);
+    const running = runningMove({ report, target }, roster);
+    const staying = voters.filter(({ replicaId }) => replicaId !== running?.remove);
+    const holders: NodeFolder[] = staying.filter(
+      (voter) => roster.isCurrent(voter) && !isSameFolder(running?.add, voter),
+    );
+    if (running?.add !== undefined) holders.push(running.add);
+    return { report, target, voters, running, staying, holders };
+  });
+  const present = shards.map(({ holders }) => holders);
+  const placement = wantedPlacement(state, roster, present);
+  const health = (voter: ShardMember): number => Number(roster.isUp(voter)) - Number(roster.isLost(voter));
+  return shards.map(({ report, target, voters, running, staying, holders }, shard) => {
+    const wanted = placement[shard] ?? [];
+    const missing = wanted
+      .filter((id) => holders.every(({ nodeId }) => nodeId !== id))
+      .flatMap((id) => roster.node(id) ?? []);
+    const surplus = staying
+      .filter((voter) => !roster.isCurrent(voter) || !wanted.includes(voter.nodeId))
+      .sort((a, b) => health(a) - health(b));
+    return { shard, report, target, voters, running, missing, surplus };
+  });
+}
+
+/** Returns the ordered move if it can still succeed. Otherwise returns the removal of a learner that was left behind, if there is one. */
+function runningMove({ report, target }: ShardState, roster: Roster): ShardMove | undefined {
+  const move = target?.move;
+  if (move !== undefined && nextStep(report, move) !== undefined) {
+    if (move.add === undefined ? mayRemove(votersOf(report), move.remove, roster) : roster.canReceive(move.add))
+      return move;
+  }
+  const learner = report.members.find((member) => member.learner);
+  return learner && { version: report.version, remove: learner.replicaId };
+}
+
+function wantedPlacement(
+  state: StoreState,
+  roster: Roster,
+  holders: readonly (readonly NodeFolder[])[],
+): readonly (readonly string[])[] {
+  const replicas = wantedReplicas(state);
+  const active = state.nodes.filter((node) => roster.isActive(node));
+  const expected = active.filter((node) => !roster.isLost(node));
+  // A repair cannot wait for a node that is down. Other moves wait, because a detour would copy a replica twice.
+  const repairing = holders.some((folders) => folders.filter((folder) => !roster.isLost(folder)).length < replicas);
+  // A lost node keeps its replicas while no other node can take them.
+  const nodes = (expected.length >= replicas ? expected : active).map((node) => ({
+    id: node.nodeId,
+    weight: node.weight,
+    zone: node.zone,
+    closed: roster.isFull(node) || (repairing && !roster.isUp(node)),
+  }));
+  const present = holders.map((folders) => folders.map(({ nodeId }) => nodeId));
+  if (nodes.length === 0 || present.length === 0) return present;
+  return planPlacement({ shardCount: present.length, replicas, nodes, present }).replicas;
+}
+
+/** Chooses the moves that start now. Shards with the fewest running voters come first. */
+function startMoves(gaps: readonly Gap[], roster: Roster, replicas: number): Map<Gap, ShardMove> {
+  const receiving = new Map<string, number>();
+  const sending = new Map<string, number>();
+  const count = ({ report }: Gap, move: ShardMove | undefined): void => {
+    if (move?.add === undefined) return;
+    receiving.set(move.add.nodeId, (receiving.get(move.add.nodeId) ?? 0) + 1);
+    sending.set(report.leader, (sending.get(report.leader) ?? 0) + 1);
+  };
+  // A shard without a majority cannot change its members, and must not hold up the other shards.
+  const working = gaps.filter(({ voters }) => roster.hasMajority(voters));
+  for (const gap of working) count(gap, gap.running);
+  const upCount = ({ voters }: Gap): number => voters.filter((voter) => roster.isUp(voter)).length;
+  const waiting = working.filter(({ running, missing, surplus }) => !running && missing.length + surplus.length > 0);
+  const started = new Map<Gap, ShardMove>();
+  for (const gap of waiting.sort((a, b) => upCount(a) - upCount(b))) {
+    const copies = ({ nodeId }: NodeFolder): number =>
+      Math.max(receiving.get(nodeId) ?? 0, sending.get(gap.report.leader) ?? 0);
+    const move = nextMove(gap, roster, replicas);
+    if (move === undefined || (move.add !== undefined && copies(move.add) >= COPIES_PER_NODE_MAX)) continue;
+    started.set(gap, move);
+    count(gap, move);
+  }
+  return started;
+}
+
+/** Returns the first move that narrows a gap; undefined if the shard must wait for a node. */
+function nextMove(
+  { shard, report, voters, missing, surplus }: Gap,
+  roster: Roster,
+  replicas: number,
+): ShardMove | undefined {
+  const { version } = report;
+  const leaving = voters.length >= replicas ? surplus[0] : undefined;
+  const remove = leaving?.replicaId;
+  if (!mayRemove(voters, remove, roster)) return undefined;
+  if (missing.length === 0) {
+    invariant(voters.length > replicas, 'never-below-wanted-voters', () => `shard ${shard}`);
+    return { version, remove };
+  }
+  // A replacement within a zone keeps the zones distinct between two moves of the shard.
+  const zone = leaving && roster.node(leaving.nodeId)?.zone;
+  const receivers = missing.filter((node) => roster.canReceive(node));
+  const receiver = receivers.find((node) => node.zone === zone) ?? receivers[0];
+  return receiver && { version, add: { nodeId: receiver.nodeId, incarnation: receiver.incarnation }, remove };
+}
+
+/** Reports whether a replica may leave its shard. A running voter must stay while another voter is down. */
+function mayRemove(voters: readonly ShardMember[], replicaId: number | undefined, roster: Roster): boolean {
+  const up = voters.filter((voter) => roster.isUp(voter));
+  return up.length === voters.length || up.every((voter) => voter.replicaId !== replicaId);
+}
+
+function leaderCandidates(gap: Gap, move: ShardMove | undefined, roster: Roster): string[] {
+  const candidates = gap.voters
+    .filter((voter) => roster.isUp(voter) && roster.isActive(voter) && voter.replicaId !== move?.remove)
+    .map(({ nodeId }) => nodeId);
+  // A new leader would start a running copy from the beginning.
+  const pinned = gap.running?.add && incumbentOf(gap, candidates);
+  return pinned === undefined ? candidates : [pinned];
+}
+
+/** Returns the candidate that leads a shard, or will soon. An order outranks the report, because a transfer may be under way. */
+function incumbentOf({ target, report }: ShardState, candidates: readonly string[]): string | undefined {
+  return [target?.leader, report.leader].find((nodeId) => nodeId !== undefined && candidates.includes(nodeId));
+}

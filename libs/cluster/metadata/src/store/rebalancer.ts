@@ -1,0 +1,177 @@
+import {
+  type Cancel,
+  type Clock,
+  type Log,
+  type LogFields,
+  type Random,
+  SynodError,
+  type Timers,
+} from '@synod/runtime';
+import type { ShardPlacement } from '../metadata';
+import type { PlacementView } from '../placement';
+import type { Compare, Coordination } from '../port';
+import type { NodeDirectory } from '../registry';
+import { Absences } from './absences';
+import { planTargets } from './plan-targets';
+import {
+  settingsKey,
+  type ShardMove,
+  type ShardReport,
+  type StoreNode,
+  storeNodeCodec,
+  storeNodeKey,
+  targetCodec,
+  targetKey,
+} from './records';
+import { type ShardState, type StoreState, storeStateOf } from './store-state';
+import { StoreView } from './store-view';
+
+/** Minimum delay between a change and the next plan. One plan covers all changes that arrive meanwhile. */
+const DELAY_US_MIN = 50_000;
+/** Delay for each shard of a large store. Planning blocks the consensus leader, so it may take only a small part of the time. */
+const DELAY_US_PER_SHARD = 200;
+const RETRY_US = 500_000;
+/** Maximum number of records in one transaction. etcd's default limit is 128. */
+const WRITES_MAX = 100;
+
+export interface RebalancerEvents {
+  /** Called for each move that has been ordered, or may have been. */
+  readonly ordered?: (move: LogFields) => void;
+}
+
+interface Write {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  /** Logs the change. */
+  readonly announce: () => void;
+}
+
+/** Runs `planTargets` after every change of the metadata, and stores the differences. Sends nothing while the store is settled. */
+export class Rebalancer {
+  private readonly store: StoreView;
+  private readonly absences = new Absences();
+  private readonly cancels: Cancel[];
+  private placements: readonly ShardPlacement[] | undefined;
+  private cancelTimer: Cancel = () => undefined;
+  /** Time of the next plan; Infinity if no plan is due. */
+  private dueAtUs = Infinity;
+  private writing = false;
+  private stopped = false;
+
+  constructor(
+    private readonly ports: {
+      readonly coordination: Coordination;
+      readonly clock: Clock;
+      readonly timers: Timers;
+      readonly random: Random;
+      readonly log: Log;
+    },
+    private readonly bootstrap: PlacementView,
+    private readonly directory: NodeDirectory,
+    private readonly events: RebalancerEvents,
+  ) {
+    this.store = new StoreView(ports);
+    this.cancels = [this.store, bootstrap, directory].map((view) => view.onChange(() => this.planWithin(this.delayUs)));
+  }
+
+  stop(): void {
+    this.stopped = true;
+    this.cancelTimer();
+    for (const cancel of this.cancels) cancel();
+    this.store.close();
+  }
+
+  private get delayUs(): number {
+    return Math.max(DELAY_US_MIN, DELAY_US_PER_SHARD * (this.placements?.length ?? 0));
+  }
+
+  private planWithin(delayUs: number): void {
+    const atUs = this.ports.clock.monotonicUs() + delayUs;
+    if (this.stopped || atUs >= this.dueAtUs) return;
+    this.cancelTimer();
+    this.dueAtUs = atUs;
+    this.cancelTimer = this.ports.timers.after(Math.ceil(delayUs), () => {
+      this.dueAtUs = Infinity;
+      if (this.writing) this.planWithin(this.delayUs);
+      else void this.plan();
+    });
+  }
+
+  private async plan(): Promise<void> {
+    this.writing = true;
+    try {
+      this.placements ??= this.bootstrap.founded()?.placements;
+      if (this.placements === undefined || !this.store.ready) return;
+      const state = storeStateOf(this.store, this.placements, this.directory.nodes());
+      const { nodes, nextInUs } = this.absences.observe(state, this.ports.clock.monotonicUs());
+      this.planWithin(nextInUs);
+      await this.write([...this.changedNodes(nodes), ...this.changedTargets({ ...state, nodes })]);
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      this.ports.log.debug('the planner could not store its plan; trying again', { error: error.message });
+      this.planWithin(Math.max(RETRY_US, this.delayUs));
+    } finally {
+      this.writing = false;
+    }
+  }
+
+  private changedNodes(nodes: readonly StoreNode[]): Write[] {
+    return nodes.flatMap((node) => {
+      const before = this.store.node(node.nodeId);
+      const value = storeNodeCodec.encode(node);
+      if (before !== undefined && value.equals(storeNodeCodec.encode(before))) return [];
+      return { key: storeNodeKey(node.nodeId), value, announce: () => this.announceNode(node, before) };
+    });
+  }
+
+  private changedTargets(state: StoreState): Write[] {
+    return planTargets(state).flatMap((target) => {
+      const { report, target: before } = state.shards[target.shard] as ShardState;
+      const sameMove = target.move === before?.move;
+      if (sameMove && target.leader === before?.leader) return [];
+      const announce = (): void => {
+        if (!sameMove && target.move !== undefined) this.announceMove(report, target.move);
+      };
+      return { key: targetKey(target.shard), value: targetCodec.encode(target), announce };
+    });
+  }
+
+  /** Stores records unless they have changed since the plan was made. Such a change triggers the next plan. */
+  private async write(writes: readonly Write[]): Promise<void> {
+    const unchanged = (key: Buffer): Compare => ({ key, target: 'mod-revision', equals: this.store.revisionOf(key) });
+    // Every command of an operator rewrites the settings. So no move starts after a pause has been acknowledged.
+    const noCommand = unchanged(settingsKey());
+    const conditions = writes.map(({ key }) => unchanged(key));
+    for (let start = 0; start < writes.length && !this.stopped; start += WRITES_MAX) {
+      const batch = writes.slice(start, start + WRITES_MAX);
+      const announce = (): void => batch.forEach((write) => write.announce());
+      const compare = [noCommand, ...conditions.slice(start, start + WRITES_MAX)];
+      const success = batch.map(({ key, value }) => ({ kind: 'put', key, value }) as const);
+      try {
+        if (!(await this.ports.coordination.transaction({ compare, success, failure: [] })).succeeded) return;
+        announce();
+      } catch (error) {
+        if (error instanceof SynodError && error.kind === 'outcome-unknown') announce();
+        throw error;
+      }
+    }
+  }
+
+  private announceNode(
+    { nodeId, incarnation, weight, zone = '', gone }: StoreNode,
+    before: StoreNode | undefined,
+  ): void {
+    const { log } = this.ports;
+    const fields = { storageNode: nodeId, weight, zone };
+    if (gone === true) log.warn('a storage node is down past its grace time; its replicas count as lost', fields);
+    else if (before === undefined || before.incarnation === incarnation) log.info('a storage node has joined', fields);
+    else log.warn('a storage node is back with a new data folder; its old replicas count as lost', fields);
+  }
+
+  private announceMove({ shard, members }: ShardReport, { add, remove }: ShardMove): void {
+    const from = members.find(({ replicaId }) => replicaId === remove)?.nodeId ?? '';
+    const fields = { shard, from, to: add?.nodeId ?? '' };
+    this.ports.log.debug('a move is ordered', fields);
+    this.events.ordered?.(fields);
+  }
+}

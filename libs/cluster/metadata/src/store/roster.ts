@@ -1,0 +1,54 @@
+import type { NodeRegistration } from '../metadata';
+import { isSameFolder } from './move';
+import type { NodeFolder, ShardMember, ShardReport, StoreNode } from './records';
+import type { StoreState } from './store-state';
+
+/** Index of the storage nodes, for questions about the health of replicas. */
+export class Roster {
+  private readonly records: ReadonlyMap<string, StoreNode>;
+  private readonly running: ReadonlyMap<string, NodeRegistration>;
+
+  constructor({ nodes, running }: Pick<StoreState, 'nodes' | 'running'>) {
+    this.records = new Map(nodes.map((node) => [node.nodeId, node]));
+    this.running = new Map(running.map((node) => [node.nodeId, node]));
+  }
+
+  node(nodeId: string): StoreNode | undefined {
+    return this.records.get(nodeId);
+  }
+
+  /** Reports whether a folder is the one with which its node last registered. */
+  isCurrent(folder: NodeFolder): boolean {
+    return isSameFolder(this.node(folder.nodeId), folder);
+  }
+
+  isUp(folder: NodeFolder): boolean {
+    return isSameFolder(this.running.get(folder.nodeId), folder);
+  }
+
+  isActive({ nodeId }: NodeFolder): boolean {
+    return this.node(nodeId)?.state === 'active';
+  }
+
+  isFull({ nodeId }: NodeFolder): boolean {
+    return this.running.get(nodeId)?.full === true;
+  }
+
+  /** Reports whether a folder is not expected back: the disk was replaced, the grace time is over, or the node was removed. */
+  isLost(folder: NodeFolder): boolean {
+    const node = this.node(folder.nodeId);
+    return !this.isUp(folder) && (!this.isCurrent(folder) || node?.gone === true || node?.state === 'removed');
+  }
+
+  canReceive(folder: NodeFolder): boolean {
+    return this.isUp(folder) && this.isActive(folder) && !this.isFull(folder);
+  }
+
+  hasMajority(voters: readonly NodeFolder[]): boolean {
+    return 2 * voters.filter((voter) => this.isUp(voter)).length > voters.length;
+  }
+}
+
+export function votersOf({ members }: ShardReport): ShardMember[] {
+  return members.filter(({ learner }) => !learner);
+}

@@ -1,0 +1,163 @@
+import { SynodError } from '@synod/runtime';
+import type { Coordination, Operation } from '../port';
+import {
+  settingsCodec,
+  settingsKey,
+  STORE_VERSION,
+  type StoreNode,
+  storeNodeCodec,
+  storeNodeKey,
+  type StoreSettings,
+} from './records';
+import { Roster, votersOf } from './roster';
+import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
+
+export type SettingsChange = Partial<Omit<StoreSettings, 'storeVersion'>>;
+
+interface Change {
+  readonly settings?: Partial<StoreSettings>;
+  readonly node?: StoreNode;
+}
+
+/** Number of times that a command is tried while other commands interfere. */
+const ATTEMPTS_MAX = 8;
+const DAY_MS = 86_400_000;
+const REPLICA_COUNTS = [1, 3, 5, 7];
+const RANGES = [
+  { field: 'moveBytesPerSecond', min: 1_000, max: 2 ** 40, rule: 'the move rate must be from 1 kB to 1 TB a second' },
+  { field: 'graceMs', min: 1_000, max: 7 * DAY_MS, rule: 'the grace time must be from 1 second to 7 days' },
+  { field: 'retentionMs', min: 1_000, max: 365 * DAY_MS, rule: 'the retention must be from 1 second to 365 days' },
+] as const;
+
+/**
+ * Commands of operators, as documented in store_admin.proto. A command only stores a wish, which the planner carries out. A refused
+ * command throws a `SynodError` and changes nothing.
+ */
+export class StoreAdmin {
+  constructor(private readonly coordination: Coordination) {}
+
+  drain(nodeId: string): Promise<void> {
+    return this.change((state) => {
+      const node = findNode(state, nodeId);
+      if (node.state !== 'active') return {};
+      if (state.settings.storeVersion < STORE_VERSION) {
+        refuse(`cannot drain ${nodeId}: replicas cannot move during an upgrade; run \`synod upgrade finalize\` first`);
+      }
+      checkEnoughRemain(state, node, 'drain');
+      return { node: { ...node, state: 'draining' } };
+    });
+  }
+
+  undrain(nodeId: string): Promise<void> {
+    return this.change((state) => ({ node: { ...findNode(state, nodeId), state: 'active' } }));
+  }
+
+  remove(nodeId: string): Promise<void> {
+    return this.change((state) => {
+      const node = findNode(state, nodeId);
+      if (node.state === 'removed') return {};
+      const roster = new Roster(state);
+      const held = state.shards
+        .map(({ report }) => votersOf(report))
+        .filter((voters) => voters.some((voter) => voter.nodeId === nodeId));
+      const stuck = held.filter((voters) => !roster.hasMajority(voters));
+      if (stuck.length > 0) {
+        const down = new Set(stuck.flat().flatMap((voter) => (roster.isUp(voter) ? [] : voter.nodeId)));
+        refuse(
+          `cannot remove ${nodeId}: ${stuck.length} of its shards have no majority to rebuild from; start ${[...down].sort().join(' or ')} with the old data folder, or use \`synod backup restore\` on a new cluster`,
+        );
+      }
+      if (node.state === 'active' || held.length > 0) checkEnoughRemain(state, node, 'remove');
+      if (roster.isUp(node) && held.length > 0) {
+        refuse(
+          `cannot remove ${nodeId}: it is running and holds ${held.length} replicas; run \`synod node drain ${nodeId}\` first`,
+        );
+      }
+      return { node: { ...node, state: 'removed' } };
+    });
+  }
+
+  changeSettings(settings: SettingsChange): Promise<void> {
+    return this.change(() => {
+      checkSettings(settings);
+      return { settings };
+    });
+  }
+
+  /** @param consensusMembers node ids of the consensus members, which must all be running */
+  finalizeUpgrade(consensusMembers: readonly string[] = []): Promise<void> {
+    return this.change(({ settings, nodes, registrations }) => {
+      if (settings.storeVersion >= STORE_VERSION) return {};
+      const old = registrations
+        .filter(({ storeVersion = 1 }) => storeVersion < STORE_VERSION)
+        .map(({ nodeId }) => nodeId);
+      if (old.length > 0)
+        refuse(`cannot finalize: the previous release still runs on ${old.join(', ')}; upgrade every node first`);
+      const checkUp = (service: string, id: string, removal: string): void => {
+        if (registrations.some((node) => node.service === service && node.nodeId === id)) return;
+        refuse(`cannot finalize: ${id} is down, so its release is unknown; start it, or run \`${removal}\``);
+      };
+      for (const id of consensusMembers) checkUp('consensus', id, 'etcdctl member remove');
+      for (const { nodeId, state } of nodes) {
+        if (state !== 'removed') checkUp('storage-shard', nodeId, `synod node remove ${nodeId}`);
+      }
+      return { settings: { storeVersion: STORE_VERSION } };
+    });
+  }
+
+  /** Stores the result of `decide`. Every command rewrites the settings by compare-and-set, so two drains cannot count on each other's node. */
+  private async change(decide: (state: StoreSnapshot) => Change): Promise<void> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const state = await readStoreState(this.coordination);
+      if (state.shards.length === 0)
+        refuse('the store has no shards yet; start the storage nodes, and see `synod status`');
+      const { settings, node } = decide(state);
+      const success: Operation[] = [
+        { kind: 'put', key: settingsKey(), value: settingsCodec.encode({ ...state.settings, ...settings }) },
+      ];
+      if (node !== undefined)
+        success.push({ kind: 'put', key: storeNodeKey(node.nodeId), value: storeNodeCodec.encode(node) });
+      const compare = success.map(
+        ({ key }) => ({ key, target: 'mod-revision', equals: state.revisionOf(key) }) as const,
+      );
+      if ((await this.coordination.transaction({ compare, success, failure: [] })).succeeded) return;
+    }
+    throw new SynodError('conflict', 'other commands kept changing the store, so nothing was done; try again');
+  }
+}
+
+function findNode({ nodes }: StoreState, nodeId: string): StoreNode {
+  const node = nodes.find((each) => each.nodeId === nodeId);
+  if (node !== undefined) return node;
+  throw new SynodError(
+    'not-found',
+    `there is no storage node ${JSON.stringify(nodeId.slice(0, 128))}; see \`synod node list\``,
+  );
+}
+
+function checkEnoughRemain(state: StoreState, leaving: StoreNode, verb: string): void {
+  const needed = wantedReplicas(state);
+  // A node that is gone cannot take over replicas. But two such nodes must not block each other's removal.
+  const counts = (node: StoreNode): boolean => node.state === 'active' && (node.gone !== true || leaving.gone === true);
+  const remaining = state.nodes.filter((node) => node !== leaving && counts(node)).length;
+  if (remaining >= needed) return;
+  const reason =
+    needed === 1
+      ? 'it is the last node that can hold the shards; add a storage node first (`synod node add`)'
+      : `each shard needs ${needed} nodes, and ${remaining} would remain; add a storage node first (\`synod node add\`), or run \`synod settings --replicas ${needed - 2}\``;
+  refuse(`cannot ${verb} ${leaving.nodeId}: ${reason}`);
+}
+
+function checkSettings(settings: SettingsChange): void {
+  if (settings.replicas !== undefined && !REPLICA_COUNTS.includes(settings.replicas)) {
+    throw new SynodError('invalid-argument', `the number of replicas must be one of ${REPLICA_COUNTS.join(', ')}`);
+  }
+  for (const { field, min, max, rule } of RANGES) {
+    const value = settings[field] ?? min;
+    if (!Number.isInteger(value) || value < min || value > max) throw new SynodError('invalid-argument', rule);
+  }
+}
+
+function refuse(message: string): never {
+  throw new SynodError('failed-precondition', message);
+}

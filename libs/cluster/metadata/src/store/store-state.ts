@@ -1,0 +1,130 @@
+import { SynodError } from '@synod/runtime';
+import {
+  type MetadataCodec,
+  nodeCodec,
+  nodeKey,
+  type NodeRegistration,
+  nodesPrefix,
+  placementCodec,
+  placementPrefix,
+  prefixRange,
+  type ShardPlacement,
+} from '../metadata';
+import type { Coordination, CoordinationEntry } from '../port';
+import {
+  DEFAULT_SETTINGS,
+  initialReport,
+  reportCodec,
+  reportKey,
+  settingsCodec,
+  settingsKey,
+  type ShardReport,
+  type ShardTarget,
+  type StoreNode,
+  storeNodeCodec,
+  storeNodesPrefix,
+  storePrefix,
+  type StoreSettings,
+  targetCodec,
+  targetKey,
+} from './records';
+import type { StoreView } from './store-view';
+
+export interface ShardState {
+  readonly report: ShardReport;
+  readonly target: ShardTarget | undefined;
+}
+
+/** Complete input of the planner. */
+export interface StoreState {
+  readonly settings: StoreSettings;
+  /** Storage nodes, sorted by id. Includes changes that the planner has yet to record. */
+  readonly nodes: readonly StoreNode[];
+  /** Registrations of the running storage nodes. */
+  readonly running: readonly NodeRegistration[];
+  /** Shards by number. Empty before the cluster is created. */
+  readonly shards: readonly ShardState[];
+}
+
+/** State of the store at one revision. */
+export interface StoreSnapshot extends StoreState {
+  /** Registrations of the running nodes of all services. */
+  readonly registrations: readonly NodeRegistration[];
+  /** Returns the revision of a record's last change; 0n if the record is absent. */
+  revisionOf(key: Buffer): bigint;
+}
+
+/** Returns the number of voters that each shard should have. The number is odd, because one more voter would tolerate no further failure. */
+export function wantedReplicas({ settings, nodes }: Pick<StoreState, 'settings' | 'nodes'>): number {
+  const active = nodes.filter(({ state }) => state === 'active').length;
+  return Math.min(settings.replicas, active % 2 === 1 ? active : Math.max(1, active - 1));
+}
+
+/** Combines the stored records with the initial placements and the registrations of storage nodes. */
+export function storeStateOf(
+  records: Pick<StoreView, 'settings' | 'nodes' | 'reportOf' | 'targetOf'>,
+  placements: readonly ShardPlacement[],
+  running: readonly NodeRegistration[],
+): StoreState {
+  const shards = placements.map((placement) => ({
+    report: records.reportOf(placement.shard) ?? initialReport(placement),
+    target: records.targetOf(placement.shard),
+  }));
+  const nodes = new Map(records.nodes().map((node) => [node.nodeId, node]));
+  for (const registration of running)
+    nodes.set(registration.nodeId, recordOf(registration, nodes.get(registration.nodeId)));
+  // A member has no record if its node went down before the planner first ran.
+  for (const { nodeId, incarnation } of shards.flatMap(({ report }) => report.members)) {
+    if (!nodes.has(nodeId)) nodes.set(nodeId, { nodeId, incarnation, weight: 1, state: 'active' });
+  }
+  const sorted = [...nodes.values()].sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
+  return { settings: records.settings, nodes: sorted, running, shards };
+}
+
+/**
+ * Reads the state of the store with one linearizable request.
+ * @throws {SynodError} `corrupt` if the settings or the initial placements are invalid; other invalid records count as absent
+ */
+export async function readStoreState(coordination: Coordination): Promise<StoreSnapshot> {
+  const prefixes = [storePrefix(), storeNodesPrefix(), placementPrefix(), nodesPrefix()];
+  const success = prefixes.map((prefix) => ({ kind: 'range', ...prefixRange(prefix) }) as const);
+  const { ranges } = await coordination.transaction({ compare: [], success, failure: [] });
+  const [stored = [], nodes = [], placed = [], registered = []] = ranges;
+  const byKey = new Map(stored.map((entry) => [entry.key.toString(), entry]));
+  const get = (key: Buffer): CoordinationEntry | undefined => byKey.get(key.toString());
+  const registrations = registered.flatMap((entry) => {
+    const node = decodeIfValid(nodeCodec, entry);
+    // Permissions protect only the key, so the value could describe another node.
+    return node !== undefined && entry.key.equals(nodeKey(node.service, node.nodeId)) ? [node] : [];
+  });
+  const settings = get(settingsKey());
+  const state = storeStateOf(
+    {
+      settings: settings === undefined ? DEFAULT_SETTINGS : settingsCodec.decode(settings),
+      nodes: () => nodes.flatMap((entry) => decodeIfValid(storeNodeCodec, entry) ?? []),
+      reportOf: (shard) => decodeIfValid(reportCodec, get(reportKey(shard))),
+      targetOf: (shard) => decodeIfValid(targetCodec, get(targetKey(shard))),
+    },
+    placed.map((entry) => placementCodec.decode(entry)),
+    registrations.filter(({ service }) => service === 'storage-shard'),
+  );
+  return { ...state, registrations, revisionOf: (key) => get(key)?.modRevision ?? 0n };
+}
+
+/** Returns the record of a running node. A new data folder under the id of a removed node counts as a new node. */
+function recordOf(
+  { nodeId, incarnation, weight = 1, zone }: NodeRegistration,
+  before: StoreNode | undefined,
+): StoreNode {
+  const isNew = before === undefined || (before.state === 'removed' && before.incarnation !== incarnation);
+  return { nodeId, incarnation, weight, zone, state: isNew ? 'active' : before.state };
+}
+
+function decodeIfValid<T>(codec: MetadataCodec<T>, entry: CoordinationEntry | undefined): T | undefined {
+  try {
+    return entry && codec.decode(entry);
+  } catch (error) {
+    if (error instanceof SynodError) return undefined;
+    throw error;
+  }
+}
