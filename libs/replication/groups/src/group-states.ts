@@ -64,6 +64,10 @@ export function writeGroupState(transaction: PointTransaction, group: GroupId, s
   transaction.put(key(group), bytes);
 }
 
+export function removeGroupState(transaction: PointTransaction, group: GroupId): void {
+  transaction.remove(key(group));
+}
+
 /** Returns the key prefix of a storage slot. Each group has two slots: one for its current state, and one for an incoming snapshot. */
 export function slotPrefix(prefix: Buffer, slot: Slot): Buffer {
   return slot === 0 ? prefix : Buffer.concat([SECOND_SLOT, prefix]);
@@ -72,6 +76,12 @@ export function slotPrefix(prefix: Buffer, slot: Slot): Buffer {
 /** Returns a store key without the marker of its slot. The result starts with the prefix of the key's group. */
 export function groupKeyOf(key: Buffer): Buffer {
   return key[0] === SECOND_SLOT[0] ? key.subarray(SECOND_SLOT.length) : key;
+}
+
+/** Returns the range of store keys that contains a group's current state. */
+export function stateRange(reader: PointReader, group: GroupId, prefix: Buffer): { start: Buffer; end: Buffer } {
+  const start = slotPrefix(prefix, readGroupState(reader, group).slot);
+  return { start, end: prefixEnd(start) ?? Buffer.from([0xff]) };
 }
 
 export function otherSlot(slot: Slot): Slot {
@@ -83,9 +93,9 @@ export function otherSlot(slot: Slot): Slot {
  * checkers verify.
  */
 export function stateDigest(reader: StoreReader, group: GroupId, prefix: Buffer): string {
-  const start = slotPrefix(prefix, readGroupState(reader, group).slot);
+  const { start, end } = stateRange(reader, group, prefix);
   const hash = createHash('sha256');
-  for (const { key: name, value } of reader.range({ start, end: prefixEnd(start) ?? Buffer.from([0xff]) })) {
+  for (const { key: name, value } of reader.range({ start, end })) {
     hash
       .update(`${name.length - start.length},${value.length}:`)
       .update(name.subarray(start.length))

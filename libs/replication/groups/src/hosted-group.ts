@@ -55,8 +55,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   private results = new Map<number, R[]>();
   /** Last instance whose effects are durable in the store. */
   flushedThrough = 0;
-  /** Ids of the replicas that the group has removed from this node. These replicas must never start again. */
-  destroyed: ReadonlySet<ReplicaId> = new Set();
+  /** Whether this replica ignores new log entries, because the sender of its snapshot archives them. */
+  awaitsArchive = false;
   private readonly suspendDetector: SuspendDetector;
   private led = false;
   private reportedConfiguration: GroupConfiguration;
@@ -79,6 +79,14 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     return this.state_;
   }
 
+  get isStopped(): boolean {
+    return this.stopped;
+  }
+
+  get isLearner(): boolean {
+    return this.memberOf(this.self.replicaId)?.learner === true;
+  }
+
   /** Key prefix for the data of the next snapshot. */
   get idlePrefix(): Buffer {
     return slotPrefix(this.options.prefix, otherSlot(this.state_.slot));
@@ -94,6 +102,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   /** Switches the running group to a received snapshot. The caller must first install the snapshot in the store. */
   install(state: GroupState, configuration: GroupConfiguration, store: PointStore): void {
     this.state_ = state;
+    this.awaitsArchive = false;
     this.options.stateMachine.load(slotPrefix(this.options.prefix, state.slot), store);
     const { appliedThrough: through, term } = state;
     this.push({ kind: 'snapshot-installed', through, term, configuration });
@@ -185,7 +194,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
 
   transferLeadership(to: NodeId): Promise<TransferResult> {
     if (this.stopped || this.replica.role !== 'leader') return Promise.resolve(this.notLeader());
-    const member = this.configuration.members.find(({ nodeId }) => nodeId === to);
+    // A node that has lost its disk may appear twice. Only its newer replica runs.
+    const member = this.configuration.members.findLast(({ nodeId }) => nodeId === to);
     if (member === undefined || member.learner) return Promise.resolve({ kind: 'no-such-voter' });
     const token = this.nextToken++;
     this.push({ kind: 'transfer', token, to: member.replicaId });
@@ -205,6 +215,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
 
   /** Queues an input for the replica. The next event-loop turn processes it. */
   push(input: Input): void {
+    if (this.stopped) return;
     this.inputs.push(input);
     this.wake();
   }
@@ -247,6 +258,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
       const { snapshotThrough, slot } = this.state_;
       this.state_ = { appliedThrough: instance, snapshotThrough, slot, term };
     }
+    this.awaitsArchive = false;
     this.options.stateMachine.finish?.(transaction);
   }
 

@@ -8,6 +8,7 @@ export class LogIndex {
   private readonly starts = new Map<GroupId, Instance>();
 
   add(segment: number, group: GroupId, record: GroupRecord): void {
+    if (record.kind === 'erased') this.forget(group);
     let groups = this.segments.get(segment);
     if (groups === undefined) this.segments.set(segment, (groups = new Map<GroupId, Instance>()));
     groups.set(group, Math.max(groups.get(group) ?? 0, instanceOf(record)));
@@ -32,6 +33,11 @@ export class LogIndex {
   dropBefore(segment: number): void {
     for (const number of this.segments.keys()) if (number < segment) this.segments.delete(number);
   }
+
+  private forget(group: GroupId): void {
+    this.starts.delete(group);
+    for (const groups of this.segments.values()) groups.delete(group);
+  }
 }
 
 /** Returns the Paxos instance that a log record refers to. Returns 0 unless the record is a vote or a learned value. */
@@ -46,6 +52,8 @@ function instanceOf(record: GroupRecord): Instance {
     case 'lease-granted':
     case 'truncated':
     case 'destroyed':
+    case 'erased':
+    case 'joined':
       return 0;
   }
 }

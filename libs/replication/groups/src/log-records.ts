@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/runtime';
 import type { Ballot, Instance, ReplicaId, ReplicaRecord, Value } from '@synod/paxos';
-import type { GroupBootstrap, GroupId, Member } from './api';
+import type { GroupBootstrap, GroupConfiguration, GroupId, Member } from './api';
 
 /**
  * Numeric ids of the record kinds in the write-ahead log. Never reuse an id, because later releases must still read old logs.
@@ -19,6 +19,8 @@ export const RECORD_KIND = {
   'copied-vote': 6,
   'lease-granted': 7,
   destroyed: 16,
+  erased: 17,
+  joined: 18,
 } as const;
 
 /** Record of one Paxos group in the write-ahead log. */
@@ -26,13 +28,20 @@ export type GroupRecord =
   | ReplicaRecord
   | { readonly kind: 'bootstrap'; readonly members: readonly Member[] }
   /** Tombstone of a replica that was removed from its group. The replica must never run again on this node. */
-  | { readonly kind: 'destroyed'; readonly replicaId: ReplicaId };
+  | { readonly kind: 'destroyed'; readonly replicaId: ReplicaId }
+  /** Tombstone that also voids the replica's earlier records. Log truncation copies this record as `destroyed`. */
+  | { readonly kind: 'erased'; readonly replicaId: ReplicaId }
+  /** Configuration with which this node's replica joined a running group. */
+  | { readonly kind: 'joined'; readonly configuration: GroupConfiguration };
 
 /** Encodes the payload of a record. The log stores it with the record kind `RECORD_KIND[record.kind]`. */
 export function encodeGroupRecord(record: GroupRecord): Buffer {
   switch (record.kind) {
     case 'bootstrap':
       return Buffer.from(JSON.stringify(record.members));
+    case 'joined':
+      return Buffer.from(JSON.stringify(record.configuration));
+    case 'erased':
     case 'destroyed': {
       const bytes = Buffer.allocUnsafe(4);
       bytes.writeUInt32BE(record.replicaId);
@@ -79,6 +88,10 @@ export function decodeGroupRecord(group: GroupId, kind: number, payload: Buffer)
   switch (kind) {
     case RECORD_KIND.bootstrap:
       return { kind: 'bootstrap', members: JSON.parse(payload.toString()) as GroupBootstrap['members'] };
+    case RECORD_KIND.joined:
+      return { kind: 'joined', configuration: JSON.parse(payload.toString()) as GroupConfiguration };
+    case RECORD_KIND.erased:
+      return { kind: 'erased', replicaId: payload.readUInt32BE() };
     case RECORD_KIND.destroyed:
       return { kind: 'destroyed', replicaId: payload.readUInt32BE() };
     case RECORD_KIND.promised:

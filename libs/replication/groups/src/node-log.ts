@@ -1,9 +1,10 @@
 import { type Disk, RELEASE } from '@synod/runtime';
-import type { Instance, Replica, ReplicaId } from '@synod/paxos';
+import type { Instance, Replica } from '@synod/paxos';
 import { Wal, type WalRecord } from '@synod/wal';
 import type { GroupBootstrap, GroupId } from './api';
 import { LogIndex } from './log-index';
 import { decodeGroupRecord, encodeGroupRecord, RECORD_KIND, type GroupRecord } from './log-records';
+import { ReplicaRegister } from './moves/replica-register';
 
 /** Number of log segments that a truncation always keeps: the current segment and the one before it. */
 const SEGMENTS_KEPT = 2;
@@ -25,8 +26,6 @@ export interface LoggedGroup {
   readonly replica: Pick<Replica, 'hardState' | 'recordsAbove' | 'truncatedThrough'>;
   /** Last instance whose effects are durable in the store. */
   readonly flushedThrough: Instance;
-  /** Replicas of the group that were removed from this node. The log must keep their tombstones. */
-  readonly destroyed: ReadonlySet<ReplicaId>;
 }
 
 export interface NodeLogOptions {
@@ -44,6 +43,7 @@ export interface NodeLogOptions {
  * segment before it deletes the old segments.
  */
 export class NodeLog {
+  readonly register = new ReplicaRegister();
   private readonly index = new LogIndex();
   private wal!: Wal;
   private truncating = false;
@@ -65,6 +65,7 @@ export class NodeLog {
       onRecord: ({ group, kind, payload }, segment) => {
         const record = decodeGroupRecord(group, kind, Buffer.from(payload));
         log.index.add(segment, group, record);
+        log.register.add(group, record);
         onRecord({ group, record });
       },
     });
@@ -83,6 +84,7 @@ export class NodeLog {
 
   /** Appends records. The promise resolves once these and all earlier records are durable. */
   async append(records: readonly LoggedRecord[]): Promise<void> {
+    for (const { group, record } of records) this.register.add(group, record);
     const segment = await this.wal.append(records.map(({ group, record }) => walRecord(group, record)));
     for (const { group, record } of records) this.index.add(segment, group, record);
   }
@@ -115,11 +117,12 @@ export class NodeLog {
     const rewritten: LoggedRecord[] = [];
     let bytes = 0;
     for (const [id, highest] of this.index.before(before)) {
+      for (const record of this.register.recordsOf(id)) rewritten.push({ group: id, record });
+      if (!this.register.holds(id)) continue;
       const group = groups.get(id);
       if (group === undefined) return undefined; // The group has not started, so its needed records are unknown.
-      const { bootstrap, replica, flushedThrough, destroyed } = group;
+      const { bootstrap, replica, flushedThrough } = group;
       rewritten.push({ group: id, record: { kind: 'bootstrap', members: bootstrap.members } });
-      for (const replicaId of destroyed) rewritten.push({ group: id, record: { kind: 'destroyed', replicaId } });
       const through = Math.max(this.index.startOf(id), Math.min(highest, flushedThrough));
       for (const record of replica.hardState(through)) rewritten.push({ group: id, record });
       if (highest <= flushedThrough) continue;

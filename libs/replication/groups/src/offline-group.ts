@@ -46,8 +46,8 @@ export async function readOfflineGroup(options: OfflineGroupOptions): Promise<Of
       if (of !== group) return;
       const record = decodeGroupRecord(of, kind, Buffer.from(payload));
       if (record.kind === 'bootstrap') hasBootstrap = true;
-      else if (record.kind === 'destroyed') removed = true;
-      else records.push(record);
+      else if (record.kind === 'destroyed' || record.kind === 'erased') removed = true;
+      else if (record.kind !== 'joined') records.push(record);
     },
   });
   if (!hasBootstrap) throw mismatchError(`the log has no record of group ${group}`);

@@ -95,6 +95,14 @@ export interface ReplicationObserver {
   installed(group: GroupId, by: Member, appliedThrough: Instance): void;
 }
 
+/** Options of a host whose replicas move between nodes. */
+export interface MoveOptions {
+  /** Returns `GroupOptions.prefix` of a group, which may have left this node. */
+  readonly prefixOf: (group: GroupId) => Buffer;
+  /** Counts received bytes of a group's snapshot, and waits until the transfer may continue. */
+  readonly pace: (group: GroupId, bytes: number) => Promise<void>;
+}
+
 export interface ReplicaHostOptions {
   readonly identity: Identity;
   readonly ports: ReplicaHostPorts;
@@ -112,6 +120,8 @@ export interface ReplicaHostOptions {
   readonly messaging?: Messaging;
   /** Supported versions of the peer protocol. Incompatible nodes refuse to connect. */
   readonly release?: PeerRelease;
+  /** If set, the host erases removed replicas, and archives a group's log entries while it sends a snapshot. */
+  readonly moves?: MoveOptions;
   readonly observer?: ReplicationObserver;
   /** Called once on a fatal log or store error. The process must then exit, because Paxos promises and votes may have been lost. */
   readonly failed: (error: unknown) => void;

@@ -151,6 +151,11 @@ export class PeerLinks {
     };
   }
 
+  /** Returns the identity of a connected node. */
+  peer(nodeId: NodeId): Peer | undefined {
+    return this.open.get(nodeId)?.peer;
+  }
+
   connectedNodes(): NodeId[] {
     return [...this.open].filter(([, open]) => open.peer !== undefined).map(([nodeId]) => nodeId);
   }

@@ -1,8 +1,9 @@
 import type { Traffic } from '@synod/runtime';
-import type { Envelope } from '@synod/paxos';
+import type { Envelope, Message, ReplicaId } from '@synod/paxos';
 import type { GroupId, NodeId } from './api';
 import { FailureDetector } from './failure-detector';
 import type { HostedGroup } from './hosted-group';
+import type { LogArchives } from './moves/log-archives';
 import type { ReplicaHostOptions, ReplicaHostPorts } from './options';
 import { PeerLinks, type Peer, type PeerEvents } from './peer-link';
 import type { LedGroup, PeerMessage } from './peer-messages';
@@ -10,6 +11,7 @@ import type { LedGroup, PeerMessage } from './peer-messages';
 /** Parts of a node that `Peers` uses. */
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
+  readonly archives: Pick<LogArchives, 'page'>;
   /** Reports whether the disk keeps up well enough for further log entries. */
   hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
@@ -72,8 +74,10 @@ export class Peers {
    * Reports whether a node is connected and has sent a message within the last election timeout. An open connection alone proves nothing,
    * because it may stay open long after the other machine has failed.
    */
-  isResponsive(nodeId: NodeId): boolean {
-    return this.failures.isResponsive(nodeId) && this.links.connectedNodes().includes(nodeId);
+  isResponsive(nodeId: NodeId, incarnation?: string): boolean {
+    const peer = this.links.peer(nodeId);
+    if (peer === undefined || !this.failures.isResponsive(nodeId)) return false;
+    return incarnation === undefined || incarnation === peer.incarnation;
   }
 
   /** Returns the version of the peer protocol that a node speaks; undefined if the node is not connected. */
@@ -149,10 +153,7 @@ export class Peers {
       case 'group': {
         const group = this.node.groups.get(message.group);
         if (group === undefined || group.self.replicaId !== message.to) return; // A late message to a replica that is no longer on this node.
-        if (!this.isFromMember(group, peer, message.from)) return;
-        const hasEntries = message.message.kind === 'accept' || message.message.kind === 'catch-up-reply';
-        if (hasEntries && !this.node.hasRoom()) return this.ports.probes.sometimes('backlog-full');
-        group.push({ kind: 'receive', from: message.from, message: message.message });
+        if (this.isFromMember(group, peer, message.from)) this.deliver(group, message.from, message.message);
         return;
       }
       case 'removed': {
@@ -160,6 +161,20 @@ export class Peers {
         if (group?.self.replicaId === message.replicaId) this.node.destroy(group);
       }
     }
+  }
+
+  private deliver(group: HostedGroup<unknown>, from: ReplicaId, message: Message): void {
+    const hasEntries = message.kind === 'accept' || message.kind === 'catch-up-reply';
+    if (hasEntries && !this.node.hasRoom()) return this.ports.probes.sometimes('backlog-full');
+    // Votes above a gap would fill the memory, and would block the truncation of the node's log.
+    if (message.kind === 'accept' && group.awaitsArchive) return;
+    if (message.kind === 'catch-up' && message.firstInstance <= group.replica.truncatedThrough) {
+      const entries = this.node.archives.page(group.bootstrap.group, message.firstInstance);
+      const { chosenThrough } = group.replica;
+      if (entries.length > 0)
+        return this.send(group, { to: from, message: { kind: 'catch-up-reply', entries, chosenThrough } });
+    }
+    group.push({ kind: 'receive', from, message });
   }
 
   /** Reports whether the given peer may send messages on behalf of the replica `replicaId`. */

@@ -1,4 +1,4 @@
-import type { ReplicaId, ReplicaRecord } from '@synod/paxos';
+import type { ReplicaRecord } from '@synod/paxos';
 import type { GroupBootstrap, GroupId, Member } from './api';
 import type { LoggedRecord } from './node-log';
 
@@ -6,8 +6,6 @@ import type { LoggedRecord } from './node-log';
 interface RecoveredGroup {
   initialMembers: readonly Member[] | undefined;
   readonly records: ReplicaRecord[];
-  /** Ids of this node's former replicas, which were removed from the group. */
-  readonly destroyed: Set<ReplicaId>;
 }
 
 /** Log records recovered at startup, by group. They are held until the host adds the group. */
@@ -15,11 +13,11 @@ export class RecoveredGroups {
   private readonly groups = new Map<GroupId, RecoveredGroup>();
 
   add({ group, record }: LoggedRecord): void {
+    if (record.kind === 'erased') return this.remove(group);
+    if (record.kind === 'destroyed' || record.kind === 'joined') return; // See `ReplicaRegister`.
     let known = this.groups.get(group);
-    if (known === undefined)
-      this.groups.set(group, (known = { initialMembers: undefined, records: [], destroyed: new Set() }));
+    if (known === undefined) this.groups.set(group, (known = { initialMembers: undefined, records: [] }));
     if (record.kind === 'bootstrap') known.initialMembers = record.members;
-    else if (record.kind === 'destroyed') known.destroyed.add(record.replicaId);
     else known.records.push(record);
   }
 

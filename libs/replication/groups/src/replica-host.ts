@@ -9,6 +9,7 @@ import {
   initialConfiguration,
   leaseTerms,
   Replica,
+  type ReplicaId,
 } from '@synod/paxos';
 import { type Cancel, NodeRemoved, type Traffic } from '@synod/runtime';
 import type {
@@ -24,19 +25,22 @@ import type {
 import { Backlog } from './backlog';
 import { readGroupState, slotPrefix, writeGroupState } from './group-states';
 import { HostedGroup } from './hosted-group';
+import { Erasures } from './moves/erasures';
+import { LogArchives } from './moves/log-archives';
 import { NodeLog, type LoggedRecord } from './node-log';
 import {
   DEFAULT_BACKLOG_BYTES,
   DEFAULT_LOG_LIMITS,
   DEFAULT_TIMES,
   type LogLimits,
+  type MoveOptions,
   type ReplicaHostOptions,
   type ReplicationTimes,
 } from './options';
 import { Peers } from './peers';
 import { RecoveredGroups } from './recovered-groups';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
-import { SnapshotInstalls } from './snapshot-installs';
+import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshot-installs';
 import { SnapshotServer } from './snapshot-server';
 import { readConfiguration, writeConfiguration } from './stored-configurations';
 
@@ -55,6 +59,8 @@ export class ReplicaHost {
   private readonly logLimits: LogLimits;
   private readonly snapshotServer: SnapshotServer;
   private readonly snapshotInstalls: SnapshotInstalls;
+  private readonly archives: LogArchives;
+  private readonly erasures: Erasures;
   private log!: NodeLog;
   private backlog_!: Backlog;
   private turnScheduled = false;
@@ -66,8 +72,11 @@ export class ReplicaHost {
     this.times = options.times ?? DEFAULT_TIMES;
     this.logLimits = options.logLimits ?? DEFAULT_LOG_LIMITS;
     const { identity, store, ports } = options;
+    this.archives = new LogArchives(store, ports.timers, (error) => this.fail(error));
+    this.erasures = new Erasures(store, ports.timers, (error) => this.fail(error));
     this.peers = new Peers(options, this.times.electionTimeoutUs, {
       groups: this.groups_,
+      archives: this.archives,
       hasRoom: () => this.backlog.hasRoom(),
       destroy: (group) => this.destroy(group),
     });
@@ -76,6 +85,7 @@ export class ReplicaHost {
       identity.clusterId,
       bulk,
       store,
+      this.archives,
       (id) => {
         const group = this.groups_.get(id);
         if (group === undefined) return undefined;
@@ -84,12 +94,13 @@ export class ReplicaHost {
       },
       (error) => this.fail(error),
     );
-    this.snapshotInstalls = new SnapshotInstalls(identity.clusterId, bulk, store, {
+    const events: SnapshotInstallEvents = {
       turn: () => this.turn(),
       installed: ({ bootstrap, self, state }) =>
         options.observer?.installed(bootstrap.group, self, state.appliedThrough),
       storeFailed: (error) => this.fail(error),
-    });
+    };
+    this.snapshotInstalls = new SnapshotInstalls(identity.clusterId, bulk, store, events, options.moves);
   }
 
   /**
@@ -106,6 +117,7 @@ export class ReplicaHost {
     });
     const { backlogBytes = DEFAULT_BACKLOG_BYTES } = host.logLimits;
     host.backlog_ = new Backlog([host.log, options.store], backlogBytes, (error) => host.fail(error));
+    if (options.moves !== undefined) await host.resumeMoves(options.moves);
     return host;
   }
 
@@ -116,6 +128,34 @@ export class ReplicaHost {
   /** Returns all groups in the log of this node. The node must not bootstrap these groups again. */
   loggedGroups(): GroupBootstrap[] {
     return [...this.recovered.bootstraps(), ...[...this.groups_.values()].map((group) => group.bootstrap)];
+  }
+
+  /** Reports whether a replica was removed from this node, and therefore must never start again. */
+  hasTombstone(group: GroupId, replicaId: ReplicaId): boolean {
+    return this.log.register.hasTombstone(group, replicaId);
+  }
+
+  /**
+   * Logs that this node joins a running group. Must precede `preload` and `addGroup`, but only the first time.
+   * Invariant `new-replica-starts-empty`: the data of an earlier replica is erased first.
+   * @param configuration chosen configuration that names this node as a learner
+   */
+  async join({ group, members }: GroupBootstrap, configuration: GroupConfiguration): Promise<void> {
+    await this.erasures.finished(group);
+    if (this.stopped) return;
+    invariant(!this.log.register.holds(group), 'new-replica-starts-empty', () => group);
+    const { appliedThrough } = readGroupState(this.options.store, group);
+    if (appliedThrough > 0) throw lostLogError(`group ${group} was applied here through ${appliedThrough}`);
+    const bootstrap: LoggedRecord = { group, record: { kind: 'bootstrap', members } };
+    await this.persist([{ group, record: { kind: 'joined', configuration } }, bootstrap]);
+    this.recovered.add(bootstrap);
+  }
+
+  /** Destroys this node's replica of a group if a chosen configuration proves the replica's removal. */
+  leaveIfRemoved(id: GroupId, { members, highestId }: GroupConfiguration): void {
+    const group = this.groups_.get(id);
+    if (this.stopped || group === undefined || group.self.replicaId > highestId) return;
+    if (!members.some(({ replicaId }) => replicaId === group.self.replicaId)) this.destroy(group);
   }
 
   /** Lets a state machine read its stored state. Must precede `addGroup` if the state machine has a `preload` method. */
@@ -134,10 +174,10 @@ export class ReplicaHost {
     const { nodeId, incarnation } = this.options.identity;
     const recovered = this.recovered.get(group);
     const { configuration, joining } = this.configurationOf(options);
-    const here = configuration.members.find((member) => member.nodeId === nodeId && member.incarnation === incarnation);
+    const here = this.selfIn(configuration);
     const self = here && { replicaId: here.replicaId, nodeId, incarnation };
-    if (self === undefined || recovered?.destroyed.has(self.replicaId) === true) {
-      if (recovered !== undefined && (recovered.destroyed.size > 0 || configuration.version > 0))
+    if (self === undefined || this.hasTombstone(group, self.replicaId)) {
+      if (self !== undefined || (recovered !== undefined && configuration.version > 0))
         throw new NodeRemoved(nodeId, `group ${group}`);
       throw wrongDataFolderError(group, nodeId, incarnation);
     }
@@ -175,7 +215,6 @@ export class ReplicaHost {
     replica.restored(appliedThrough, snapshotThrough, term);
     const wake = (): void => this.wake(hosted as HostedGroup<unknown>);
     const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock);
-    hosted.destroyed = recovered?.destroyed ?? new Set();
     this.groups_.set(group, hosted as HostedGroup<unknown>);
     options.stateMachine.load(slotPrefix(options.prefix, state.slot), this.options.store);
     void this.snapshotInstalls.clearIdleSlot(hosted as HostedGroup<unknown>);
@@ -206,9 +245,17 @@ export class ReplicaHost {
     this.every('flush', this.times.flushUs, () => void this.flush().catch((error: unknown) => this.fail(error)));
   }
 
-  /** Reports whether a node is connected and has sent a message within the last election timeout. */
-  isResponsive(nodeId: NodeId): boolean {
-    return this.peers.isResponsive(nodeId);
+  /**
+   * Reports whether a node is connected and has sent a message within the last election timeout.
+   * @param incarnation data folder that the node must have; any folder by default
+   */
+  isResponsive(nodeId: NodeId, incarnation?: string): boolean {
+    return this.peers.isResponsive(nodeId, incarnation);
+  }
+
+  /** Returns the bytes of a snapshot sent to a replica so far; undefined if this node is not sending a snapshot to the replica. */
+  snapshotBytesSent(group: GroupId, to: ReplicaId): number | undefined {
+    return this.snapshotServer.sentBytes(group, to);
   }
 
   /** Returns the bytes exchanged with a peer since startup, excluding snapshot transfers. */
@@ -235,6 +282,8 @@ export class ReplicaHost {
     this.peers.stop();
     this.snapshotInstalls.stop();
     this.snapshotServer.stop();
+    this.archives.stop();
+    this.erasures.stop();
     await this.log.close().catch((error: unknown) => {
       if (!hasFailed) throw error;
     });
@@ -308,6 +357,7 @@ export class ReplicaHost {
     const { store, observer } = this.options;
     store.transaction((transaction) => {
       for (const { group, entries } of applying) {
+        this.archives.append(transaction, group.bootstrap.group, entries);
         group.apply(transaction, entries);
         writeGroupState(transaction, group.bootstrap.group, group.state);
         // Store the configuration if one of these entries changes it. The replica already uses the new configuration.
@@ -335,7 +385,9 @@ export class ReplicaHost {
   }
 
   private fetchSnapshot(group: HostedGroup<unknown>, from: number): void {
-    const nodeId = group.nodeOf(from);
+    // A moving replica prefers the leader as its source, because the leader reports the progress of the move.
+    const leader = this.options.moves !== undefined && group.isLearner ? group.leaderNode() : undefined;
+    const nodeId = leader !== undefined && this.isResponsive(leader) ? leader : group.nodeOf(from);
     const address = nodeId === undefined ? undefined : this.peers.address(nodeId);
     if (address !== undefined) this.snapshotInstalls.begin(group, address);
   }
@@ -387,13 +439,39 @@ export class ReplicaHost {
     const { group: id } = group.bootstrap;
     if (!this.groups_.delete(id)) return;
     const { replicaId } = group.self;
-    this.options.ports.log.warn('this replica was removed from its group', { group: id, replica: replicaId });
+    const { moves, ports } = this.options;
+    ports.log[moves ? 'info' : 'warn']('this replica was removed from its group', { group: id, replica: replicaId });
     group.stop();
-    void this.persist([{ group: id, record: { kind: 'destroyed', replicaId } }]).then(() => group.options.removed?.());
+    this.dirty.delete(group);
+    this.snapshotInstalls.cancel(group);
+    this.reportLeadership(group);
+    const tombstone = { kind: moves ? 'erased' : 'destroyed', replicaId } as const;
+    const removed = this.persist([{ group: id, record: tombstone }]).then(() => group.options.removed?.());
+    if (moves) this.erasures.begin(id, group.options.prefix, removed);
+  }
+
+  /** Finishes the removals that the end of the previous process may have interrupted. */
+  private async resumeMoves({ prefixOf }: MoveOptions): Promise<void> {
+    await this.archives.start();
+    for (const bootstrap of this.recovered.bootstraps()) {
+      const { group, members } = bootstrap;
+      const self = this.selfIn(this.log.register.joinedWith(group) ?? initialConfiguration(members));
+      const { configuration } = this.configurationOf({ bootstrap });
+      if (self === undefined || this.selfIn(configuration)?.replicaId === self.replicaId) continue;
+      // The removal reached the store, but the tombstone did not reach the log.
+      await this.log.append([{ group, record: { kind: 'erased', replicaId: self.replicaId } }]);
+      this.recovered.remove(group);
+    }
+    for (const group of this.log.register.erasedGroups()) this.erasures.begin(group, prefixOf(group), this.synced());
+  }
+
+  private selfIn({ members }: GroupConfiguration): GroupMember | undefined {
+    const { nodeId, incarnation } = this.options.identity;
+    return members.find((member) => member.nodeId === nodeId && member.incarnation === incarnation);
   }
 
   /** Returns the newest known configuration of a group. */
-  private configurationOf({ bootstrap, joined }: Pick<GroupOptions<unknown>, 'bootstrap' | 'joined'>): {
+  private configurationOf({ bootstrap, joined = this.log.register.joinedWith(bootstrap.group) }: Pick<GroupOptions<unknown>, 'bootstrap' | 'joined'>): {
     readonly configuration: GroupConfiguration;
     readonly joining: boolean;
   } {
@@ -424,6 +502,8 @@ export class ReplicaHost {
     this.stopped = true;
     for (const cancel of this.periodic.values()) cancel();
     this.peers.stop();
+    this.archives.stop();
+    this.erasures.stop();
     this.snapshotInstalls.stop();
     this.options.failed(error);
   }

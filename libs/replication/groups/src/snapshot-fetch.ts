@@ -35,6 +35,8 @@ export interface SnapshotFetchOptions {
   readonly prefix: Buffer;
   /** Reports whether a snapshot is newer than the state of this replica. */
   readonly isUseful: (snapshot: SnapshotDescriptor) => boolean;
+  /** Counts received bytes, and waits until the transfer may continue. */
+  readonly pace?: ((bytes: number) => Promise<void>) | undefined;
   /** Called when the store contains the whole snapshot. The data may not be durable yet. */
   readonly complete: (snapshot: SnapshotDescriptor) => void;
   /** Called if this node cannot fetch the snapshot. */
@@ -100,34 +102,40 @@ export class SnapshotFetch {
     if (response.snapshot.snapshotId !== this.snapshot.snapshotId)
       return this.fail('the sender switched to another snapshot');
     this.failedAttempts = 0;
-    this.write(response);
+    const bytes = this.write(response);
+    const paced = this.options.pace?.(bytes);
     if (response.last) {
       this.stop();
       this.options.complete(this.snapshot);
-    } else if (this.unflushedBytes < FLUSH_BYTES) this.requestChunk();
-    else this.flushThenRequest();
+    } else if (paced === undefined && this.unflushedBytes < FLUSH_BYTES) this.requestChunk();
+    else this.requestAfter(paced).catch(this.options.storeFailed);
   }
 
-  private write({ entries }: SnapshotChunk): void {
+  /** Writes a chunk to the store, and returns the chunk's size in bytes. */
+  private write({ entries }: SnapshotChunk): number {
     const { store, prefix } = this.options;
+    let bytes = 0;
     store.transaction((transaction) => {
       for (const { key, value } of entries) {
         transaction.put(Buffer.concat([prefix, key]), value);
-        this.unflushedBytes += key.length + value.length;
+        bytes += key.length + value.length;
       }
     });
     this.after = entries.at(-1)?.key ?? this.after;
+    this.unflushedBytes += bytes;
+    return bytes;
   }
 
-  private flushThenRequest(): void {
+  private async requestAfter(paced: Promise<void> | undefined): Promise<void> {
+    const { connection } = this;
     this.cancelTimer();
-    this.unflushedBytes = 0;
-    this.options.store.flush().then(
-      () => {
-        if (!this.ended) this.requestChunk();
-      },
-      (error: unknown) => this.options.storeFailed(error),
-    );
+    if (this.unflushedBytes >= FLUSH_BYTES) {
+      this.unflushedBytes = 0;
+      await this.options.store.flush();
+    }
+    await paced;
+    // If the connection broke meanwhile, `retry` requests the chunk.
+    if (!this.ended && this.connection === connection) this.requestChunk();
   }
 
   private retry(reason: string): void {

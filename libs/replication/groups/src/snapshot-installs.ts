@@ -3,12 +3,15 @@ import type { GroupId } from './api';
 import { clearPrefix } from './clear-range';
 import { otherSlot, writeGroupState } from './group-states';
 import type { HostedGroup } from './hosted-group';
+import type { MoveOptions } from './options';
 import { SnapshotFetch } from './snapshot-fetch';
 import type { SnapshotDescriptor } from './snapshot-messages';
 import { writeConfiguration } from './stored-configurations';
 
-/** Maximum number of snapshots that a node fetches at the same time. Other groups must wait and try again later. */
+/** Maximum number of concurrent fetches. Learners and voters count separately, so that a paused move never delays a voter. */
 const FETCHES_MAX = 2;
+/** Refused catch-up requests that a replica tolerates after a snapshot. The replica asks all members in turn, and only one has an archive. */
+const REFUSALS_MAX = 6;
 
 export interface SnapshotInstallEvents {
   /** Immediately processes all pending inputs of the replicas, and applies the chosen commands. */
@@ -27,7 +30,9 @@ export interface SnapshotInstallEvents {
  */
 export class SnapshotInstalls {
   /** Groups that are installing a snapshot. */
-  private readonly active = new Map<GroupId, SnapshotFetch | undefined>();
+  private readonly active = new Map<HostedGroup<unknown>, SnapshotFetch | undefined>();
+  /** Catch-up requests refused at one log position, for each group that has installed a snapshot. */
+  private readonly refusals = new WeakMap<HostedGroup<unknown>, { at: number; count: number }>();
   private readonly clearing = new Map<GroupId, Promise<void>>();
   private stopped = false;
 
@@ -41,23 +46,32 @@ export class SnapshotInstalls {
     },
     private readonly store: PointStore,
     private readonly events: SnapshotInstallEvents,
+    private readonly moves: MoveOptions | undefined,
   ) {}
 
   /** Starts to fetch a snapshot for a group. Does nothing if the group is already installing one. */
   begin(group: HostedGroup<unknown>, address: string): void {
     const { group: id } = group.bootstrap;
-    if (this.active.has(id) || this.active.size >= FETCHES_MAX) return;
-    this.active.set(id, undefined);
+    if (this.active.has(group) || this.mayFindArchive(group)) return;
+    group.awaitsArchive = this.moves !== undefined && group.isLearner;
+    if ([...this.active.keys()].filter(({ isLearner }) => isLearner === group.isLearner).length >= FETCHES_MAX) return;
+    this.active.set(group, undefined);
     this.ports.log.info('fetching a snapshot', { group: id, from: address });
-    void this.clearIdleSlot(group).then(() => {
-      if (!this.stopped) this.active.set(id, this.fetch(group, address));
+    void Promise.all([this.clearIdleSlot(group), this.moves?.pace(id, 0)]).then(() => {
+      if (!this.stopped && !group.isStopped) this.active.set(group, this.fetch(group, address));
     });
+  }
+
+  /** Ends the fetch of a stopped replica. */
+  cancel(group: HostedGroup<unknown>): void {
+    this.active.get(group)?.stop();
+    this.active.delete(group);
   }
 
   /** Clears the part of the store that will receive a group's next snapshot. */
   clearIdleSlot(group: HostedGroup<unknown>): Promise<void> {
     const { group: id } = group.bootstrap;
-    const shouldContinue = (): boolean => !this.stopped;
+    const shouldContinue = (): boolean => !this.stopped && !group.isStopped;
     const cleared = (this.clearing.get(id) ?? Promise.resolve())
       .then(() => clearPrefix(this.store, this.ports.timers, group.idlePrefix, shouldContinue))
       .catch((error: unknown) => this.events.storeFailed(error));
@@ -70,8 +84,19 @@ export class SnapshotInstalls {
     for (const fetch of this.active.values()) fetch?.stop();
   }
 
+  /** Counts a refused catch-up request. Reports whether another member may still have the missing entries in its archive. */
+  private mayFindArchive(group: HostedGroup<unknown>): boolean {
+    const earlier = this.refusals.get(group);
+    if (earlier === undefined) return false;
+    const at = group.state.appliedThrough;
+    const count = earlier.at === at ? earlier.count + 1 : 1;
+    this.refusals.set(group, { at, count });
+    return count <= REFUSALS_MAX;
+  }
+
   private fetch(group: HostedGroup<unknown>, address: string): SnapshotFetch {
     const { group: id } = group.bootstrap;
+    const { moves } = this;
     return new SnapshotFetch({
       ports: this.ports,
       store: this.store,
@@ -79,11 +104,12 @@ export class SnapshotInstalls {
       request: { clusterId: this.clusterId, group: id, replicaId: group.self.replicaId },
       prefix: group.idlePrefix,
       isUseful: ({ appliedThrough }) => appliedThrough > group.state.appliedThrough,
+      pace: moves && ((bytes) => moves.pace(id, bytes)),
       complete: (snapshot) =>
         void this.install(group, snapshot).catch((error: unknown) => this.events.storeFailed(error)),
       failed: (reason) => {
         this.ports.log.warn('a snapshot could not be fetched', { group: id, from: address, reason });
-        this.active.delete(id);
+        this.active.delete(group);
       },
       storeFailed: (error) => this.events.storeFailed(error),
     });
@@ -93,15 +119,16 @@ export class SnapshotInstalls {
     const { appliedThrough, term, configuration } = snapshot;
     const { group: id } = group.bootstrap;
     await group.options.stateMachine.preload?.(group.idlePrefix, this.store);
-    this.active.delete(id);
+    this.active.delete(group);
     this.events.turn(); // The pending inputs refer to the old state.
-    if (this.stopped) return;
+    if (this.stopped || group.isStopped) return;
     if (appliedThrough <= group.state.appliedThrough) return void this.clearIdleSlot(group);
     const state = { appliedThrough, snapshotThrough: appliedThrough, slot: otherSlot(group.state.slot), term };
     this.store.transaction((transaction) => {
       writeGroupState(transaction, id, state);
       writeConfiguration(transaction, id, configuration);
     });
+    if (this.moves !== undefined) this.refusals.set(group, { at: appliedThrough, count: 0 });
     group.install(state, configuration, this.store);
     this.events.turn();
     this.ports.log.info('installed a snapshot', { group: id, appliedThrough });

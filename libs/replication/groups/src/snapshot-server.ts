@@ -11,6 +11,7 @@ import type {
 import { initialConfiguration, type ReplicaId } from '@synod/paxos';
 import type { GroupConfiguration, GroupId, Member } from './api';
 import { readGroupState, slotPrefix } from './group-states';
+import type { LogArchives } from './moves/log-archives';
 import { readChunk } from './snapshot-chunk';
 import { snapshotProtocol } from './snapshot-codec';
 import type { SnapshotDescriptor, SnapshotRequest, SnapshotResponse } from './snapshot-messages';
@@ -41,6 +42,9 @@ interface Served {
   readonly view: PointSnapshot;
   readonly prefix: Buffer;
   readonly snapshot: SnapshotDescriptor;
+  sentBytes: number;
+  /** Whether the last chunk was sent. */
+  complete: boolean;
   expire: Cancel;
 }
 
@@ -55,10 +59,16 @@ export class SnapshotServer {
     private readonly clusterId: string,
     private readonly ports: { readonly transport: Transport; readonly timers: Timers; readonly random: Random },
     private readonly store: PointStore,
+    private readonly archives: Pick<LogArchives, 'keep'>,
     private readonly groupOf: (group: GroupId) => ServedGroup | undefined,
     private readonly storeFailed: (error: unknown) => void,
   ) {
     ports.transport.serve(snapshotProtocol(), (connection) => this.accept(connection));
+  }
+
+  sentBytes(group: GroupId, replicaId: ReplicaId): number | undefined {
+    return [...this.served.values()].find((served) => served.group === group && served.replicaId === replicaId)
+      ?.sentBytes;
   }
 
   stop(): void {
@@ -82,6 +92,8 @@ export class SnapshotServer {
     try {
       const chunk = await readChunk(view, prefix, snapshot, request.after);
       if (isReleased()) return EXPIRED;
+      for (const { key, value } of chunk.entries) served.sentBytes += key.length + value.length;
+      served.complete = chunk.last;
       if (chunk.last) this.expireAfter(served, DONE_US);
       return chunk;
     } catch (error) {
@@ -101,6 +113,7 @@ export class SnapshotServer {
     if (!group.configuration.members.some((member) => member.replicaId === replicaId))
       return 'only members of the group receive snapshots';
     this.releaseFor(id, replicaId);
+    if (this.served.size >= VIEWS_MAX) this.releaseSent();
     if (this.served.size >= VIEWS_MAX) return 'too many snapshots are being fetched';
     const view = this.store.snapshot();
     const { appliedThrough, term, slot } = readGroupState(view, id);
@@ -113,6 +126,8 @@ export class SnapshotServer {
       view,
       prefix: slotPrefix(group.prefix, slot),
       snapshot,
+      sentBytes: 0,
+      complete: false,
       expire: () => undefined,
     };
     this.served.set(snapshotId, served);
@@ -126,7 +141,12 @@ export class SnapshotServer {
     }
   }
 
+  private releaseSent(): void {
+    for (const [id, { complete }] of this.served) if (complete) this.release(id);
+  }
+
   private expireAfter(served: Served, us: number): void {
+    this.archives.keep(served.group, us);
     served.expire();
     served.expire = this.ports.timers.after(us, () => this.release(served.snapshot.snapshotId));
   }

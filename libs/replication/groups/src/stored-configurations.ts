@@ -25,6 +25,10 @@ export function writeConfiguration(
   transaction.put(key(group), Buffer.from(JSON.stringify(configuration)));
 }
 
+export function removeConfiguration(transaction: PointTransaction, group: GroupId): void {
+  transaction.remove(key(group));
+}
+
 function key(group: GroupId): Buffer {
   return Buffer.concat([PREFIX, Buffer.from(group)]);
 }

@@ -1,0 +1,51 @@
+import type { ReplicaId } from '@synod/paxos';
+import type { GroupConfiguration, GroupId } from '../api';
+import type { GroupRecord } from '../log-records';
+
+/** Arrivals and removals of a node's replicas, according to the node's log. */
+export class ReplicaRegister {
+  /** Newest removed replica of each group. Replica ids only rise, so the newest tombstone covers all older replicas. */
+  private readonly tombstones = new Map<GroupId, ReplicaId>();
+  private readonly joins = new Map<GroupId, GroupConfiguration>();
+  /** Groups with a bootstrap record that no erasure has voided. */
+  private readonly held = new Set<GroupId>();
+
+  add(group: GroupId, record: GroupRecord): void {
+    if (record.kind === 'bootstrap') this.held.add(group);
+    else if (record.kind === 'joined') this.joins.set(group, record.configuration);
+    else if (record.kind === 'destroyed') this.tombstones.set(group, record.replicaId);
+    else if (record.kind === 'erased') {
+      this.tombstones.set(group, record.replicaId);
+      this.joins.delete(group);
+      this.held.delete(group);
+    }
+  }
+
+  /** Reports whether a replica must never run on this node again. */
+  hasTombstone(group: GroupId, replicaId: ReplicaId): boolean {
+    return replicaId <= (this.tombstones.get(group) ?? -1);
+  }
+
+  /** Returns the configuration with which the current replica joined its group; undefined for an initial member. */
+  joinedWith(group: GroupId): GroupConfiguration | undefined {
+    return this.joins.get(group);
+  }
+
+  holds(group: GroupId): boolean {
+    return this.held.has(group);
+  }
+
+  /** Returns the groups that have left this node and have not come back. */
+  erasedGroups(): GroupId[] {
+    return [...this.tombstones.keys()].filter((group) => !this.holds(group));
+  }
+
+  /** Returns the records of a group to append again before the log is truncated. */
+  recordsOf(group: GroupId): GroupRecord[] {
+    const records: GroupRecord[] = [];
+    const [replicaId, configuration] = [this.tombstones.get(group), this.joins.get(group)];
+    if (replicaId !== undefined) records.push({ kind: 'destroyed', replicaId });
+    if (configuration !== undefined) records.push({ kind: 'joined', configuration });
+    return records;
+  }
+}
