@@ -231,21 +231,6 @@ describe('storage nodes', () => {
     expect(await valueOf(cluster, 4, c)).toBe('kept');
   });
 
-  it('refuse to vote from another disk than the one they were founded with', async () => {
-    const cluster = await founded(7);
-    const [node] = cluster.nodes;
-    node?.kill('power');
-    const stranger = new StorageCluster(new World({ seed: 7 }), SHARDS, (name) =>
-      name === 's1' ? 'blank' : `${name}-disk`,
-    );
-    Object.assign(stranger, { coordination: cluster.coordination });
-    await stranger.world.run(() => stranger.refusals.size > 0);
-    expect(stranger.refusals.get('s1')).toMatch(
-      /shard \d+ was founded on s1 with data folder s1-disk, this one is blank: restore/,
-    );
-    expect(stranger.joined.has('s1')).toBe(false);
-  });
-
   it('refuse a data folder of another cluster', async () => {
     const cluster = new StorageCluster(new World({ seed: 8 }), SHARDS);
     cluster.joined.set('s2', 'c0');

@@ -15,10 +15,14 @@ import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
 import { LocalFirstRouter } from './local-first-router';
 import type { StorageNodeOptions } from './node-options';
+import { Mover } from './replicas/mover';
 import { PeerAddresses } from './replicas/peer-addresses';
+import { Reconciler } from './replicas/reconciler';
+import { Reporter } from './replicas/reporter';
 import { ShardReplicas } from './replicas/shard-replicas';
+import { ShardSizes } from './replicas/shard-sizes';
+import { Throttle } from './replicas/throttle';
 import { AUDIENCES, authorize } from './request-access';
-import { checkPlaced } from './shard-groups';
 
 /** Maximum number of requests that this node handles at the same time. */
 const REQUESTS_INFLIGHT_MAX = 8_192;
@@ -36,6 +40,7 @@ export class StorageNode {
   readonly withdrawal: Withdrawal;
   private readonly admission: Admission;
   private readonly tasks: BackgroundTasks;
+  private readonly mover: Mover;
   private readonly registration: Registration;
   private readonly local: LocalFirstRouter;
   private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
@@ -53,7 +58,10 @@ export class StorageNode {
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
     this.readBudget = new ReadBudget(ports.timers);
     this.tasks = new BackgroundTasks(ports.timers);
-    this.replicas = new ShardReplicas(options, this.tasks, (shard, shardCount) => this.createHost(shard, shardCount));
+    const throttle = new Throttle(options, this.routing);
+    this.replicas = new ShardReplicas(options, this.tasks, throttle, (shard, shardCount) =>
+      this.createHost(shard, shardCount),
+    );
     this.local = new LocalFirstRouter(this.replicas.hosts, this.router);
     const self = { service: 'storage-shard', nodeId, incarnation, ...advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
@@ -62,6 +70,10 @@ export class StorageNode {
     this.digests = new DigestChecks(ports, this, options.checkPeriodUs);
     this.withdrawal = new Withdrawal(this, this.registration);
     this.tasks.add(this.admission, this.space, this.digests, this.withdrawal);
+    this.mover = new Mover(options, this.routing, this.replicas);
+    const sizes = new ShardSizes(options, this.replicas);
+    this.tasks.add(this.mover, throttle, new Reconciler(options, this.routing, this.replicas));
+    this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes));
     this.tasks.add(new PeerAddresses(this.routing, this.replicas));
     this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
     serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
@@ -131,6 +143,11 @@ export class StorageNode {
     return [...this.replicas.hosts.values()].reduce((sum, { replicaReads }) => sum + replicaReads.counts[result], 0);
   }
 
+  /** Prepares a planned stop: removes the node's registration and hands over its leaderships. The node still redirects clients. */
+  async resign(): Promise<void> {
+    await Promise.all([this.registration.stop(), this.mover.resign()]);
+  }
+
   /** Removes the node's registration, then closes the connections and the log. The store stays open, because it belongs to the caller. */
   async stop(): Promise<void> {
     this.stopped = true;
@@ -182,7 +199,6 @@ export class StorageNode {
     const placements = Array.from({ length: cluster.shardCount }, (_, shard) => this.routing.placementOf(shard)).filter(
       (placement): placement is ShardPlacement => placement !== undefined,
     );
-    for (const placement of placements) checkPlaced(placement, this.options);
     return { cluster, placements };
   }
 

@@ -1,6 +1,5 @@
 import type { ShardPlacement } from '@synod/metadata';
 import type { GroupBootstrap, GroupId } from '@synod/groups';
-import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 
 /** Prefix byte of all shard keys in the node's store. 0x00 and 0x01 are used for other data. */
@@ -30,20 +29,4 @@ export function foundingOf({ shard, members }: ShardPlacement): GroupBootstrap {
     group: groupOf(shard),
     members: members.map(({ replicaId, nodeId, incarnation }) => ({ replicaId, nodeId, incarnation })),
   };
-}
-
-/**
- * Checks that this node still has the data folder in which its shard replica was created. A replica that has lost its data must not vote.
- * @throws {SynodError} `failed-precondition` if the folder was replaced
- */
-export function checkPlaced(
-  { shard, members }: ShardPlacement,
-  self: { readonly nodeId: string; readonly incarnation: string },
-): void {
-  const placed = members.find(({ nodeId }) => nodeId === self.nodeId);
-  if (placed === undefined || placed.incarnation === self.incarnation) return;
-  throw new SynodError(
-    'failed-precondition',
-    `shard ${shard} was founded on ${self.nodeId} with data folder ${placed.incarnation}, this one is ${self.incarnation}: restore that folder, or use another --node-id`,
-  );
 }

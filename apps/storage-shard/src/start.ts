@@ -122,6 +122,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   return {
     stop: async () => {
       clearInterval(health);
+      await node.resign();
       // Stop the client server first, so that no new requests arrive. Close the log last.
       await clientServer.stop({ drainMs: DRAIN_MS });
       await node.stop();

@@ -58,6 +58,8 @@ export interface PointStore extends PointReader {
   transaction<T>(work: (transaction: PointTransaction) => T): T;
   /** Returns a read-only view of the current data. Must not be called inside a transaction. */
   snapshot(): PointSnapshot;
+  /** Estimates the size of a range without reading the range. The estimate may omit recent changes. */
+  approximateBytes?(range: ForwardRange): Promise<number>;
   /** Waits until all transactions that committed before this call are durable. */
   flush(): Promise<void>;
   /** Makes all transactions durable, then closes the store. Every later call throws or rejects. */

@@ -1,5 +1,14 @@
 import type { GroupConfiguration, GroupMember, NodeId } from '@synod/groups';
-import { type Instance, type ReplicaId, voters } from '@synod/paxos';
+import {
+  hasCaughtUp,
+  isInSync,
+  type LeaderView,
+  quorumOf,
+  withChanged,
+  withMember,
+  withoutMember,
+} from '@synod/membership';
+import { type ReplicaId, voters } from '@synod/paxos';
 import { EtcdError, type EtcdErrorName } from '../state/errors';
 
 /** Cluster membership change. The `address` fields hold peer addresses. */
@@ -12,22 +21,15 @@ export type MemberOperation =
   | { readonly kind: 'take'; readonly address: string; readonly nodeId: NodeId; readonly incarnation: string };
 
 /** State of the cluster as its leader sees it. */
-export interface MemberView {
-  readonly configuration: GroupConfiguration;
+export interface MemberView extends LeaderView {
   /** Returns a member's peer address, or undefined if the address is unknown. */
   readonly addressOf: (member: GroupMember) => string | undefined;
-  /** Reports whether the leader receives messages from a member. Always true for the leader itself. */
-  readonly isConnected: (member: GroupMember) => boolean;
-  readonly chosenThrough: Instance;
-  readonly progressOf: (replicaId: ReplicaId) => Instance | undefined;
   /** Whether to reject changes that could leave the cluster without a quorum (etcd: strict-reconfig-check). */
   readonly strict: boolean;
 }
 
 /** Maximum number of learners in the cluster, as in etcd. The leader sends a copy of all its traffic to each learner. */
 const LEARNERS_MAX = 1;
-/** Maximum lag, in log entries, for a member to count as caught up. */
-const LAG_MAX = 256;
 
 /**
  * Returns the configuration after a membership change.
@@ -42,7 +44,7 @@ export function nextConfiguration(view: MemberView, operation: MemberOperation):
       return add(view, operation.address, operation.learner);
     case 'remove':
       rejectLossOfQuorum(view, memberOf(configuration, operation.replicaId));
-      return next(view, (members) => members.filter(({ replicaId }) => replicaId !== operation.replicaId));
+      return withoutMember(located(view), operation.replicaId);
     case 'update': {
       const { address } = operation;
       const moved = memberOf(configuration, operation.replicaId);
@@ -53,9 +55,7 @@ export function nextConfiguration(view: MemberView, operation: MemberOperation):
     case 'promote': {
       const learner = memberOf(configuration, operation.replicaId);
       if (!learner.learner) throw new EtcdError('member-not-learner');
-      // A learner without progress may not have started yet. If the log is short, such a learner would wrongly count as up to date.
-      const hasProgress = (view.progressOf(learner.replicaId) ?? 0) > 0;
-      if (!isStarted(learner) || !hasProgress || !isInSync(view, learner)) throw new EtcdError('learner-not-ready');
+      if (!isStarted(learner) || !hasCaughtUp(view, learner)) throw new EtcdError('learner-not-ready');
       rejectUnless(
         !view.strict || startedVoters(configuration).length + 1 >= quorumOf(voters(configuration).length + 1),
         'not-enough-started',
@@ -80,9 +80,7 @@ function add(view: MemberView, address: string, learner: boolean): GroupConfigur
       'unhealthy',
     );
   }
-  const replicaId = configuration.highestId + 1;
-  const added = next(view, (members) => [...members, { replicaId, learner, address }]);
-  return { ...added, highestId: replicaId };
+  return withMember(located(view), { learner, address });
 }
 
 /** Rejects adding a voter if too few voters have started to form the new quorum. */
@@ -123,13 +121,9 @@ function replaceLost(
   rejectUnless(!view.isConnected(lost), 'member-exists');
   // Always use the strict check here, even if the operator has switched it off: no operator asked for this change.
   rejectLossOfQuorum({ ...view, strict: true }, lost);
-  const replicaId = view.configuration.highestId + 1;
   const returns = lost.learner && lost.returns !== true ? {} : ({ returns: true } as const);
-  const changed = next(view, (members) => [
-    ...members.filter((member) => member.replicaId !== lost.replicaId),
-    { replicaId, learner: true, ...back, ...returns },
-  ]);
-  return { ...changed, highestId: replicaId };
+  const { members } = withoutMember(located(view), lost.replicaId);
+  return withMember({ ...view.configuration, members }, { learner: true, ...back, ...returns });
 }
 
 function voting({ returns: _, ...learner }: GroupMember): GroupMember {
@@ -152,16 +146,8 @@ function rejectLossOfQuorum(view: MemberView, leaving: GroupMember): void {
   rejectUnless(others.filter(view.isConnected).length >= quorum, 'unhealthy');
 }
 
-function isInSync({ chosenThrough, progressOf }: MemberView, { replicaId }: GroupMember): boolean {
-  return chosenThrough - (progressOf(replicaId) ?? 0) <= LAG_MAX;
-}
-
 function rejectUnless(holds: boolean, error: EtcdErrorName): void {
   if (!holds) throw new EtcdError(error);
-}
-
-function quorumOf(count: number): number {
-  return Math.floor(count / 2) + 1;
 }
 
 function isStarted(member: GroupMember): boolean {
@@ -183,17 +169,14 @@ function memberAt({ configuration, addressOf }: MemberView, address: string): Gr
 }
 
 function replace(view: MemberView, changed: GroupMember): GroupConfiguration {
-  return next(view, (members) => members.map((member) => (member.replicaId === changed.replicaId ? changed : member)));
+  return withChanged(located(view), changed);
 }
 
-/** Applies a change to the list of members, and returns the next configuration. */
-function next(
-  { configuration, addressOf }: MemberView,
-  change: (members: readonly GroupMember[]) => GroupMember[],
-): GroupConfiguration {
-  const located = configuration.members.map((member) => {
+/** Returns the current configuration, completed with all known peer addresses. */
+function located({ configuration, addressOf }: MemberView): GroupConfiguration {
+  const members = configuration.members.map((member) => {
     const address = addressOf(member);
     return address === undefined ? member : { ...member, address };
   });
-  return { version: configuration.version + 1, members: change(located), highestId: configuration.highestId };
+  return { ...configuration, members };
 }

@@ -72,6 +72,7 @@ export class ShardHost {
   private readonly expiry: KeyExpiry;
   private readonly prepares: ShardPrepares;
   private writesInflight = 0;
+  private retired = false;
 
   constructor(private readonly parts: ShardHostParts) {
     const { shard, ports, router, timestamps, addressOf } = parts;
@@ -127,6 +128,11 @@ export class ShardHost {
     this.resolves.flush();
   }
 
+  /** Records that the shard has removed this replica. The node erases the replica's rows after this call. */
+  retire(): void {
+    this.retired = true;
+  }
+
   /**
    * Handles a request for this shard.
    * @throws {SynodError} if the request fails. A transaction conflict is a normal response, not an error.
@@ -156,13 +162,13 @@ export class ShardHost {
           throw new SynodError('invalid-argument', `keys are ${request.keys.length}: at most ${TRANSACTION_KEYS_MAX}`);
         this.checkKeys(request.keys);
         checkTimestamp(request.readTs, 'readTs');
-        return this.reads.read(request);
+        return this.reads.read(request).finally(() => this.checkNotRetired());
       case 'scan':
         checkScanBounds(request);
         checkTimestamp(request.readTs, 'readTs');
         if (request.limit < 1 || request.limit > SCAN_ROWS_MAX)
           throw new SynodError('invalid-argument', `limit is ${request.limit}: 1 to ${SCAN_ROWS_MAX}`);
-        return this.reads.scan(request);
+        return this.reads.scan(request).finally(() => this.checkNotRetired());
       case 'prepare':
       case 'commit-one-phase': {
         const bytes = checkTransaction(request);
@@ -197,6 +203,11 @@ export class ShardHost {
       if (++asked > this.options.sweepMax) return;
       void this.recovery.settle(lock);
     }
+  }
+
+  /** Invariant `no-read-after-removal`: a read that has waited for the disk may have seen a partly erased shard, and must fail. */
+  private checkNotRetired(): void {
+    if (this.retired) throw new SynodError('not-leader', `shard ${this.parts.shard} has left this node; try again`);
   }
 
   /** Runs a write. Fails if this replica is not the leader or has too many writes in progress. */

@@ -5,6 +5,7 @@ import type { ShardReplicas } from './shard-replicas';
 
 /** Task that keeps the addresses of the other storage nodes up to date. */
 export class PeerAddresses implements BackgroundTask {
+  private readonly known = new Set<string>();
   private cancel: Cancel | undefined;
 
   constructor(
@@ -17,12 +18,25 @@ export class PeerAddresses implements BackgroundTask {
     this.cancel = this.routing.onChange(() => this.update());
   }
 
+  /** Stops dialing the nodes that are down and share no shard with this node. */
+  tick(): void {
+    for (const nodeId of this.known) {
+      if (this.replicas.replication.isResponsive(nodeId) || this.routing.find('storage-shard', nodeId) !== undefined)
+        continue;
+      const members = [...this.replicas.groups.values()].flatMap(({ configuration }) => configuration.members);
+      if (members.some((member) => member.nodeId === nodeId)) continue;
+      this.known.delete(nodeId);
+      this.replicas.replication.forgetPeer(nodeId);
+    }
+  }
+
   stop(): void {
     this.cancel?.();
   }
 
   private update(): void {
     for (const { nodeId, peerAddress } of this.routing.nodes('storage-shard')) {
+      this.known.add(nodeId);
       if (peerAddress !== undefined) this.replicas.replication.setPeer(nodeId, peerAddress);
     }
   }

@@ -1,6 +1,7 @@
 import {
   DEFAULT_LOG_LIMITS,
   type GroupBootstrap,
+  type GroupConfiguration,
   type GroupOptions,
   type LogLimits,
   lostLogError,
@@ -8,13 +9,14 @@ import {
   type ReconfigurableGroup,
   ReplicaHost,
 } from '@synod/groups';
-import type { FoundedCluster } from '@synod/metadata';
+import { type FoundedCluster, isSameFolder, type ShardPlacement } from '@synod/metadata';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTasks } from '../background-task';
 import type { ShardHost } from '../host/shard-host';
 import type { StorageNodeOptions } from '../node-options';
-import { foundingOf, prefixOf, shardOfGroup } from '../shard-groups';
+import { foundingOf, groupOf, prefixOf, shardOfGroup } from '../shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
+import type { Throttle } from './throttle';
 import { WAL_FOLDER } from '../health/disk-recovery';
 
 /** Log limits for one replica. They are low, because a node has many replicas. */
@@ -37,11 +39,14 @@ export class ShardReplicas {
   readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
   readonly hosts = new Map<ShardId, ShardHost>();
   private opened: ReplicaHost | undefined;
+  /** Initial members of all shards. */
+  private placements: readonly ShardPlacement[] = [];
   private stopped = false;
 
   constructor(
     private readonly options: StorageNodeOptions,
     private readonly tasks: BackgroundTasks,
+    private readonly throttle: Throttle,
     private readonly createHost: (shard: ShardId, shardCount: number) => ShardHost,
   ) {}
 
@@ -64,6 +69,10 @@ export class ShardReplicas {
       messaging: 'thrifty',
       // Version 3 changed commands and rows. An older node would install a snapshot and then find no values in it.
       release: { speaks: 3, understands: 3 },
+      moves: {
+        prefixOf: (group) => prefixOf(shardOfGroup(group) as ShardId),
+        pace: (group, bytes) => this.throttle.pace(shardOfGroup(group) as ShardId, bytes),
+      },
       walFolder: WAL_FOLDER,
       failed,
       ...(times === undefined ? {} : { times }),
@@ -73,14 +82,31 @@ export class ShardReplicas {
 
   /** Starts the replicas in the log, and the replicas that a new cluster has placed on this node. */
   async start(founded: FoundedCluster): Promise<void> {
-    const shards = await Promise.all(
-      this.shardsToHost(founded).map(([shard, bootstrap]) => this.load(shard, bootstrap, founded)),
-    );
+    this.placements = founded.placements;
+    const shards = await Promise.all(this.shardsToHost().map(([shard, bootstrap]) => this.load(shard, bootstrap)));
     if (this.stopped) return this.replication.stop();
     for (const shard of shards) this.add(shard);
     await this.replication.synced();
     await this.options.join(founded.cluster.clusterId);
     this.replication.start();
+  }
+
+  /** Starts an empty replica of a running shard. `configuration` must name this node as a learner. */
+  async join(shard: ShardId, configuration: GroupConfiguration): Promise<void> {
+    const bootstrap = foundingOf(this.placements[shard] as ShardPlacement);
+    await this.replication.join(bootstrap, configuration);
+    if (this.stopped) return;
+    const loaded = await this.load(shard, bootstrap);
+    if (!this.stopped) this.add(loaded);
+  }
+
+  leads(shard: ShardId): boolean {
+    return this.hosts.get(shard)?.leads === true;
+  }
+
+  /** Returns the shards that this node leads, with their groups. */
+  led(): [ShardId, ReconfigurableGroup<ShardResult>][] {
+    return [...this.groups].filter(([shard]) => this.leads(shard));
   }
 
   async stop(): Promise<void> {
@@ -99,21 +125,22 @@ export class ShardReplicas {
   }
 
   /** Returns the shards that this node already holds, and the shards that are newly assigned to this node. */
-  private shardsToHost({ placements }: FoundedCluster): [ShardId, GroupBootstrap][] {
+  private shardsToHost(): [ShardId, GroupBootstrap][] {
     const held = this.logged();
-    const placed = placements.some(({ members }) => members.some(({ nodeId }) => nodeId === this.options.nodeId));
-    // A data folder that belongs to a cluster must have its shards in the log. If it has none, the log was lost.
-    if (this.options.clusterId !== undefined && placed && held.size === 0)
-      throw lostLogError(`${this.options.nodeId} has held shards`);
-    for (const placement of placements) {
-      if (held.has(placement.shard) || !placement.members.some(({ nodeId }) => nodeId === this.options.nodeId))
+    for (const placement of this.placements) {
+      const { shard, members } = placement;
+      const self = members.find((member) => isSameFolder(member, this.options));
+      if (self === undefined || held.has(shard) || this.replication.hasTombstone(groupOf(shard), self.replicaId))
         continue;
+      // A data folder joins its cluster only after its first shards are in the log.
+      if (this.options.clusterId !== undefined) throw lostLogError(`${this.options.nodeId} has held shards`);
       held.set(placement.shard, foundingOf(placement));
     }
     return [...held];
   }
 
-  private async load(shard: ShardId, bootstrap: GroupBootstrap, { placements }: FoundedCluster): Promise<LoadedShard> {
+  private async load(shard: ShardId, bootstrap: GroupBootstrap): Promise<LoadedShard> {
+    const { placements } = this;
     const host = this.createHost(shard, placements.length);
     const options: GroupOptions<ShardResult> = {
       bootstrap,
@@ -126,6 +153,7 @@ export class ShardReplicas {
       },
       configurationChanged: () => this.tasks.configurationChanged(shard),
       removed: () => {
+        host.retire();
         this.groups.delete(shard);
         this.hosts.delete(shard);
         this.tasks.removed(shard);

@@ -2,12 +2,14 @@ import { shardOf, SLOT_HASH } from '@synod/consistent-hashing';
 import {
   type ClusterRecord,
   type Coordination,
+  initialReport,
   NodeDirectory,
   type NodeRegistration,
   type PlacedReplica,
   PlacementView,
   type Service,
   type ShardPlacement,
+  type ShardReport,
   StoreView,
 } from '@synod/metadata';
 import { type Cancel, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
@@ -121,6 +123,14 @@ export class Routing {
     return this.fullNodes.find((full) => this.membersOf(shard).some(({ nodeId }) => nodeId === full));
   }
 
+  /** Returns the last known members and leader of a shard; undefined while the shard is unknown. */
+  reportOf(shard: ShardId): ShardReport | undefined {
+    const report = this.store.reportOf(shard);
+    if (report !== undefined) return report;
+    const placement = this.placementOf(shard);
+    return placement && initialReport(placement);
+  }
+
   nodes(service?: Service): NodeRegistration[] {
     return this.directory.nodes(service);
   }
@@ -152,10 +162,12 @@ export class Routing {
     return cluster;
   }
 
-  /** Returns the last known address of each member of a shard. The preferred leader comes first. */
+  /** Returns the last known address of each voter of a shard. The reported leader comes first. */
   private addressesOf(shard: ShardId): string[] {
-    const members = this.view.placementOf(shard)?.members ?? [];
-    return members.flatMap(({ nodeId }) => {
+    const report = this.reportOf(shard);
+    if (report === undefined) return [];
+    const voters = report.members.filter(({ learner }) => !learner).map(({ nodeId }) => nodeId);
+    return [...new Set([report.leader, ...voters])].flatMap((nodeId) => {
       const address = this.directory.find('storage-shard', nodeId)?.address;
       if (address !== undefined) this.lastAddresses.set(nodeId, address);
       return address ?? this.lastAddresses.get(nodeId) ?? [];

@@ -1,3 +1,15 @@
+// Changes of a group's members.
+export { withChanged, withMember, withoutMember } from './changes/member-changes';
+export {
+  hasCaughtUp,
+  isInSync,
+  isReady,
+  keepsQuorum,
+  type LeaderView,
+  leaderView,
+  quorumOf,
+} from './changes/leader-view';
+
 // Health of a node's disk and of its replicas.
 export { DiskReserve } from './health/disk-reserve';
 export { Scrubber } from './health/scrubber';

@@ -23,11 +23,14 @@ export function nextStep({ version, members }: Configuration, move: ShardMove | 
   const stepsDone = version - move.version;
   const leaving = members.find(({ replicaId }) => replicaId === remove);
   const removal = leaving && ({ kind: 'remove', replicaId: leaving.replicaId } as const);
-  if (add === undefined) return stepsDone === 0 ? removal : undefined;
+  // The removal of a voter takes two versions, because the leader first demotes the voter to a learner.
+  const removesAt = (step: number): boolean =>
+    stepsDone === step || (stepsDone === step + 1 && leaving?.learner === true);
+  if (add === undefined) return removesAt(0) ? removal : undefined;
   const added = members.find((member) => isSameFolder(member, add));
   if (added === undefined) return stepsDone === 0 ? { kind: 'add', ...add } : undefined;
   if (added.learner) return stepsDone === 1 ? { kind: 'promote', replicaId: added.replicaId } : undefined;
-  return stepsDone === 2 ? removal : undefined;
+  return removesAt(2) ? removal : undefined;
 }
 
 export function isSameFolder(a: Partial<NodeFolder> | undefined, b: NodeFolder): boolean {

@@ -12,7 +12,7 @@ export interface StoreSettings {
   readonly replicas: number;
   /** Whether the copying of replicas is suspended, repairs included. */
   readonly paused: boolean;
-  /** Maximum rate at which one node sends data to new replicas. */
+  /** Maximum rate at which one node receives data for its new replicas. */
   readonly moveBytesPerSecond: number;
   /** Time for which a node may be down before its replicas are rebuilt on other nodes. */
   readonly graceMs: number;

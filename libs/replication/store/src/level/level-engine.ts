@@ -97,6 +97,11 @@ export class LevelEngine implements Engine {
     }
   }
 
+  /** Returns the space that a range takes in table files. */
+  approximateBytes({ start, end }: ForwardRange): Promise<number> {
+    return this.db.approximateSize(start, end);
+  }
+
   snapshot(): Snapshot {
     return this.db.snapshot();
   }

@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import {
+  type ForwardRange,
   type Log,
   openDisk,
   type PointSnapshot,
@@ -104,6 +105,10 @@ export class LevelStore implements PointStore {
     }
     for (let next = await this.checkRows(Buffer.alloc(0)); next !== undefined; next = await this.checkRows(next))
       await pause();
+  }
+
+  approximateBytes(range: ForwardRange): Promise<number> {
+    return this.engine.approximateBytes(range);
   }
 
   flush(): Promise<void> {

@@ -1,0 +1,122 @@
+import type { Routing } from '@synod/client';
+import type { NodeId, ReconfigurableGroup } from '@synod/groups';
+import { leaderView } from '@synod/membership';
+import { type MoveStep, nextStep } from '@synod/metadata';
+import type { Cancel } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { BackgroundTask } from '../background-task';
+import type { StorageNodeOptions } from '../node-options';
+import { nextAction, successors } from './next-action';
+import type { ShardReplicas } from './shard-replicas';
+
+type Group = ReconfigurableGroup<unknown>;
+
+/** Interval between two checks of a learner's progress. */
+const POLL_US = 100_000;
+/** Minimum time between winning an election and yielding to the wanted leader. The wanted leader may be shutting down. */
+const TENURE_MIN_US = 2_000_000;
+/** Pause after a failed leadership transfer. Each failure blocks the shard's writes for up to an election timeout. */
+const TRANSFER_RETRY_US = 10_000_000;
+
+/** Task that carries out the planner's targets for the shards that this node leads. A new leader continues from the shard's log. */
+export class Mover implements BackgroundTask {
+  /** Shards with a member change or a leadership transfer in progress. */
+  private readonly busy = new Set<ShardId>();
+  /** Earliest time at which to yield each led shard to its wanted leader. */
+  private readonly yieldAtUs = new Map<ShardId, number>();
+  private cancelWatch: Cancel | undefined;
+  private cancelPoll: Cancel | undefined;
+  private stopped = false;
+
+  constructor(
+    private readonly options: Pick<StorageNodeOptions, 'ports' | 'store' | 'failed'>,
+    private readonly routing: Routing,
+    private readonly replicas: ShardReplicas,
+  ) {}
+
+  start(): void {
+    this.cancelWatch = this.routing.store.onChange(() => this.tick());
+  }
+
+  tick(): void {
+    for (const [shard, group] of this.replicas.led()) {
+      const work = this.stopped || this.busy.has(shard) ? undefined : this.advance(shard, group);
+      if (work === undefined) continue;
+      this.busy.add(shard);
+      work.then(() => this.busy.delete(shard), this.options.failed);
+    }
+  }
+
+  leadershipChanged(shard: ShardId, leads: boolean): void {
+    if (leads) this.yieldAtUs.set(shard, this.options.ports.clock.monotonicUs() + TENURE_MIN_US);
+    else this.yieldAtUs.delete(shard);
+  }
+
+  /** Stops the task, and transfers every leadership of this node to another voter. Takes at most one election timeout. */
+  async resign(): Promise<void> {
+    this.stop();
+    await Promise.all(this.replicas.led().flatMap(([shard, group]) => this.handOver(shard, group) ?? []));
+  }
+
+  stop(): void {
+    this.stopped = true;
+    this.cancelWatch?.();
+    this.cancelPoll?.();
+  }
+
+  /** Starts the next action for a shard. Returns undefined if nothing can be done now. */
+  private advance(shard: ShardId, group: Group): Promise<unknown> | undefined {
+    const step = this.dueStep(shard, group);
+    if (step === undefined) return this.yieldToWanted(shard, group);
+    // The report must never lag by more than one change. Otherwise clients could lose track of all members.
+    if (this.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
+    const action = nextAction(leaderView(group, this.replicas.replication), group.status().replicaId, step);
+    this.pollLater();
+    switch (action.kind) {
+      case 'wait':
+        return undefined;
+      case 'hand-over':
+        return this.handOver(shard, group);
+      case 'change':
+        // The flush makes the previous change durable, so that no crash can undo a demotion after the erasure.
+        return this.options.store.flush().then(() => group.change(action.next));
+    }
+  }
+
+  private dueStep(shard: ShardId, { configuration }: Group): MoveStep | undefined {
+    const { store } = this.routing;
+    const step = nextStep(configuration, store.targetOf(shard)?.move);
+    if (step === undefined || !store.upgraded) return undefined;
+    return store.settings.paused && step.kind !== 'remove' ? undefined : step;
+  }
+
+  private yieldToWanted(shard: ShardId, group: Group): Promise<unknown> | undefined {
+    const wanted = this.routing.store.targetOf(shard)?.leader;
+    const nowUs = this.options.ports.clock.monotonicUs();
+    if (wanted === undefined || wanted === group.status().leader || nowUs < (this.yieldAtUs.get(shard) ?? 0))
+      return undefined;
+    if (!this.successors(group).includes(wanted)) return undefined;
+    this.yieldAtUs.set(shard, nowUs + TRANSFER_RETRY_US);
+    return group.transferLeadership(wanted);
+  }
+
+  private handOver(shard: ShardId, group: Group): Promise<unknown> | undefined {
+    const wanted = this.routing.store.targetOf(shard)?.leader;
+    const ready = this.successors(group);
+    const to = ready.find((nodeId) => nodeId === wanted) ?? ready[shard % ready.length];
+    return to === undefined ? undefined : group.transferLeadership(to);
+  }
+
+  /** Returns the nodes that may take over a group. A node without a registration is shutting down, or clients cannot find the node. */
+  private successors(group: Group): NodeId[] {
+    const ready = successors(leaderView(group, this.replicas.replication), group.status().replicaId);
+    return ready.filter((nodeId) => this.routing.find('storage-shard', nodeId) !== undefined);
+  }
+
+  private pollLater(): void {
+    this.cancelPoll ??= this.options.ports.timers.after(POLL_US, () => {
+      this.cancelPoll = undefined;
+      this.tick();
+    });
+  }
+}

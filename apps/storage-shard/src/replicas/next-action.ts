@@ -1,0 +1,43 @@
+import type { GroupConfiguration, GroupMember, NodeId } from '@synod/groups';
+import { isReady, keepsQuorum, type LeaderView, withChanged, withMember, withoutMember } from '@synod/membership';
+import type { MoveStep } from '@synod/metadata';
+
+/** Action of a shard's leader that advances a move. */
+export type MoveAction =
+  | { readonly kind: 'change'; readonly next: GroupConfiguration }
+  /** The leader itself must leave. Its successor continues the move. */
+  | { readonly kind: 'hand-over' }
+  /** Some member must connect or catch up first. */
+  | { readonly kind: 'wait' };
+
+/**
+ * Returns the action that carries out one step of a move.
+ *
+ * Invariant `demoted-before-erased`: a voter becomes a learner before its removal. A crash can make the other members forget that
+ * the voter has left. They then need its answer once more, and only a replica that still exists can answer.
+ * @param self replica id of the leader
+ */
+export function nextAction(view: LeaderView, self: number, step: MoveStep): MoveAction {
+  const { configuration } = view;
+  const changeTo = (next: GroupConfiguration): MoveAction =>
+    keepsQuorum(view, next) ? { kind: 'change', next } : { kind: 'wait' };
+  if (step.kind === 'add') {
+    const { nodeId, incarnation } = step;
+    return changeTo(withMember(configuration, { nodeId, incarnation, learner: true }));
+  }
+  const member = configuration.members.find(({ replicaId }) => replicaId === step.replicaId) as GroupMember;
+  if (step.kind === 'promote') {
+    if (!isReady(view, member)) return { kind: 'wait' };
+    return changeTo(withChanged(configuration, { ...member, learner: false }));
+  }
+  if (member.replicaId === self) return { kind: 'hand-over' };
+  if (!member.learner) return changeTo(withChanged(configuration, { ...member, learner: true }));
+  return changeTo(withoutMember(configuration, member.replicaId));
+}
+
+/** Returns the nodes of the other voters that could lead without delay. */
+export function successors(view: LeaderView, self: number): NodeId[] {
+  return view.configuration.members
+    .filter((member) => member.replicaId !== self && !member.learner && isReady(view, member))
+    .flatMap(({ nodeId }) => nodeId ?? []);
+}

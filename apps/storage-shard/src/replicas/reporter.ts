@@ -1,0 +1,79 @@
+import type { Routing } from '@synod/client';
+import type { ReconfigurableGroup } from '@synod/groups';
+import { reportCodec, reportKey, type ShardMember, type ShardReport } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { BackgroundTask } from '../background-task';
+import type { StorageNodeOptions } from '../node-options';
+import type { ShardReplicas } from './shard-replicas';
+import type { ShardSizes } from './shard-sizes';
+
+/** Smallest change of a shard's size that justifies a new report. Every client receives every report. */
+const SIZE_STEP = { share: 0.1, bytes: 4 << 10 };
+
+/** Task that publishes the members, the leader and the size of each shard that this node leads. An unchanged shard costs no message. */
+export class Reporter implements BackgroundTask {
+  private readonly publishing = new Set<ShardId>();
+
+  constructor(
+    private readonly options: Pick<StorageNodeOptions, 'nodeId' | 'coordination' | 'ports' | 'failed'>,
+    private readonly routing: Routing,
+    private readonly replicas: ShardReplicas,
+    private readonly sizes: ShardSizes,
+  ) {}
+
+  tick(): void {
+    for (const [shard] of this.replicas.led()) this.update(shard);
+  }
+
+  leadershipChanged(shard: ShardId): void {
+    this.update(shard);
+  }
+
+  configurationChanged(shard: ShardId): void {
+    this.update(shard);
+  }
+
+  private update(shard: ShardId): void {
+    const group = this.replicas.groups.get(shard);
+    if (group === undefined || !this.replicas.leads(shard) || this.publishing.has(shard)) return;
+    const published = this.routing.reportOf(shard);
+    if (published === undefined || !this.routing.store.ready) return;
+    const { version, highestId } = group.configuration;
+    const members = group.configuration.members as readonly ShardMember[];
+    const learner = members.find((member) => member.learner);
+    const sentBytes = learner && this.replicas.replication.snapshotBytesSent(group.bootstrap.group, learner.replicaId);
+    const bytes = Math.max(this.sizes.of(shard) ?? published.bytes, sentBytes ?? 0);
+    const report = { shard, version, members, highestId, leader: this.options.nodeId, bytes, sentBytes };
+    if (supersedes(report, published)) this.publish(group, report).catch(this.options.failed);
+  }
+
+  /** Replaces the cached report by compare-and-set. After a failure, the next tick tries again. */
+  private async publish(group: ReconfigurableGroup<unknown>, report: ShardReport): Promise<void> {
+    const { shard } = report;
+    const key = reportKey(shard);
+    const equals = this.routing.store.revisionOf(key);
+    this.publishing.add(shard);
+    try {
+      // An idle leader may not know that it was deposed, and would overwrite its successor's report again and again.
+      if ((await group.readBarrier()).kind !== 'ready') return;
+      await this.options.coordination.transaction({
+        compare: [{ key, target: 'mod-revision', equals }],
+        success: [{ kind: 'put', key, value: reportCodec.encode(report) }],
+        failure: [],
+      });
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      this.options.ports.log.debug('a shard could not be reported; trying again', { shard, error: error.message });
+    } finally {
+      this.publishing.delete(shard);
+    }
+  }
+}
+
+/** Reports whether a new report is worth publishing. The published version never falls. */
+function supersedes(report: ShardReport, published: ShardReport): boolean {
+  if (report.version !== published.version) return report.version > published.version;
+  if (report.leader !== published.leader || report.sentBytes !== published.sentBytes) return true;
+  return Math.abs(report.bytes - published.bytes) > Math.max(SIZE_STEP.bytes, SIZE_STEP.share * published.bytes);
+}

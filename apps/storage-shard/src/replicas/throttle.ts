@@ -1,0 +1,56 @@
+import type { Routing } from '@synod/client';
+import { isSameFolder } from '@synod/metadata';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { BackgroundTask } from '../background-task';
+import type { StorageNodeOptions } from '../node-options';
+
+/** Maximum time between two looks at the settings, while a transfer waits. */
+const RECHECK_US = 250_000;
+/** Time by which transfers may run ahead of the rate. Without this slack, each round trip would lower the rate. */
+const BURST_US = 100_000;
+
+/**
+ * Limits the rate at which this node copies snapshots for its learners, by a leaky bucket. A lagging voter is never slowed or paused,
+ * because its shard may need its vote.
+ */
+export class Throttle implements BackgroundTask {
+  /** Bytes received ahead of the allowed rate. */
+  private excessBytes = 0;
+  private leakedAtUs = 0;
+  private stopped = false;
+
+  constructor(
+    private readonly options: Pick<StorageNodeOptions, 'nodeId' | 'incarnation' | 'ports'>,
+    private readonly routing: Routing,
+  ) {}
+
+  /** Counts received bytes of a shard's snapshot, and waits until the transfer may continue. */
+  async pace(shard: ShardId, bytes: number): Promise<void> {
+    this.leak();
+    if (this.isLearner(shard)) this.excessBytes += bytes;
+    while (!this.stopped && this.isLearner(shard)) {
+      const { paused, moveBytesPerSecond } = this.routing.store.settings;
+      const waitUs = paused ? Infinity : Math.ceil((this.excessBytes / moveBytesPerSecond) * 1e6) - BURST_US;
+      if (waitUs <= 0) return;
+      await new Promise<void>((resolve) => this.options.ports.timers.after(Math.min(waitUs, RECHECK_US), resolve));
+      // Do not wait again for bytes that arrived meanwhile. Another transfer could otherwise starve this transfer.
+      if (waitUs <= RECHECK_US) return;
+      this.leak();
+    }
+  }
+
+  stop(): void {
+    this.stopped = true;
+  }
+
+  private leak(): void {
+    const nowUs = this.options.ports.clock.monotonicUs();
+    const leaked = ((nowUs - this.leakedAtUs) / 1e6) * this.routing.store.settings.moveBytesPerSecond;
+    this.excessBytes = Math.max(0, this.excessBytes - leaked);
+    this.leakedAtUs = nowUs;
+  }
+
+  private isLearner(shard: ShardId): boolean {
+    return this.routing.reportOf(shard)?.members.find((member) => isSameFolder(member, this.options))?.learner === true;
+  }
+}

@@ -1,0 +1,55 @@
+import type { GroupConfiguration, GroupMember, ReconfigurableGroup, ReplicaHost } from '@synod/groups';
+import type { Instance, ReplicaId } from '@synod/paxos';
+
+/** Maximum lag, in log entries, for a member to count as caught up. */
+const LAG_MAX = 256;
+
+/** Members of a group, as the group's leader sees them. */
+export interface LeaderView {
+  readonly configuration: GroupConfiguration;
+  /** Reports whether the leader receives messages from a member. Always true for the leader itself. */
+  readonly isConnected: (member: GroupMember) => boolean;
+  readonly chosenThrough: Instance;
+  /** Returns the last log instance that a member has confirmed. */
+  readonly progressOf: (replicaId: ReplicaId) => Instance | undefined;
+}
+
+/** Returns the current view of a group that this node leads. A member's node counts as connected only with the member's data folder. */
+export function leaderView(
+  group: Pick<ReconfigurableGroup<unknown>, 'configuration' | 'status' | 'progressOf'>,
+  peers: Pick<ReplicaHost, 'isResponsive'>,
+): LeaderView {
+  const { chosenThrough, replicaId: self } = group.status();
+  return {
+    configuration: group.configuration,
+    isConnected: ({ replicaId, nodeId, incarnation }) =>
+      replicaId === self || (nodeId !== undefined && peers.isResponsive(nodeId, incarnation)),
+    chosenThrough,
+    progressOf: (replicaId) => (replicaId === self ? chosenThrough : group.progressOf(replicaId)),
+  };
+}
+
+/** Reports whether a member lacks only a few log entries. If the log is short, even a member that has never started qualifies. */
+export function isInSync({ chosenThrough, progressOf }: LeaderView, { replicaId }: GroupMember): boolean {
+  return chosenThrough - (progressOf(replicaId) ?? 0) <= LAG_MAX;
+}
+
+/** Reports whether a member is in sync and has confirmed at least one log entry. */
+export function hasCaughtUp(view: LeaderView, member: GroupMember): boolean {
+  return (view.progressOf(member.replicaId) ?? 0) > 0 && isInSync(view, member);
+}
+
+/** Reports whether a member could vote or lead without delay. */
+export function isReady(view: LeaderView, member: GroupMember): boolean {
+  return view.isConnected(member) && hasCaughtUp(view, member);
+}
+
+/** Reports whether a majority of the voters of `next` is ready. Otherwise the group would stall after the change. */
+export function keepsQuorum(view: LeaderView, next: GroupConfiguration): boolean {
+  const voters = next.members.filter(({ learner }) => !learner);
+  return voters.filter((member) => isReady(view, member)).length >= quorumOf(voters.length);
+}
+
+export function quorumOf(voterCount: number): number {
+  return Math.floor(voterCount / 2) + 1;
+}
