@@ -27,9 +27,10 @@ export class ClusterMembership {
   ) {
     this.coordination = new EtcdCoordination(ports, { endpoints: consensus, identity: 'service', credentials });
     this.client = new SynodClient(this.coordination, () => consensus, ports);
-    const { kv, timestamps } = this.client;
+    const { kv, timestamps, holds } = this.client;
     this.store = {
       openSnapshot: () => timestamps.next(),
+      hold: (ts) => holds.hold(ts),
       rows: (range, token) => (token === undefined ? kv.rows(range) : this.rowsOfJob(range, token)),
     };
   }
@@ -66,6 +67,9 @@ export class ClusterMembership {
 /** Placeholder store for a master that runs without a cluster. Every read fails. */
 export const noStore: SnapshotStore = {
   openSnapshot: () => Promise.reject(standalone()),
+  hold: () => {
+    throw standalone();
+  },
   rows: () => {
     throw standalone();
   },

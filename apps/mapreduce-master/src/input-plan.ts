@@ -30,10 +30,18 @@ export interface InputPlan {
   readonly partitions: number;
 }
 
+/** Snapshot of the store that a job reads. */
+export interface InputSnapshot {
+  readonly ts: bigint;
+  release(): void;
+}
+
 /** Store access that the master needs to split a job's input. */
 export interface SnapshotStore {
   /** Returns the timestamp of a new snapshot. The snapshot contains all writes that were acknowledged before this call. */
   openSnapshot(): Promise<bigint>;
+  /** Protects a snapshot against garbage collection until `release`. */
+  hold(ts: bigint): InputSnapshot;
   /** Yields the rows below a prefix. With a job's token, reads with the rights of the job's submitter. */
   rows(
     range: { readonly prefix: Buffer; readonly readTs: bigint },

@@ -52,6 +52,7 @@ beforeEach(() => {
     ...ports,
     store: {
       openSnapshot: () => Promise.resolve(7n),
+      hold: (ts) => ({ ts, release: () => undefined }),
       rows: ({ prefix }, token = '') => {
         readers.push(token);
         return Readable.from([{ key: prefix, value: Buffer.from('words') }]);

@@ -20,7 +20,7 @@ export function jobView(job: Job, nowUs: number, nodeOf: (worker: WorkerId) => s
     reason: outcome !== undefined && 'reason' in outcome ? outcome.reason : '',
     documents: plan?.documents ?? 0,
     inputBytes: plan?.bytes ?? 0,
-    snapshotTs: String(job.readTs ?? 0n),
+    snapshotTs: String(job.snapshot?.ts ?? 0n),
     maps: taskCounts(maps),
     reduces: taskCounts(reduces),
     mapsRerun: maps.reduce((sum, { outputsLost }) => sum + outputsLost, 0),

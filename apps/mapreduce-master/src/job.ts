@@ -1,6 +1,6 @@
 import { type JobId, type JobOutcome, JobScheduler, type SchedulerEffect, type SchedulerEvent } from '@synod/mapreduce';
 import type { ErrorKind } from '@synod/runtime';
-import type { InputPlan, InputSplit } from './input-plan';
+import type { InputPlan, InputSnapshot, InputSplit } from './input-plan';
 import type { JobSpec } from './job-spec';
 import type { JobToken } from './job-token';
 import type { OutputFolder } from './output-folder';
@@ -27,8 +27,8 @@ export class Job {
     readonly id: JobId,
     private asked: JobSpec,
     readonly output: OutputFolder,
-    /** Timestamp at which tasks read the store; undefined if the input consists of files. */
-    readonly readTs: bigint | undefined,
+    /** Snapshot that the tasks read; undefined if the input consists of files. */
+    readonly snapshot: InputSnapshot | undefined,
     readonly startedUs: number,
     /** Credential of the job's tasks; undefined in a cluster without users. */
     readonly token: JobToken | undefined,
@@ -92,6 +92,7 @@ export class Job {
     if (this.ended !== undefined) return;
     if (this.stage.kind === 'planning') this.stage = { kind: 'unplanned' };
     this.dropInput();
+    this.snapshot?.release();
     this.token?.revoke();
     this.ended = { outcome, failureKind, atUs };
     this.changed();

@@ -30,6 +30,7 @@ afterEach(async () => {
 
 const noStore: SnapshotStore = {
   openSnapshot: () => Promise.resolve(7n),
+  hold: (ts) => ({ ts, release: () => undefined }),
   rows: () => ({ [Symbol.asyncIterator]: () => ({ next: () => Promise.resolve({ done: true, value: undefined }) }) }),
 };
 
@@ -292,6 +293,7 @@ describe('a submission', () => {
     }));
     const store: SnapshotStore = {
       openSnapshot: () => Promise.resolve(42n),
+      hold: (ts) => ({ ts, release: () => undefined }),
       rows: async function* () {
         yield* rows;
       },

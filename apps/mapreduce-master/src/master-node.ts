@@ -154,7 +154,8 @@ export class MasterNode {
     const readTs = spec.input.kind === 'store' ? await this.parts.store.openSnapshot() : undefined;
     const output = await OutputFolder.claim(spec.output, id, this.parts.notes);
     const token = spec.owner && this.parts.createToken?.(spec.owner.name, id);
-    const job = new Job(id, spec, output, readTs, this.parts.clock.monotonicUs(), token);
+    const snapshot = readTs === undefined ? undefined : this.parts.store.hold(readTs);
+    const job = new Job(id, spec, output, snapshot, this.parts.clock.monotonicUs(), token);
     this.jobs.set(id, job);
     this.parts.log.info('a job was submitted', { job: id, user: spec.owner?.name, output: spec.output });
     void this.plan(job);
@@ -164,7 +165,7 @@ export class MasterNode {
   private async plan(job: Job): Promise<void> {
     try {
       await job.token?.publish((reason) => this.cancel(job, reason));
-      const plan = await planInput(job.spec, this.parts.store, job.readTs, job.token?.secret);
+      const plan = await planInput(job.spec, this.parts.store, job.snapshot?.ts, job.token?.secret);
       job.planned(plan);
       this.parts.log.info('a job was planned', { job: job.id, splits: plan.splits.length, bytes: plan.bytes });
       this.dispatchSoon();

@@ -10,6 +10,8 @@ import { Admission, otherCluster } from './health/admission';
 import { DigestChecks } from './health/digest-checks';
 import { DiskSpace } from './health/disk-space';
 import { Withdrawal } from './health/withdrawal';
+import { Collection } from './forgetting/collection';
+import { FloorDriver } from './forgetting/floor-driver';
 import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
@@ -75,6 +77,7 @@ export class StorageNode {
     this.tasks.add(this.mover, throttle, new Reconciler(options, this.routing, this.replicas));
     this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes));
     this.tasks.add(new PeerAddresses(this.routing, this.replicas));
+    this.tasks.add(new FloorDriver(ports, this, this.local), new Collection(ports.log, this.replicas.hosts, this.routing));
     this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
     serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
@@ -212,6 +215,7 @@ export class StorageNode {
       flow: this.flow,
       readBudget: this.readBudget,
       router: this.local,
+      retentionMs: () => (this.routing.store.upgraded ? this.routing.store.settings.retentionMs : undefined),
       owns: (key) => this.routing.shardOf(key) === shard,
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,
       ...(shardOptions === undefined ? {} : { options: shardOptions }),

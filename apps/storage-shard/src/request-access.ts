@@ -19,6 +19,9 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
   prepare: ['txn-coordinator'],
   // A shard believes the outcome and the commit timestamp in a resolve.
   resolve: ['txn-coordinator'],
+  // A master holds the snapshots of its jobs, but cannot read them.
+  hold: ['store-user', 'txn-coordinator', 'mapreduce-master'],
+  'raise-floor': ['storage-shard'],
   'read-index': ['storage-shard'],
 };
 
@@ -32,6 +35,7 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
   if (user === undefined) return request;
   switch (request.kind) {
     case 'identify':
+    case 'hold':
       return request;
     case 'get':
     case 'get-recent':
@@ -58,6 +62,7 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
     case 'prepare':
     case 'resolve':
     case 'read-index':
+    case 'raise-floor':
       return permit.deny(`send ${request.kind}`);
   }
 }

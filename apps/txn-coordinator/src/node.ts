@@ -1,5 +1,5 @@
 import { identifyWith, type Guard, Permit } from '@synod/access';
-import { Routing, ShardRouter, SnapshotReader, TimestampClient, TransactionClient } from '@synod/client';
+import { Routing, ShardRouter, SnapshotHolds, SnapshotReader, TimestampClient, TransactionClient } from '@synod/client';
 import { type Coordination, Registration } from '@synod/metadata';
 import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse } from '@synod/messages';
 import {
@@ -56,6 +56,7 @@ export class CoordinatorNode {
   private readonly routing: Routing;
   private readonly router: ShardRouter;
   private readonly timestamps: TimestampClient;
+  private readonly holds: SnapshotHolds;
   private readonly commits: Commits;
   private readonly registration: Registration;
   private readonly options: CoordinatorOptions;
@@ -70,10 +71,22 @@ export class CoordinatorNode {
       { ...ports, shards: this.router, routing: this.routing, lockstep: new Lockstep(ports) },
       this.options,
     );
+    this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const reader = new SnapshotReader(this.routing, this.router);
-    const { routing, router, timestamps, commits } = this;
-    this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer: commits });
-    this.thin = new ThinTransactions(identity.nodeId, { ...ports, routing, reader, timestamps, commits }, this.options);
+    const { routing, router, timestamps, commits, holds } = this;
+    this.transactions = new TransactionClient(ports, {
+      routing,
+      router,
+      reader,
+      timestamps,
+      holds,
+      committer: commits,
+    });
+    this.thin = new ThinTransactions(
+      identity.nodeId,
+      { ...ports, routing, reader, timestamps, commits, holds },
+      this.options,
+    );
     this.registration = new Registration(ports, { service: 'txn-coordinator', ...identity });
   }
 
@@ -116,6 +129,7 @@ export class CoordinatorNode {
     await this.registration.stop();
     this.thin.stop();
     this.commits.stop();
+    this.holds.close();
     this.timestamps.close();
     this.router.close();
     this.routing.close();

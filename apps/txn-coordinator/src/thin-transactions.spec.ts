@@ -16,9 +16,10 @@ it('a commit stays unknown until a repeat learns the decision', async () => {
   const parts = {
     clock: time,
     timers: time,
-    random: { bytes: () => Buffer.alloc(16) },
+    random: { bytes: (size: number) => Buffer.alloc(size) },
     routing: { shardOf: () => 0 },
     timestamps: { next: () => Promise.resolve(1n) },
+    holds: { hold: () => ({ release: () => undefined }) },
     commits: { commit },
   } as unknown as Arguments[1];
   const thin = new ThinTransactions('t1', parts, { sessionsMax: 1, sessionIdleUs: 1_000 } as Arguments[2]);

@@ -5,12 +5,14 @@ import {
   formatHandle,
   parseHandle,
   type Routing,
+  type SnapshotHold,
+  type SnapshotHolds,
   type SnapshotReader,
   type TimestampClient,
 } from '@synod/client';
 import type { Footprint, Write } from '@synod/messages';
 import { type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
-import type { Timestamp, TxnHandle } from '@synod/two-phase-commit';
+import { datedTxnId, type Timestamp, type TxnHandle } from '@synod/two-phase-commit';
 import type { Commits } from './commits';
 import type { CoordinatorOptions } from './options';
 import { authorizeOutcome } from './request-access';
@@ -28,6 +30,7 @@ interface Session {
   /** User who began the transaction; undefined in a cluster without users. */
   readonly owner: string | undefined;
   readonly transaction: BufferedTransaction;
+  readonly hold: SnapshotHold;
   usedUs: number;
   /** Reads and writes at the first commit request. Every repeat must commit the same, even if a read was still running. */
   sealed: Footprint | undefined;
@@ -52,6 +55,7 @@ export class ThinTransactions {
       readonly random: Random;
       readonly routing: Routing;
       readonly reader: SnapshotReader;
+      readonly holds: SnapshotHolds;
       readonly timestamps: TimestampClient;
       readonly commits: Commits;
     },
@@ -71,12 +75,13 @@ export class ThinTransactions {
     const readTs = await this.parts.timestamps.next();
     // Check after the wait, or concurrent calls would all find room.
     this.checkRoom(owner);
-    const id = ownedTxnId(this.parts.random.bytes(16).toString('hex'), owner);
+    const id = ownedTxnId(datedTxnId(readTs, this.parts.random.bytes(4).toString('hex')), owner);
     const transaction = new BufferedTransaction(this.parts.reader, readTs, READ_TIMEOUT_US);
     this.sessions.set(id, {
       id,
       owner,
       transaction,
+      hold: this.parts.holds.hold(readTs),
       usedUs: this.parts.clock.monotonicUs(),
       sealed: undefined,
       commit: undefined,
@@ -124,7 +129,7 @@ export class ThinTransactions {
     if (session.sealed !== undefined) {
       throw new SynodError('failed-precondition', `${name} has been committed, or is being; ask Commit again`);
     }
-    this.sessions.delete(session.id);
+    this.drop(session);
   }
 
   /**
@@ -143,9 +148,12 @@ export class ThinTransactions {
   }
 
   private async commitNow(permit: Permit, session: Session, footprint: Footprint): Promise<ThinCommit> {
-    const { id, transaction } = session;
+    const { id, transaction, hold } = session;
     const [smallest] = footprint.writes;
-    if (smallest === undefined) return { commitTs: transaction.readTs, txn: undefined };
+    if (smallest === undefined) {
+      hold.release();
+      return { commitTs: transaction.readTs, txn: undefined };
+    }
     const txn = { id, anchor: this.anchorOf(smallest) };
     const attempt = { txn, attempt: 1, priority: transaction.readTs };
     const commit = async (): Promise<AttemptOutcome> => {
@@ -159,9 +167,15 @@ export class ThinTransactions {
       // Invariant `unknown-is-never-reported-as-aborted`: a rejected repeat says nothing about the earlier request.
       throw session.unknown ?? error;
     });
+    hold.release();
     if (outcome.state === 'committed') return { commitTs: outcome.commitTs, txn };
     const advice = conflict ? 'begin again' : 'nothing was written';
     throw new SynodError(conflict ? 'conflict' : 'unavailable', `${formatHandle(txn)} aborted: ${reason}; ${advice}`);
+  }
+
+  private drop({ id, hold }: Session): void {
+    hold.release();
+    this.sessions.delete(id);
   }
 
   private anchorOf(smallest: Write): number {
@@ -233,7 +247,7 @@ export class ThinTransactions {
   private sweepLater(): Cancel {
     return this.parts.timers.after(this.options.sessionIdleUs / 4, () => {
       const oldestUs = this.parts.clock.monotonicUs() - this.options.sessionIdleUs;
-      for (const [id, session] of this.sessions) if (session.usedUs < oldestUs) this.sessions.delete(id);
+      for (const session of this.sessions.values()) if (session.usedUs < oldestUs) this.drop(session);
       this.cancelSweep = this.sessions.size > 0 ? this.sweepLater() : undefined;
     });
   }

@@ -25,6 +25,7 @@ export function mayResend({ kind }: SynodError, request: { readonly idempotent: 
     case 'permission-denied':
     case 'no-space':
     case 'conflict':
+    case 'expired':
     case 'wrong-shard':
     case 'corrupt':
     case 'unimplemented':

@@ -213,6 +213,8 @@ function reasonOf(refusal: Refusal): string {
       return `key ${printableKey(refusal.key)} is held by another transaction`;
     case 'earlier-attempt':
       return `attempt ${refusal.earlier.attempt} of this transaction is still in doubt`;
+    case 'too-old':
+      return "the transaction is older than the store's retention time";
     case 'stale-attempt':
       return `attempt ${refusal.attempt} of this transaction came before`;
   }

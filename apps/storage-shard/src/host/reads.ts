@@ -2,6 +2,7 @@ import { type StorageRequest, type StorageResponse, TRANSACTION_BYTES_MAX } from
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
 import { type Key, type Lock, type Timestamp } from '@synod/two-phase-commit';
+import { snapshotExpired } from '../forgetting/floor-requests';
 import { keyText, printableKey } from '../state/key-text';
 import type { ShardStateMachine } from '../state/shard-state-machine';
 import type { Leadership } from './leadership';
@@ -45,7 +46,7 @@ export class ShardReads {
 
   /**
    * Reads several keys at one timestamp.
-   * @throws {SynodError} `not-leader`; `overloaded`; `unavailable` if a conflicting transaction stayed undecided for too long
+   * @throws {SynodError} `not-leader`; `overloaded`; `expired`; `unavailable` if a conflicting transaction stayed undecided for too long
    */
   async read({ keys, readTs }: Request<'read'>): Promise<StorageResponse> {
     const names = keys.map(keyText);
@@ -65,6 +66,7 @@ export class ShardReads {
       bytes += found.value?.length ?? 0;
       if (bytes > TRANSACTION_BYTES_MAX)
         throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
+      this.checkRetained(readTs);
       values.push(found);
     }
     return { kind: 'read', values };
@@ -78,6 +80,7 @@ export class ShardReads {
     const stop = end.length === 0 ? undefined : end;
     for (let from = start; ;) {
       const page = await this.page(from, stop, limit, readTs);
+      this.checkRetained(readTs);
       this.budget.check();
       for (const { value } of page.entries) this.budget.spend(value);
       const more = page.resume !== undefined;
@@ -97,6 +100,13 @@ export class ShardReads {
       if (locked.length === 0) return page;
       await this.waitForIntents(locked, readTs);
     }
+  }
+
+  /** Rejects a snapshot below the floor (invariant `reads-stay-above-the-floor`). Call this method after reading, because the floor can rise meanwhile. */
+  private checkRetained(readTs: Timestamp): void {
+    if (readTs >= this.state.limits.floor) return;
+    this.ports.probes.sometimes('read-below-floor');
+    throw snapshotExpired(readTs);
   }
 
   /**

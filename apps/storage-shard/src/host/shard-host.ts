@@ -19,6 +19,8 @@ import { type Clock, type Log, type Probes, SynodError, type Timers } from '@syn
 import { type Decision, type ShardId, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
 import { KeyExpiry } from '../expiry/key-expiry';
 import { DigestingMachine } from '../health/digesting-machine';
+import { FloorRequests, outcomeExpired } from '../forgetting/floor-requests';
+import { ShardCollector } from '../forgetting/shard-collector';
 import { printableKey, keyText } from '../state/key-text';
 import { ShardStateMachine, type LockEvent, type ShardResult } from '../state/shard-state-machine';
 import { InDoubt } from './in-doubt';
@@ -47,6 +49,8 @@ export interface ShardHostParts {
   readonly flow: WriteFlow;
   readonly readBudget: ReadBudget;
   readonly router: ShardRouter;
+  /** Returns the retention time; undefined while an unfinished upgrade forbids garbage collection. */
+  readonly retentionMs: () => number | undefined;
   /** Reports whether a key belongs to this shard. */
   readonly owns: (key: Buffer) => boolean;
   /** Returns the address at which clients reach a node; undefined if the address is unknown. */
@@ -59,6 +63,7 @@ export class ShardHost {
   readonly stateMachine: ShardStateMachine;
   /** Wrapper around `stateMachine` that the shard's Paxos group must use. */
   readonly digesting: DigestingMachine;
+  readonly collector: ShardCollector;
   readonly replicaReads: ReplicaReads;
   private readonly options: ShardHostOptions;
   private readonly leadership: Leadership;
@@ -67,6 +72,7 @@ export class ShardHost {
   private readonly recovery: Recovery;
   private readonly resolves: LazyResolves;
   private readonly waits: LockWaits;
+  private readonly floors: FloorRequests;
   private readonly reads: ShardReads;
   private readonly mutations: ShardMutations;
   private readonly expiry: KeyExpiry;
@@ -87,6 +93,8 @@ export class ShardHost {
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     this.waits = new LockWaits(state.locks, leadership, this.recovery, this.resolves, ports.timers, options.waitersMax);
     const { sequencer, recovery, waits } = this;
+    this.floors = new FloorRequests(state, leadership, timestamps, parts.retentionMs);
+    this.collector = new ShardCollector(state, leadership, parts.flow, options, ports);
     this.reads = new ShardReads(state, leadership, sequencer, waits, parts.readBudget, options, ports);
     this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.readBudget, ports);
     this.mutations = new ShardMutations(state, sequencer, waits, options, ports);
@@ -180,6 +188,13 @@ export class ShardHost {
         else this.checkAnchorExists(request.attempt.txn.anchor);
         return this.admit(bytes, () => this.prepares.prepare(request));
       }
+      case 'hold':
+        return this.floors.hold(request);
+      case 'raise-floor': {
+        const report = await this.floors.raise(request);
+        this.collector.setClock(request.clockTs);
+        return report;
+      }
       case 'decide':
         return this.decide(request);
       case 'status':
@@ -236,6 +251,7 @@ export class ShardHost {
     }
     this.leadership.current();
     const result = await this.leadership.propose({ kind: 'decide', txn, proposal, participants: [] });
+    if (result.kind === 'forgotten') throw outcomeExpired(txn);
     if (result.kind !== 'record') throw new Error(`a decide was answered as ${result.kind}`);
     return result;
   }
@@ -244,6 +260,7 @@ export class ShardHost {
     checkHandle(txn);
     this.checkAnchor(txn.anchor);
     await this.leadership.barrier();
+    if (this.stateMachine.isForgotten(txn)) throw outcomeExpired(txn);
     return { kind: 'record', record: this.stateMachine.rows.decision(txn) };
   }
 

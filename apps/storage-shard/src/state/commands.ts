@@ -1,7 +1,9 @@
 import { unreachable } from '@synod/invariant';
-import type { Mutation, MutationBatch } from '@synod/messages';
+import type { FloorTarget, Mutation, MutationBatch } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
+import type { VersionId } from '@synod/store';
 import type { Decision, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
+import type { Hold } from '../forgetting/floor';
 import { keyBytes, keyText } from './key-text';
 import {
   laterRelease,
@@ -20,6 +22,15 @@ import {
   type Value,
 } from './row-codec';
 
+/** Data that a shard no longer needs. */
+export interface Garbage {
+  readonly versions: readonly VersionId[];
+  /** Transactions whose decision records and outcomes can go. */
+  readonly txns: readonly TxnHandle[];
+  /** Expiry threshold for idle sessions. */
+  readonly sessionFloor: Timestamp;
+}
+
 /** Command in the log of a shard. */
 export type ShardCommand =
   | {
@@ -31,6 +42,9 @@ export type ShardCommand =
     }
   /** Deletes each of the keys at `ts`, if the key's deadline has passed. */
   | { readonly kind: 'expire'; readonly keys: readonly Buffer[]; readonly ts: Timestamp }
+  | ({ readonly kind: 'hold' } & Hold)
+  | ({ readonly kind: 'raise-floor' } & FloorTarget)
+  | ({ readonly kind: 'collect' } & Garbage)
   | { readonly kind: 'prepare'; readonly work: Work<Value> }
   /** Prepare with a timestamp from the oracle. Only the logs of earlier releases contain this command. */
   | { readonly kind: 'stamped-prepare'; readonly work: Work<Value>; readonly prepTs: Timestamp }
@@ -51,6 +65,9 @@ const KIND = {
   resolve: 8,
   mutate: 9,
   prepare: 10,
+  hold: 12,
+  'raise-floor': 13,
+  collect: 14,
   expire: 15,
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. The owner of the session follows the mutations. */
@@ -92,6 +109,15 @@ export function encodeCommand(command: ShardCommand): Buffer {
     case 'expire':
       to.int64(command.ts).varint(command.keys.length);
       for (const key of command.keys) to.blob(key);
+      break;
+    case 'hold':
+      to.int64(command.readTs).int64(command.untilTs);
+      break;
+    case 'raise-floor':
+      to.int64(command.floor).int64(command.horizon).int64(command.clockTs);
+      break;
+    case 'collect':
+      writeGarbage(to, command);
       break;
     case 'prepare':
       writeWork(to, command.work);
@@ -146,6 +172,12 @@ function readCommand(from: ByteReader): ShardCommand {
       for (let left = from.varint(); left > 0; left--) keys.push(from.blob());
       return { kind: 'expire', keys, ts };
     }
+    case KIND.hold:
+      return { kind: 'hold', readTs: from.int64(), untilTs: from.int64() };
+    case KIND['raise-floor']:
+      return { kind: 'raise-floor', floor: from.int64(), horizon: from.int64(), clockTs: from.int64() };
+    case KIND.collect:
+      return { kind: 'collect', ...readGarbage(from) };
     case KIND.prepare:
       return { kind: 'prepare', work: { ...readWork(from), ranges: readSpans(from) } };
     case UNORDERED_KIND.prepare:
@@ -201,6 +233,21 @@ function readMutation(from: ByteReader): Mutation {
     default:
       throw laterRelease('mutation', kind);
   }
+}
+
+function writeGarbage(to: ByteWriter, { versions, txns, sessionFloor }: Garbage): void {
+  to.varint(versions.length);
+  for (const { key, version, plain } of versions) to.blob(key).int64(version).byte(Number(plain));
+  to.varint(txns.length);
+  for (const txn of txns) writeHandle(to, txn);
+  to.int64(sessionFloor);
+}
+
+function readGarbage(from: ByteReader): Garbage {
+  const readVersion = (): VersionId => ({ key: from.blob(), version: from.int64(), plain: from.byte() === 1 });
+  const versions = Array.from({ length: from.varint() }, readVersion);
+  const txns = Array.from({ length: from.varint() }, () => readHandle(from));
+  return { versions, txns, sessionFloor: from.int64() };
 }
 
 function writeWork(to: ByteWriter, work: Work<Value>): void {

@@ -25,7 +25,7 @@ const RESULT_BYTES = 48;
 const TABLE_BYTES_MAX = 32 << 20;
 /** Share of the table for one user, so that a single user cannot stop the writes of all others. */
 const OWNER_BYTES_MAX = TABLE_BYTES_MAX / 2;
-/** Maximum number of sessions that one command removes. */
+/** Maximum number of sessions that a batch of mutations removes. */
 const COLLECTED_MAX = 16;
 
 /**
@@ -49,6 +49,12 @@ export class Sessions {
 
   get floor(): Timestamp {
     return this.floor_;
+  }
+
+  /** Time of the last batch of the least recently used session; undefined without sessions. */
+  get oldestTs(): Timestamp | undefined {
+    const [oldest] = this.sessions.values();
+    return oldest?.firstTs;
   }
 
   /**
@@ -81,11 +87,11 @@ export class Sessions {
    * Marks sessions older than `floor` as expired, and removes a limited number of them.
    * @returns the removed sessions
    */
-  collect(floor: Timestamp): SessionName[] {
+  collect(floor: Timestamp, countMax = COLLECTED_MAX): SessionName[] {
     if (floor > this.floor_) this.floor_ = floor;
     const collected: SessionName[] = [];
     for (const session of this.sessions.values()) {
-      if (session.firstTs >= this.floor_ || collected.length === COLLECTED_MAX) break;
+      if (session.firstTs >= this.floor_ || collected.length === countMax) break;
       this.remove(session);
       collected.push(session);
     }

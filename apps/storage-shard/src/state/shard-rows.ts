@@ -1,15 +1,18 @@
 import { invariant } from '@synod/invariant';
-import { type ScanPage, type Version, Versions } from '@synod/store';
+import { type GarbagePage, type ScanPage, type Version, type VersionId, Versions } from '@synod/store';
 import {
+  ByteReader,
   ByteWriter,
   type KeyRange,
   type PointReader,
   type PointStore,
   readRange,
+  successor,
   SynodError,
   type PointTransaction,
 } from '@synod/runtime';
 import {
+  datedTxnId,
   type DecisionRecord,
   type Key,
   type Lock,
@@ -21,8 +24,9 @@ import {
   WORKING,
 } from '@synod/two-phase-commit';
 import { DeadlineIndex } from '../expiry/deadline-index';
+import { decodeFloor, encodeFloor, type FloorState, NO_FLOOR } from '../forgetting/floor';
 import { keyBytes } from './key-text';
-import type { LockTable, Prepared } from './lock-table';
+import { LockTable, type Prepared } from './lock-table';
 import {
   decodeDecision,
   decodeIntent,
@@ -36,6 +40,7 @@ import {
   encodeSession,
   encodeStoredDecision,
   encodeWatermarks,
+  readHandle,
   type StoredDecision,
   type Value,
   type Watermarks,
@@ -57,6 +62,7 @@ import type { Session, SessionName } from './sessions';
  * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
  * | 7 | session id, owner if any | latest batch of the session, with its results |
  * | 8 | nothing | watermarks |
+ * | 9 | nothing | floor, horizon and holds |
  * | 13 | deadline, user key | nothing; see `DeadlineIndex` |
  * | 14 | user key | deadline of the key's row of kind 13 |
  * | 32 | see `Versions` | committed values and deletions |
@@ -69,6 +75,7 @@ export const ROWS = {
   decisions: 6,
   sessions: 7,
   watermarks: 8,
+  floor: 9,
   keysByDeadline: 13,
   deadlinesByKey: 14,
   versions: 32,
@@ -82,6 +89,7 @@ export class RowKeys {
   readonly deadlines: DeadlineIndex;
   readonly versions: Versions;
   readonly watermarks: Buffer;
+  readonly floor: Buffer;
 
   /** @param prefix prefix of all keys of the shard in the store */
   constructor(private readonly prefix: Buffer) {
@@ -91,6 +99,7 @@ export class RowKeys {
     );
     this.versions = new Versions(this.start(ROWS.versions).finish());
     this.watermarks = this.start(ROWS.watermarks).finish();
+    this.floor = this.start(ROWS.floor).finish();
   }
 
   intent(key: Key): Buffer {
@@ -108,6 +117,11 @@ export class RowKeys {
     return to.finish();
   }
 
+  /** Returns the transaction that the key of a row names. */
+  txnOf(stored: Buffer): TxnHandle {
+    return readHandle(new ByteReader(stored.subarray(this.prefix.length + 1), 'key of a transaction'));
+  }
+
   all(kind: number): KeyRange {
     return { start: this.start(kind).finish(), end: this.start(kind + 1).finish() };
   }
@@ -117,16 +131,31 @@ export class RowKeys {
   }
 }
 
+/** State that a replica keeps in memory beside its rows. */
+export class ShardMemory {
+  readonly locks = new LockTable();
+  /** Copy of the floor row. */
+  limits = NO_FLOOR;
+  /** Number of versions written since the replica started. Not replicated. */
+  versionsWritten = 0;
+  /** Total size of the values of these versions. */
+  bytesWritten = 0;
+}
+
 /** Replicated state of one shard, stored as rows in the node's store. Locks are looked up in memory. */
 export class ShardRows implements ShardView {
   constructor(
     private readonly reader: PointReader,
     protected readonly keys: RowKeys,
-    private readonly locks: LockTable,
+    protected readonly memory: ShardMemory,
   ) {}
 
+  get floor(): Timestamp {
+    return this.memory.limits.floor;
+  }
+
   participation(txn: TxnHandle): ParticipantState {
-    const prepared = this.locks.prepared(txn);
+    const prepared = this.memory.locks.prepared(txn);
     if (prepared !== undefined) return prepared;
     const ended = this.reader.get(this.keys.txn(ROWS.ended, txn));
     if (ended === undefined) return WORKING;
@@ -150,15 +179,15 @@ export class ShardRows implements ShardView {
   }
 
   intent(key: Key): Lock | undefined {
-    return this.locks.intent(key);
+    return this.memory.locks.intent(key);
   }
 
   keysWithIntents(): Iterable<Key> {
-    return this.locks.keysWithIntents();
+    return this.memory.locks.keysWithIntents();
   }
 
   sharedLocks(key: Key): readonly Lock[] {
-    return this.locks.sharedLocks(key);
+    return this.memory.locks.sharedLocks(key);
   }
 
   /** Returns the newest committed version of a key. The version may be a deletion. */
@@ -169,6 +198,11 @@ export class ShardRows implements ShardView {
   /** Returns the timestamp at which a key expires; undefined for a permanent or missing key. */
   newestDeadline(key: Uint8Array): Timestamp | undefined {
     return this.keys.versions.newestDeadline(this.reader, key);
+  }
+
+  storedLimits(): FloorState {
+    const row = this.reader.get(this.keys.floor);
+    return row === undefined ? NO_FLOOR : decodeFloor(row);
   }
 
   watermarks(): Watermarks {
@@ -182,9 +216,9 @@ export class ShardRowsReader extends ShardRows {
   constructor(
     private readonly store: PointStore,
     keys: RowKeys,
-    locks: LockTable,
+    memory: ShardMemory,
   ) {
-    super(store, keys, locks);
+    super(store, keys, memory);
   }
 
   /** Returns the newest committed version of a key at or below `ts`. The version may be a deletion. */
@@ -215,6 +249,24 @@ export class ShardRowsReader extends ShardRows {
     return this.keys.deadlines.due(this.store, now);
   }
 
+  /** Searches for versions that no read at or above the floor needs. */
+  oldVersions(pageRows: number): AsyncGenerator<GarbagePage> {
+    return this.keys.versions.garbage(this.store, this.floor, pageRows);
+  }
+
+  /** Yields pages of the transactions that began in `[fromTs, toTs)` and have left a decision record or an outcome. */
+  async *endedTxns(fromTs: Timestamp, toTs: Timestamp, limit: number): AsyncGenerator<TxnHandle[]> {
+    for (const kind of [ROWS.ended, ROWS.decisions]) {
+      const bound = (ts: Timestamp): Buffer => this.keys.txn(kind, { id: datedTxnId(ts), anchor: 0 });
+      for (let start: Buffer | undefined = bound(fromTs); start !== undefined;) {
+        const keys: Buffer[] = (await readRange(this.store, { start, end: bound(toTs), limit })).map(({ key }) => key);
+        if (keys.length > 0) yield keys.map((key) => this.keys.txnOf(key));
+        const last = keys[limit - 1];
+        start = last && successor(last);
+      }
+    }
+  }
+
   /** Reads all transactions that are prepared at this shard and not finished. */
   async allPrepared(): Promise<Prepared[]> {
     return (await readRange(this.store, this.keys.all(ROWS.prepared))).map(({ value }) => decodePrepared(value));
@@ -240,9 +292,9 @@ export class ShardRowsWriter extends ShardRows {
   constructor(
     private readonly transaction: PointTransaction,
     keys: RowKeys,
-    locks: LockTable,
+    memory: ShardMemory,
   ) {
-    super(transaction, keys, locks);
+    super(transaction, keys, memory);
   }
 
   putIntent(key: Key, lock: Lock, value: Value): void {
@@ -261,6 +313,20 @@ export class ShardRowsWriter extends ShardRows {
     this.transaction.remove(this.keys.session(name));
   }
 
+  putLimits(limits: FloorState): void {
+    this.memory.limits = limits;
+    this.transaction.put(this.keys.floor, encodeFloor(limits));
+  }
+
+  dropVersion(id: VersionId): void {
+    this.keys.versions.remove(this.transaction, id);
+  }
+
+  /** Removes the decision record and the outcome of a transaction. */
+  dropTxn(txn: TxnHandle): void {
+    for (const kind of [ROWS.ended, ROWS.decisions]) this.transaction.remove(this.keys.txn(kind, txn));
+  }
+
   putWatermarks(watermarks: Watermarks): void {
     this.transaction.put(this.keys.watermarks, encodeWatermarks(watermarks));
   }
@@ -274,6 +340,8 @@ export class ShardRowsWriter extends ShardRows {
   }
 
   putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {
+    this.memory.versionsWritten++;
+    this.memory.bytesWritten += value?.length ?? 0;
     this.keys.versions.put(this.transaction, key, commitTs, value, deadline);
     if (deadline !== undefined) this.keys.deadlines.set(this.transaction, key, deadline);
   }

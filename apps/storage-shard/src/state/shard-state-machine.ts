@@ -3,6 +3,7 @@ import type { StateMachine } from '@synod/groups';
 import type { BatchResult } from '@synod/messages';
 import { crc32, type PointStore, type PointTransaction } from '@synod/runtime';
 import {
+  beganBefore,
   type Change,
   commitOnePhase,
   contradicts,
@@ -18,13 +19,17 @@ import {
   type TxnHandle,
 } from '@synod/two-phase-commit';
 import { expire } from '../expiry/expire';
-import { decodeCommand, encodedMutationsOf, isUnordered, type ShardCommand } from './commands';
+import { type FloorState, raised, withHold } from '../forgetting/floor';
+import { decodeCommand, encodedMutationsOf, type Garbage, isUnordered, type ShardCommand } from './commands';
 import { keyBytes } from './key-text';
-import { LockTable, type Prepared } from './lock-table';
+import type { Prepared } from './lock-table';
 import { mutate } from './mutate';
 import type { Value } from './row-codec';
 import { type Session, type SessionRefusal, Sessions } from './sessions';
-import { RowKeys, ShardRowsReader, ShardRowsWriter } from './shard-rows';
+import { RowKeys, ShardMemory, ShardRowsReader, ShardRowsWriter } from './shard-rows';
+
+/** Maximum number of sessions that one `collect` command removes. */
+const COLLECTED_SESSIONS_MAX = 1_024;
 
 /** Result of applying a command. The proposer of the command receives it. */
 export type ShardResult =
@@ -33,6 +38,10 @@ export type ShardResult =
   /** Result of a `decide` command: the decision that the shard has stored. */
   | { readonly kind: 'record'; readonly record: Decision }
   | { readonly kind: 'resolved' }
+  /** The `decide` command had no effect, because the transaction began below the horizon. */
+  | { readonly kind: 'forgotten' }
+  /** Result of a command that cannot fail and returns nothing. */
+  | { readonly kind: 'done' }
   /** The `resolve` command had no effect, because the shard has already applied the opposite outcome. */
   | { readonly kind: 'contradicted' }
   | ({ readonly kind: 'mutated' } & BatchResult)
@@ -54,7 +63,8 @@ export type LockEvent =
  * log, so every replica computes the same results.
  */
 export class ShardStateMachine implements StateMachine<ShardResult> {
-  readonly locks = new LockTable();
+  readonly memory = new ShardMemory();
+  readonly locks = this.memory.locks;
   private sessions = new Sessions();
   private highest: Timestamp = 0n;
   private events: LockEvent[] = [];
@@ -79,27 +89,42 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     return this.highest;
   }
 
+  get limits(): FloorState {
+    return this.memory.limits;
+  }
+
+  /** Time of the last batch of the least recently used session; undefined without sessions. */
+  get oldestSessionTs(): Timestamp | undefined {
+    return this.sessions.oldestTs;
+  }
+
+  /** Reports whether the records of a transaction may have been collected. A missing record then proves nothing. */
+  isForgotten(txn: TxnHandle): boolean {
+    return beganBefore(txn, this.limits.horizon);
+  }
+
   async preload(prefix: Buffer, store: PointStore): Promise<void> {
-    const rows = new ShardRowsReader(store, new RowKeys(prefix), this.locks);
+    const rows = new ShardRowsReader(store, new RowKeys(prefix), this.memory);
     const [prepared, sessions] = await Promise.all([rows.allPrepared(), rows.allSessions(), rows.checkFormat()]);
     this.preloaded = { prefix, prepared, sessions };
   }
 
   load(prefix: Buffer, store: PointStore): void {
     this.keys = new RowKeys(prefix);
-    this.rows_ = new ShardRowsReader(store, this.keys, this.locks);
+    this.rows_ = new ShardRowsReader(store, this.keys, this.memory);
     const { highestTs, sessionFloor } = this.rows.watermarks();
     // A shard that has never applied a write has nothing to preload.
     invariant(this.preloaded?.prefix.equals(prefix) ?? highestTs === 0n, 'apply-depends-on-the-log');
     const { prepared = [], sessions = [] } = this.preloaded ?? {};
     this.preloaded = undefined;
     this.highest = highestTs;
+    this.memory.limits = this.rows.storedLimits();
     this.locks.load(prepared);
     this.sessions = new Sessions(sessions, sessionFloor);
   }
 
   apply(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
-    const rows = new ShardRowsWriter(transaction, this.keys, this.locks);
+    const rows = new ShardRowsWriter(transaction, this.keys, this.memory);
     const command = decodeCommand(bytes);
     if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highest };
     switch (command.kind) {
@@ -121,21 +146,33 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       }
       case 'decide': {
         const { txn, proposal, participants } = command;
+        if (this.isForgotten(txn)) return { kind: 'forgotten' };
         const { outcome, changes } = decide<Value>(rows, this.shard, txn, proposal, participants);
         this.change(rows, changes, participants);
         return { kind: 'record', record: outcome };
       }
       case 'resolve':
+        if (this.isForgotten(command.txn)) return { kind: 'resolved' };
         if (contradicts(rows.participation(command.txn), command.outcome)) return { kind: 'contradicted' };
         this.change(rows, resolve<Value>(rows, command.txn, command.outcome), []);
         return { kind: 'resolved' };
+      case 'hold':
+        rows.putLimits(withHold(this.limits, { readTs: command.readTs, untilTs: command.untilTs }));
+        return { kind: 'done' };
+      case 'raise-floor':
+        rows.putLimits(raised(this.limits, command));
+        for (const { lock } of this.locks.all()) invariant(!this.isForgotten(lock.txn), 'horizon-respects-locks');
+        return { kind: 'done' };
+      case 'collect':
+        this.collect(rows, command);
+        return { kind: 'done' };
     }
   }
 
   finish(transaction: PointTransaction): void {
     if (this.highest === 0n) return;
     const watermarks = { highestTs: this.highest, sessionFloor: this.sessions.floor };
-    new ShardRowsWriter(transaction, this.keys, this.locks).putWatermarks(watermarks);
+    new ShardRowsWriter(transaction, this.keys, this.memory).putWatermarks(watermarks);
   }
 
   committed(): void {
@@ -155,6 +192,9 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         return this.advance(command.firstTs, command.batch.mutations.length);
       case 'expire':
         return this.advance(command.ts, 1);
+      case 'hold':
+      case 'raise-floor':
+      case 'collect':
       case 'prepare':
         return true;
       case 'stamped-prepare':
@@ -190,6 +230,20 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     }
     if (typeof session === 'string') return { kind: 'session-refused', refusal: session };
     return { kind: 'mutated', firstTs: session.firstTs, results: session.results };
+  }
+
+  private collect(rows: ShardRowsWriter, { versions, txns, sessionFloor }: Garbage): void {
+    invariant(
+      versions.every(({ version }) => version <= rows.floor),
+      'floor-before-collection',
+    );
+    invariant(
+      txns.every((txn) => this.isForgotten(txn)),
+      'floor-before-collection',
+    );
+    for (const version of versions) rows.dropVersion(version);
+    for (const txn of txns) rows.dropTxn(txn);
+    for (const session of this.sessions.collect(sessionFloor, COLLECTED_SESSIONS_MAX)) rows.dropSession(session);
   }
 
   /** Writes the changes that a step of two-phase commit has produced. */

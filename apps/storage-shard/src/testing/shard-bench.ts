@@ -29,6 +29,8 @@ export class ShardBench {
   readonly reached = new Set<string>();
   /** Last timestamp that the oracle has issued. Tests may change it. */
   clock: Timestamp = 0n;
+  /** Retention time; undefined imitates an unfinished upgrade. */
+  retentionMs: number | undefined = 1_000;
   /** While true, the timestamp oracle does not answer. */
   oracleHeld = false;
   private heldOracle: (() => void)[] = [];
@@ -110,6 +112,7 @@ export class ShardBench {
         },
         timestamps: { next: (count) => this.timestamp(count) },
         router: { request: (to, request) => this.route(to, request) },
+        retentionMs: () => this.retentionMs,
         owns: (key) => key.toString('latin1').startsWith(`${shard}/`),
         addressOf: (node) => `${node}:2500`,
         options,

@@ -11,6 +11,7 @@ export {
   type TxnHandle,
   type TxnId,
 } from './types';
+export { beganBefore, beginTsOf, datedTxnId } from './txn-id';
 // Decision record at the anchor shard.
 export {
   UNDECIDED,

@@ -1,6 +1,7 @@
 import { invariant } from '@synod/invariant';
 import { compareAndSet, outcomeOf, sameDecision, type Decision } from './decision';
 import type { Change, Lock, ParticipantState, ShardView } from './shard-view';
+import { beganBefore } from './txn-id';
 import {
   covers,
   sameTxn,
@@ -32,6 +33,8 @@ export type Refusal =
   | { readonly kind: 'locked'; readonly key: Key; readonly holder: Lock }
   /** An earlier attempt of this transaction is still in doubt on this shard and must be resolved first. */
   | { readonly kind: 'earlier-attempt'; readonly earlier: Lock }
+  /** The transaction began below the shard's floor. */
+  | { readonly kind: 'too-old' }
   /** A later attempt of the same transaction has already prepared at this shard. */
   | { readonly kind: 'stale-attempt'; readonly attempt: number };
 
@@ -60,7 +63,15 @@ export interface Transition<O, V> {
  * @returns `undefined` if the shard can vote yes; otherwise the reply to the coordinator
  */
 export function validate<V>(view: ShardView, work: Work<V>): PrepareOutcome | undefined {
-  return ownState(view, work.attempt) ?? conflict(view, work);
+  return ownState(view, work.attempt) ?? tooOld(view, work.attempt) ?? conflict(view, work);
+}
+
+/**
+ * Refuses a transaction that began below the floor (invariant `old-and-unknown-is-rejected`). The refusal is not final, because the shard
+ * may have committed the attempt and then forgotten the commit.
+ */
+function tooOld({ floor }: ShardView, { txn, priority }: TxnAttempt): PrepareOutcome | undefined {
+  return priority < floor || beganBefore(txn, floor) ? refused({ kind: 'too-old' }) : undefined;
 }
 
 /** Returns the answer to a prepare request if this shard's earlier votes or decisions already determine it. */
@@ -89,6 +100,10 @@ function conflict<V>(view: ShardView, { attempt, reads, writes, ranges = [] }: W
     // Read validation: the version that the transaction has read must still be the newest (Kung & Robinson, "On Optimistic Methods for
     // Concurrency Control", TODS 1981).
     const newest = view.newestVersion(key);
+    // The transaction has read a deletion, and the shard has collected the deletion since.
+    if (newest === 0n && version <= view.floor) continue;
+    // The transaction has read the key after such a collection, and this replica lags behind. The real leader may still vote yes.
+    if (version === 0n && newest < attempt.priority) return refused({ kind: 'unknown-version', key });
     if (newest > version) return refused({ kind: 'changed', key });
     if (newest < version) return refused({ kind: 'unknown-version', key });
   }

@@ -4,7 +4,7 @@
  */
 export type Timestamp = bigint;
 
-/** Id of a transaction: 128 random bits in lower-case hex. All attempts of the transaction have the same id. */
+/** Id of a transaction: 32 lower-case hex digits; see `datedTxnId`. All attempts of the transaction have the same id. */
 export type TxnId = string;
 
 /** Index of a shard, starting at 0. */

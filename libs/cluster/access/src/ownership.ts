@@ -3,22 +3,22 @@ import type { User } from './principal';
 
 // Invariant `ids-belong-to-their-owner`: a user who learns the id of another user's session or transaction can do nothing with the id.
 
-/** Number of random hex digits in the id of a user's transaction. The remaining 8 digits bind the id to the user. */
-const RANDOM_DIGITS = 24;
+/** Number of hex digits that make the id of a user's transaction unique. The remaining 8 digits bind the id to the user. */
+const UNIQUE_DIGITS = 24;
 
 /**
  * Binds a transaction id to a user: replaces the last 32 bits by a hash of the other bits and the name. Every node can then check the owner
  * without stored state. The hash needs no secret, because an attacker can choose neither the victim's id nor the attacker's own name.
- * @param id 32 random hex digits
+ * @param id 32 hex digits
  * @param owner name of the user; undefined in a cluster without users
  */
 export function ownedTxnId(id: string, owner: string | undefined): string {
   if (owner === undefined) return id;
-  const random = id.slice(0, RANDOM_DIGITS);
+  const unique = id.slice(0, UNIQUE_DIGITS);
   return (
-    random +
+    unique +
     createHash('sha256')
-      .update(random + owner)
+      .update(unique + owner)
       .digest('hex')
       .slice(0, 8)
   );

@@ -19,6 +19,7 @@ export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './sha
 export { TimestampClient } from './timestamp-client';
 export { DirectClient, type Mutated } from './direct-client';
 export { RecentReader } from './recent-reader';
+export { type SnapshotHold, SnapshotHolds } from './snapshot-holds';
 export { SnapshotReader, type VersionedValue } from './snapshot-reader';
 export { BufferedTransaction } from './transaction';
 export { KeyValueClient } from './key-value-client';

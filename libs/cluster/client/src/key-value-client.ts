@@ -8,6 +8,7 @@ import type { Routing } from './routing';
 import { scanShards } from './scan';
 import { limitOf, rangeOf, type RangeOptions } from './scan-range';
 import type { ShardRouter } from './shard-router';
+import type { SnapshotHolds } from './snapshot-holds';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from './timestamp-client';
 
@@ -34,6 +35,7 @@ export class KeyValueClient {
       readonly routing: Routing;
       readonly router: ShardRouter;
       readonly reader: SnapshotReader;
+      readonly holds: SnapshotHolds;
       readonly timestamps: TimestampClient;
       readonly direct: DirectClient;
       readonly recent: RecentReader;
@@ -54,7 +56,7 @@ export class KeyValueClient {
   async getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]> {
     const wanted = keys.map(keyBytes);
     const readTs = await this.parts.timestamps.next();
-    const found = await this.parts.reader.read(wanted, readTs, READ_TIMEOUT_US);
+    const found = await this.parts.holds.during(readTs, () => this.parts.reader.read(wanted, readTs, READ_TIMEOUT_US));
     return found.map(({ value }) => value);
   }
 
@@ -111,20 +113,26 @@ export class KeyValueClient {
     const limit = limitOf(options);
     const { shardCount } = await this.parts.routing.ready();
     const readTs = await readTimestamp(this.parts.timestamps, options.readTs, 'readTs');
-    const page = await scanShards(this.parts.router, shardCount, range, { limit, readTs, timeoutUs: SCAN_TIMEOUT_US });
+    const page = await this.parts.holds.during(readTs, () =>
+      scanShards(this.parts.router, shardCount, range, { limit, readTs, timeoutUs: SCAN_TIMEOUT_US }),
+    );
     return { ...page, readTs };
   }
 
-  /** Yields all rows of a key range from one consistent snapshot. */
+  /** Yields all rows of a key range from one consistent snapshot. Holds the snapshot until the iteration ends. */
   async *rows(options: Omit<ScanOptions, 'limit'> & { readonly pageRows?: number } = {}): AsyncGenerator<Row> {
     const { pageRows, ...range } = options;
-    let page = await this.scan({ ...range, ...(pageRows === undefined ? {} : { limit: pageRows }) });
-    for (;;) {
-      yield* page.rows;
-      const last = page.rows.at(-1);
-      if (!page.more || last === undefined) return;
-      const next = { ...range, after: last.key, readTs: page.readTs };
-      page = await this.scan(pageRows === undefined ? next : { ...next, limit: pageRows });
+    const hold = this.parts.holds.hold(options.readTs ?? (await this.parts.timestamps.next()));
+    const first = { ...range, readTs: hold.ts, ...(pageRows === undefined ? {} : { limit: pageRows }) };
+    try {
+      for (let page = await this.scan(first); ;) {
+        yield* page.rows;
+        const last = page.rows.at(-1);
+        if (!page.more || last === undefined) return;
+        page = await this.scan({ ...first, after: last.key });
+      }
+    } finally {
+      hold.release();
     }
   }
 

@@ -80,6 +80,8 @@ function onlyReads(request: StorageRequest): boolean {
     case 'prepare':
     case 'commit-one-phase':
     case 'expel':
+    case 'hold':
+    case 'raise-floor':
     case 'decide':
     case 'resolve':
       return false;

@@ -8,6 +8,7 @@ import type { ClientPorts } from './ports';
 import { type CacheOptions, RecentReader } from './recent-reader';
 import { Routing } from './routing';
 import { ShardRouter } from './shard-router';
+import { SnapshotHolds } from './snapshot-holds';
 import { SnapshotReader } from './snapshot-reader';
 import { TimestampClient } from './timestamp-client';
 import type { Transaction } from './transaction';
@@ -39,6 +40,7 @@ export class SynodClient<C extends Coordination = Coordination> {
   readonly timestamps: TimestampClient;
   readonly direct: DirectClient;
   readonly recent: RecentReader;
+  readonly holds: SnapshotHolds;
   private readonly committer: Committer;
   private readonly transactions: TransactionClient;
 
@@ -57,12 +59,21 @@ export class SynodClient<C extends Coordination = Coordination> {
     this.router = new ShardRouter(ports, this.routing);
     this.timestamps = new TimestampClient(ports, oracle);
     this.committer = new Committer(ports, this.routing);
+    this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const reader = new SnapshotReader(this.routing, this.router);
-    const { routing, router, timestamps, committer } = this;
-    this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer });
+    const { routing, router, timestamps, committer, holds } = this;
+    this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer, holds });
     this.direct = new DirectClient(ports, routing, router, timestamps);
     this.recent = new RecentReader(ports, routing, router, cache);
-    this.kv = new KeyValueClient({ routing, router, reader, timestamps, direct: this.direct, recent: this.recent });
+    this.kv = new KeyValueClient({
+      routing,
+      router,
+      reader,
+      timestamps,
+      holds,
+      direct: this.direct,
+      recent: this.recent,
+    });
   }
 
   /** Runs `work` as a strictly serializable transaction, and returns the result of `work`. See `TransactionClient.run`. */
@@ -94,6 +105,7 @@ export class SynodClient<C extends Coordination = Coordination> {
 
   /** Closes the client. Requests in progress fail. While a client is open, it keeps the Node process running. */
   close(): void {
+    this.holds.close();
     this.timestamps.close();
     this.committer.close();
     this.router.close();

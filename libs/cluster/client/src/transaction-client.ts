@@ -2,7 +2,7 @@ import { ownedTxnId } from '@synod/access';
 import { invariant } from '@synod/invariant';
 import { checkTransaction, type Footprint, type Write } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { ShardId, Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import { Backoff } from './backoff';
 import type { AttemptOutcome, Committer } from './committer';
 import { commitAtAnchor } from './one-shard-commit';
@@ -11,6 +11,7 @@ import type { ClientPorts } from './ports';
 import { readTimestamp } from './read-timestamp';
 import type { Routing } from './routing';
 import type { ShardRouter } from './shard-router';
+import type { SnapshotHold, SnapshotHolds } from './snapshot-holds';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from './timestamp-client';
 import { BufferedTransaction, type Transaction } from './transaction';
@@ -54,7 +55,7 @@ interface Lineage {
   readonly id: string;
   readonly owner: string | undefined;
   /** Conflict priority of the transaction; the lower value wins. It is the first attempt's read timestamp, and retries keep it. */
-  priority: Timestamp | undefined;
+  readonly priority: Timestamp;
   /**
    * Anchor shard, which stores the transaction's decision record. It is fixed by the first attempt that writes (invariant
    * `one-record-per-transaction`).
@@ -81,6 +82,7 @@ export class TransactionClient {
       readonly routing: Routing;
       readonly router: ShardRouter;
       readonly reader: SnapshotReader;
+      readonly holds: SnapshotHolds;
       readonly timestamps: TimestampClient;
       readonly committer: Pick<Committer, 'commit' | 'outcome'>;
     },
@@ -92,7 +94,7 @@ export class TransactionClient {
    * Runs `work` as a transaction. Runs `work` again after a conflict, so `work` must have no side effects outside the transaction.
    * @throws the error of `work`; nothing was written in this case
    * @throws {OutcomeUnknownError} if the transaction may have committed
-   * @throws {SynodError} `conflict`, `unavailable`, `overloaded` or `invalid-argument`; nothing was written in these cases
+   * @throws {SynodError} `conflict`, `unavailable`, `overloaded`, `expired` or `invalid-argument`; nothing was written in these cases
    */
   async run<T>(
     work: (transaction: Transaction) => Promise<T>,
@@ -100,7 +102,9 @@ export class TransactionClient {
   ): Promise<Committed<T>> {
     this.running++;
     try {
-      return await this.runAttempts(work, options);
+      const deadlineUs = this.ports.clock.monotonicUs() + (options.timeoutUs ?? DEFAULTS.timeoutUs);
+      const beginTs = await this.nextTimestamp();
+      return await this.parts.holds.during(beginTs, (hold) => this.runAttempts(work, options, hold, deadlineUs));
     } finally {
       this.running--;
     }
@@ -109,26 +113,31 @@ export class TransactionClient {
   private async runAttempts<T>(
     work: (transaction: Transaction) => Promise<T>,
     options: TransactionOptions,
+    hold: SnapshotHold,
+    deadlineUs: number,
   ): Promise<Committed<T>> {
-    const { maxAttempts, timeoutUs, settleUs } = { ...DEFAULTS, ...options };
+    const { maxAttempts, settleUs } = { ...DEFAULTS, ...options };
     const { clock, random } = this.ports;
-    const deadlineUs = clock.monotonicUs() + timeoutUs;
     const lineage: Lineage = {
-      id: random.bytes(16).toString('hex'),
+      id: datedTxnId(hold.ts, random.bytes(4).toString('hex')),
       owner: options.owner,
-      priority: undefined,
+      priority: hold.ts,
       anchor: undefined,
       settled: 0,
     };
     const backoff = new Backoff(this.ports, CONFLICT_PAUSE_MIN_US, CONFLICT_PAUSE_MAX_US);
     for (let attempt = 1; ; attempt++) {
-      const readTs = await this.paced(() => this.parts.timestamps.next());
-      lineage.priority ??= readTs;
+      const readTs = attempt === 1 ? hold.ts : await this.nextTimestamp();
       const { value, footprint } = await this.attempt(work, readTs, deadlineUs - clock.monotonicUs());
       const { writes } = footprint;
       // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
       if (writes.length === 0) return { value, ts: readTs, attempts: attempt, settled: lineage.settled };
 
+      if (hold.lost)
+        throw new SynodError(
+          'expired',
+          'the transaction has outlived its snapshot, and nothing was written; run it again',
+        );
       const named = await this.name(lineage, attempt, writes);
       checkTransaction({ attempt: named, ...footprint });
       const commitUs = Math.max(0, deadlineUs - clock.monotonicUs());
@@ -151,7 +160,7 @@ export class TransactionClient {
   /**
    * Runs `work` once, as a read-only transaction. Such a transaction takes no locks and never conflicts.
    * @param at past timestamp at which to read; by default the present
-   * @throws {SynodError} `invalid-argument` if `at` lies in the future; `failed-precondition` if `work` writes
+   * @throws {SynodError} `invalid-argument` if `at` lies in the future; `expired` if `at` is too old; `failed-precondition` if `work` writes
    */
   async read<T>(
     work: (transaction: Transaction) => Promise<T>,
@@ -159,14 +168,14 @@ export class TransactionClient {
     timeoutUs: number = DEFAULTS.timeoutUs,
   ): Promise<Committed<T>> {
     const ts = await readTimestamp(this.parts.timestamps, at, 'the read timestamp');
-    const { value, footprint } = await this.attempt(work, ts, timeoutUs);
+    const { value, footprint } = await this.parts.holds.during(ts, () => this.attempt(work, ts, timeoutUs));
     if (footprint.writes.length === 0) return { value, ts, attempts: 1, settled: 0 };
     throw new SynodError('failed-precondition', 'a read-only transaction cannot write; nothing was written');
   }
 
   /**
    * Returns the final outcome of a transaction after an `OutcomeUnknownError`. Aborts the transaction if it has no decision yet.
-   * @throws {SynodError} if no coordinator returned the outcome in time
+   * @throws {SynodError} `expired` if the store has forgotten the outcome; another kind if no coordinator returned the outcome in time
    */
   outcome(txn: TxnHandle, attempt: number, timeoutUs: number = DEFAULTS.settleUs): Promise<AttemptOutcome> {
     return this.parts.committer.outcome(txn, attempt, timeoutUs);
@@ -185,6 +194,10 @@ export class TransactionClient {
     }
   }
 
+  private nextTimestamp(): Promise<Timestamp> {
+    return this.paced(() => this.parts.timestamps.next());
+  }
+
   /** Sends a request at once, or with the next wave if this client is busy. */
   private paced<T>(send: () => Promise<T>, cost?: Cost): Promise<T> {
     return this.running >= BUSY_TRANSACTIONS ? this.waves.join(send, cost) : send();
@@ -201,7 +214,7 @@ export class TransactionClient {
     lineage.anchor ??= this.parts.routing.shardOf(smallest.key);
     if (this.ports.tokens !== undefined) this.user ??= await this.identify(lineage.anchor);
     const id = ownedTxnId(lineage.id, lineage.owner ?? this.user);
-    return { txn: { id, anchor: lineage.anchor }, attempt, priority: lineage.priority ?? 0n };
+    return { txn: { id, anchor: lineage.anchor }, attempt, priority: lineage.priority };
   }
 
   private async identify(shard: ShardId): Promise<string | undefined> {

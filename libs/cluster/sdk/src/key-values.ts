@@ -55,11 +55,16 @@ export class StoredKeyValues implements KeyValues {
 
   async *entries(range: KeyRange = {}, options: CallOptions = {}): AsyncGenerator<KeyValue> {
     const rows = this.client.kv.rows(range);
-    for (;;) {
-      const next = await bounded(options, 'unavailable', () => rows.next());
-      if (next.done === true) return;
-      const { key, value } = next.value;
-      yield entryOf(key, value);
+    try {
+      for (;;) {
+        const next = await bounded(options, 'unavailable', () => rows.next());
+        if (next.done === true) return;
+        const { key, value } = next.value;
+        yield entryOf(key, value);
+      }
+    } finally {
+      // Release the snapshot. After a timeout, a page may still be in flight, so do not wait.
+      void rows.return(undefined);
     }
   }
 }

@@ -51,6 +51,7 @@ export {
 } from './limits';
 // Requests that services send to each other, and their codecs.
 export type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
+export { FLOOR_SHARD, type FloorReport, type FloorTarget } from './storage';
 export type { TimestampRequest, TimestampResponse } from './oracle';
 export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
 export { rowToWire, storageProtocol, type StorageProtocol } from './storage-codec';

@@ -56,6 +56,15 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
       return { id, expel: { shard: body.shard, replicaId: body.replicaId } };
     case 'ping':
       return { id, ping: {} };
+    case 'hold':
+      return { id, hold: { shard: body.shard, readTs: wireInt64(body.readTs) } };
+    case 'raise-floor': {
+      const { shard, floor, horizon, clockTs } = body;
+      return {
+        id,
+        raiseFloor: { shard, floor: wireInt64(floor), horizon: wireInt64(horizon), clockTs: wireInt64(clockTs) },
+      };
+    }
     case 'identify':
       return { id, identify: { shard: body.shard } };
     case 'mutate': {
@@ -106,6 +115,14 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
       return { kind: 'expel', ...required(message.expel, 'expel') };
     case 'ping':
       return { kind: 'ping', shard: 0 };
+    case 'hold': {
+      const { shard, readTs } = required(message.hold, 'hold');
+      return { kind: 'hold', shard, readTs: BigInt(readTs) };
+    }
+    case 'raiseFloor': {
+      const { shard, floor, horizon, clockTs } = required(message.raiseFloor, 'raise_floor');
+      return { kind: 'raise-floor', shard, floor: BigInt(floor), horizon: BigInt(horizon), clockTs: BigInt(clockTs) };
+    }
     case 'identify':
       return { kind: 'identify', shard: required(message.identify, 'identify').shard };
     case 'mutate': {
@@ -181,6 +198,10 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return { id, expelled: {} };
     case 'pong':
       return { id, pong: { nodeId: body.nodeId, runId: body.runId } };
+    case 'held':
+      return { id, held: { leaseMs: body.leaseMs } };
+    case 'floor':
+      return { id, floor: { floor: wireInt64(body.floor), settledTs: wireInt64(body.settledTs), idle: body.idle } };
     case 'identity':
       return { id, identity: body.user === undefined ? {} : { user: body.user } };
     case 'mutated':
@@ -222,6 +243,12 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
       return { kind: 'expelled' };
     case 'pong':
       return { kind: 'pong', ...required(message.pong, 'pong') };
+    case 'held':
+      return { kind: 'held', leaseMs: required(message.held, 'held').leaseMs };
+    case 'floor': {
+      const { floor, settledTs, idle } = required(message.floor, 'floor');
+      return { kind: 'floor', floor: BigInt(floor), settledTs: BigInt(settledTs), idle };
+    }
     case 'identity':
       return { kind: 'identity', user: required(message.identity, 'identity').user };
     case 'mutated': {

@@ -11,6 +11,28 @@ interface VoteRequest extends Footprint {
   readonly alone: boolean;
 }
 
+/** Shard that stores all holds. No other shard's floor exceeds the floor of this shard. */
+export const FLOOR_SHARD: ShardId = 0;
+
+/** Timestamps below which a shard may forget its past. */
+export interface FloorTarget {
+  /** Oldest timestamp at which a client may read, or may have begun a transaction. */
+  readonly floor: Timestamp;
+  /** Lowest `settledTs` of all shards. No shard needs the records of transactions that began below the horizon. */
+  readonly horizon: Timestamp;
+  /** Recent timestamp of the oracle. Holds and idle sessions expire by this time. */
+  readonly clockTs: Timestamp;
+}
+
+/** State of a shard after a `raise-floor` request. */
+export interface FloorReport {
+  readonly floor: Timestamp;
+  /** Timestamp below which all transactions are settled: they hold no locks at this shard, and can take none. */
+  readonly settledTs: Timestamp;
+  /** Whether the horizon has passed the shard's last write. */
+  readonly idle: boolean;
+}
+
 /** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent`, `digest`, `ping` and `identify`. */
 export type StorageRequest =
   /** Reads the newest value of each key. With `wait`, the shard first waits for transactions that have locked the keys. */
@@ -30,6 +52,10 @@ export type StorageRequest =
   | { readonly kind: 'expel'; readonly shard: ShardId; readonly replicaId: number }
   /** Asks which storage node runs at an address. The shard does not matter. */
   | { readonly kind: 'ping'; readonly shard: ShardId }
+  /** Keeps the snapshot at `readTs` readable for a limited time. `shard` must be `FLOOR_SHARD`. */
+  | { readonly kind: 'hold'; readonly shard: ShardId; readonly readTs: Timestamp }
+  /** Raises the floor and the horizon of a shard, as far as holds and locks allow. */
+  | ({ readonly kind: 'raise-floor'; readonly shard: ShardId } & FloorTarget)
   /** Asks which user is calling. */
   | { readonly kind: 'identify'; readonly shard: ShardId }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
@@ -76,6 +102,9 @@ export type StorageResponse =
   | { readonly kind: 'digest'; readonly hash: bigint }
   | { readonly kind: 'expelled' }
   | { readonly kind: 'pong'; readonly nodeId: string; readonly runId: string }
+  /** The snapshot stays readable for at least `leaseMs` after the request. */
+  | { readonly kind: 'held'; readonly leaseMs: number }
+  | ({ readonly kind: 'floor' } & FloorReport)
   /** Name of the calling user; undefined in a cluster without users. */
   | { readonly kind: 'identity'; readonly user: string | undefined }
   | ({ readonly kind: 'mutated' } & BatchResult)

@@ -85,6 +85,7 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'unauthenticated',
   'permission-denied',
   'conflict',
+  'expired',
   'not-leader',
   'wrong-shard',
   'unavailable',

@@ -12,6 +12,7 @@ const STATUS_OF = {
   'permission-denied': status.PERMISSION_DENIED,
   conflict: status.ABORTED,
   'not-leader': status.FAILED_PRECONDITION,
+  expired: status.OUT_OF_RANGE,
   'wrong-shard': status.FAILED_PRECONDITION,
   unavailable: status.UNAVAILABLE,
   overloaded: status.RESOURCE_EXHAUSTED,

@@ -3,4 +3,12 @@ export { LmdbStore, openStore, type StoreOptions, type StoreUsage } from './lmdb
 export { checkStorePages } from './store-check';
 
 // Several versions of each key, in any store.
-export { Versions, type PageOptions, type ScanEntry, type ScanPage, type Version } from './mvcc/versions';
+export {
+  Versions,
+  type PageOptions,
+  type ScanEntry,
+  type GarbagePage,
+  type VersionId,
+  type ScanPage,
+  type Version,
+} from './mvcc/versions';

@@ -41,6 +41,9 @@ export class ShardDouble {
       case 'expel':
       case 'ping':
         throw new SynodError('unimplemented', 'the double has no replicas');
+      case 'hold':
+      case 'raise-floor':
+        throw new SynodError('unimplemented', 'the double forgets nothing');
       case 'identify':
         return { kind: 'identity', user: undefined };
       case 'mutate':

@@ -34,6 +34,16 @@ export class VersionKeys {
     return stored.subarray(this.prefix.length + 1);
   }
 
+  /** Returns the client's key for a row of the table `history`. */
+  keyOfHistory(stored: Buffer): Buffer {
+    return stored.subarray(this.prefix.length + 3, -8);
+  }
+
+  /** Returns all rows of the table `history`. */
+  historyRange(): ForwardRange {
+    return { start: this.start(TABLE.history).finish(), end: this.start(TABLE.history + 1).finish() };
+  }
+
   /** Returns the rows with the newest versions of the keys in `[start, end)`. An undefined `end` sets no upper limit. */
   newestRange(start: Uint8Array, end: Uint8Array | undefined): ForwardRange {
     return {

@@ -4,6 +4,8 @@ import {
   type PointSnapshot,
   type PointStore,
   type PointTransaction,
+  readRange,
+  successor,
   SynodError,
   withSnapshot,
 } from '@synod/runtime';
@@ -44,6 +46,24 @@ export interface ScanPage {
   readonly resume: Buffer | undefined;
 }
 
+/** Entry in the history of a key, without the value. */
+export interface VersionId {
+  readonly key: Buffer;
+  readonly version: bigint;
+  /** Whether the version is a small value that owns no further rows. Removing such a version needs no read. */
+  readonly plain: boolean;
+}
+
+/** Part of a search for garbage. */
+export interface GarbagePage {
+  /** Versions that no read at or above the floor needs. The caller must remove the versions of all pages in order. */
+  readonly garbage: readonly VersionId[];
+  /** Number of versions examined. */
+  readonly visited: number;
+  /** Number of examined versions above the floor. */
+  readonly young: number;
+}
+
 /** Location of a version's value. The row of a version contains the timestamp, one of these bytes, and any inline value. */
 const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
 /** Flag in the tag byte of a row that ends with a deadline. */
@@ -56,7 +76,7 @@ const INLINE_BYTES_MAX = 512;
 const VISITS_MAX = 20_000;
 
 /**
- * Keeps every version of every key in a store (multi-version concurrency control). A write reads nothing. Reading the newest version needs
+ * Keeps the versions of every key in a store (multi-version concurrency control). A write reads nothing. Reading the newest version needs
  * only point reads. Timestamps lie between 1 and 2^63 - 1.
  */
 export class Versions {
@@ -133,6 +153,49 @@ export class Versions {
       }
       return { entries, resume: undefined };
     });
+  }
+
+  /**
+   * Searches the whole history for garbage. A read at or above `floor` needs only the newest version at or below `floor`, and does not need
+   * a deletion. Keeps no snapshot open between pages.
+   */
+  async *garbage(store: PointStore, floor: bigint, pageRows: number): AsyncGenerator<GarbagePage> {
+    /** Last key that had a version at or below the floor. */
+    let covered: Buffer | undefined;
+    /** Deletion of that key. Removing the deletion before the older versions would bring an old value back. */
+    const deferred: VersionId[] = [];
+    for (let range = this.keys.historyRange(); ;) {
+      const rows = await readRange(store, { ...range, limit: pageRows });
+      const ripe = rows.filter(({ value: row }) => row.readBigInt64BE() <= floor);
+      const garbage: VersionId[] = [];
+      for (const { key: stored, value: row } of ripe) {
+        const tag = tagOf(row);
+        const id = { key: this.keys.keyOfHistory(stored), version: row.readBigInt64BE(), plain: tag === TAG.inline };
+        if (covered?.equals(id.key) === true) {
+          garbage.push(id);
+          continue;
+        }
+        covered = id.key;
+        garbage.push(...deferred.splice(0));
+        if (tag === TAG.deleted) deferred.push(id);
+      }
+      const last = rows[pageRows - 1];
+      if (last === undefined) garbage.push(...deferred);
+      yield { garbage, visited: rows.length, young: rows.length - ripe.length };
+      if (last === undefined) return;
+      range = { ...range, start: successor(last.key) };
+    }
+  }
+
+  /** Removes a version that `garbage` has found. Does nothing if the version is already gone. */
+  remove(transaction: PointTransaction, { key, version, plain }: VersionId): void {
+    const row = plain ? undefined : transaction.get(this.keys.history(key, version).lend());
+const tag = row && tagOf(row);
+    transaction.remove(this.keys.history(key, version).lend());
+    if (tag === TAG.separate) transaction.remove(this.keys.value(key, version).lend());
+    // The key may have been written again since the search.
+    if (tag === TAG.deleted && this.newestTimestamp(transaction, key) === version)
+      transaction.remove(this.keys.newest(key).lend());
   }
 
   private async readHistory(snapshot: PointSnapshot, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {

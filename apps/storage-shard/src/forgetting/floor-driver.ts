@@ -1,0 +1,90 @@
+import type { Routing } from '@synod/client';
+import { FLOOR_SHARD, type FloorReport, type FloorTarget } from '@synod/messages';
+import { type Clock, type Log, SynodError } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import type { BackgroundTask } from '../background-task';
+import type { ShardRouter, TimestampSource } from '../host/ports';
+import { earlier, later, spanOf } from './timestamps';
+
+const ROUNDS_PER_RETENTION = 4;
+const ROUND_INTERVAL_MAX_MS = 30_000;
+/** Maximum number of shards that the driver asks at the same time. */
+const REQUESTS_INFLIGHT_MAX = 256;
+
+/** Parts of a storage node that the driver uses. */
+interface DrivingNode {
+  readonly replicas: { readonly hosts: ReadonlyMap<ShardId, { readonly leads: boolean }> };
+  readonly routing: { readonly shardCount: number; readonly store: Pick<Routing['store'], 'settings' | 'upgraded'> };
+  readonly timestamps: TimestampSource;
+}
+
+/**
+ * Raises the floors of all shards in rounds. Runs on the leader of `FLOOR_SHARD`. The driver only passes on facts from the shards' logs, so
+ * it stores nothing, and two drivers do no harm.
+ */
+export class FloorDriver implements BackgroundTask {
+  private horizon: Timestamp = 0n;
+  /** Time of the previous round. Holds expire by this time, so that clients can renew them after an outage. */
+  private clockTs: Timestamp = 0n;
+  /** Whether all shards were idle in the previous round. An idle store keeps its floor, and logs nothing. */
+  private idle = false;
+  private running = false;
+  private waitingSinceUs: number | undefined;
+
+  constructor(private readonly ports: { readonly clock: Clock; readonly log: Log }, private readonly node: DrivingNode, private readonly router: ShardRouter) {}
+
+  tick(): void {
+    const { replicas, routing } = this.node;
+    if (this.running || !routing.store.upgraded || replicas.hosts.get(FLOOR_SHARD)?.leads !== true) {
+      this.waitingSinceUs = undefined;
+      return;
+    }
+    const { retentionMs } = routing.store.settings;
+    const nowUs = this.ports.clock.monotonicUs();
+    this.waitingSinceUs ??= nowUs;
+    const intervalMs = Math.min(retentionMs / ROUNDS_PER_RETENTION, ROUND_INTERVAL_MAX_MS);
+    if (nowUs - this.waitingSinceUs < intervalMs * 1_000) return;
+    this.waitingSinceUs = nowUs;
+    this.running = true;
+    void this.round(retentionMs)
+      .catch((error: unknown) => this.failed(error))
+      .finally(() => (this.running = false));
+  }
+
+  private async round(retentionMs: number): Promise<void> {
+    const { horizon, clockTs } = this;
+    const nowTs = await this.node.timestamps.next(1);
+    const wanted = this.idle ? 0n : later(0n, nowTs - spanOf(retentionMs));
+    // One log orders all holds and floors, so a hold either stops this floor or is refused.
+    const { floor } = await this.raise(FLOOR_SHARD, { floor: wanted, horizon, clockTs });
+    this.clockTs = nowTs;
+    const reports = await this.raiseAll({ floor, horizon, clockTs });
+    this.idle = reports.every((report) => report?.idle ?? true);
+    // Invariant `horizon-respects-locks`: a silent shard may hold a lock of any transaction above the old horizon.
+    this.horizon = reports.map((report) => report?.settledTs ?? horizon).reduce(earlier);
+  }
+
+  /** Returns the report of each shard; undefined for a shard that did not answer. */
+  private async raiseAll(target: FloorTarget): Promise<(FloorReport | undefined)[]> {
+    const shards = Array.from({ length: this.node.routing.shardCount }, (_, shard) => shard);
+    const reports: (FloorReport | undefined)[] = [];
+    while (shards.length > 0) {
+      const answers = shards
+        .splice(0, REQUESTS_INFLIGHT_MAX)
+        .map((shard) => this.raise(shard, target).catch((error: unknown) => this.failed(error)));
+      reports.push(...(await Promise.all(answers)));
+    }
+    return reports;
+  }
+
+  private async raise(shard: ShardId, target: FloorTarget): Promise<FloorReport> {
+    const answer = await this.router.request(shard, { kind: 'raise-floor', shard, ...target });
+    if (answer.kind === 'floor') return answer;
+    throw new SynodError('corrupt', `shard ${shard} answered raise-floor with ${answer.kind}`);
+  }
+
+  private failed(error: unknown): undefined {
+    if (!(error instanceof SynodError)) throw error;
+    this.ports.log.debug('a floor was not raised', { reason: error.message });
+  }
+}

@@ -1,0 +1,84 @@
+import { isDeepStrictEqual } from 'node:util';
+import { checkTimestamp, FLOOR_SHARD, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import { type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
+import type { Leadership } from '../host/leadership';
+import type { TimestampSource } from '../host/ports';
+import type { ShardStateMachine } from '../state/shard-state-machine';
+import { isHeld, raised, settledTs } from './floor';
+import { spanOf } from './timestamps';
+
+/** Limits for the lease of a hold. Between the limits, a lease lasts as long as the retention time. */
+const LEASE_MIN_MS = 3_000;
+const LEASE_MAX_MS = 60_000;
+/** Precision of the end of a lease. Holds with the same end merge, so any number of clients needs only a few holds. */
+const LEASE_STEP = spanOf(1_000);
+/** Maximum time for which holds keep a snapshot beyond the retention time: one day. */
+const HOLD_MAX_MS = 86_400_000;
+
+/**
+ * Handles `hold` and `raise-floor` on a shard's leader. The answers need no read barrier: applied holds last until their end, and floors
+ * only rise.
+ */
+export class FloorRequests {
+  constructor(
+    private readonly state: ShardStateMachine,
+    private readonly leadership: Leadership,
+    private readonly timestamps: TimestampSource,
+    private readonly retentionMs: () => number | undefined,
+  ) {}
+
+  /** @throws {SynodError} `expired` if the snapshot is too old */
+  async hold({ shard, readTs }: StorageRequest & { kind: 'hold' }): Promise<StorageResponse> {
+    checkTimestamp(readTs, 'readTs');
+    if (shard !== FLOOR_SHARD)
+      throw new SynodError('invalid-argument', `shard is ${shard}: send holds to shard ${FLOOR_SHARD}`);
+    const retentionMs = this.admit();
+    const nowTs = await this.timestamps.next(1);
+    if (readTs < nowTs - spanOf(retentionMs + HOLD_MAX_MS)) throw snapshotExpired(readTs);
+    const leaseMs = Math.min(Math.max(retentionMs, LEASE_MIN_MS), LEASE_MAX_MS);
+    const hold = { readTs, untilTs: ((nowTs + spanOf(leaseMs)) / LEASE_STEP + 1n) * LEASE_STEP };
+    const { limits } = this.state;
+    if (readTs >= limits.floor && !isHeld(limits, hold)) await this.leadership.propose({ kind: 'hold', ...hold });
+    if (readTs < this.state.limits.floor) throw snapshotExpired(readTs);
+    return { kind: 'held', leaseMs };
+  }
+
+  async raise(request: StorageRequest & { kind: 'raise-floor' }): Promise<StorageResponse> {
+    for (const field of ['floor', 'horizon', 'clockTs'] as const) checkTimestamp(request[field], field);
+    this.admit();
+    const before = this.state.limits;
+    // A wrong horizon would break an invariant on every replica. A correct horizon fails only here, on a deposed leader.
+    if (request.horizon > settledTs(before, this.state.locks.all())) throw this.leadership.notLeader();
+    if (!isDeepStrictEqual(raised(before, request), before)) await this.leadership.propose(request);
+    const { limits, locks, highestTs } = this.state;
+    return {
+      kind: 'floor',
+      floor: limits.floor,
+      settledTs: settledTs(limits, locks.all()),
+      idle: highestTs <= limits.horizon,
+    };
+  }
+
+  /** Checks that this replica may log holds and floors. Returns the retention time in milliseconds. */
+  private admit(): number {
+    this.leadership.current();
+    const retentionMs = this.retentionMs();
+    if (retentionMs !== undefined) return retentionMs;
+    throw new SynodError('failed-precondition', 'the store collects nothing before `synod upgrade finalize`');
+  }
+}
+
+export function snapshotExpired(readTs: Timestamp): SynodError {
+  return new SynodError(
+    'expired',
+    `the snapshot at ${readTs} is older than the store's retention time; read a newer snapshot, or raise \`synod settings --retention\``,
+  );
+}
+
+export function outcomeExpired(txn: TxnHandle): SynodError {
+  return new SynodError(
+    'expired',
+    `transaction ${txnName(txn)} is older than the store's retention time, and may have committed or aborted; read its keys to find out`,
+  );
+}

@@ -1,0 +1,92 @@
+import type { Clock, Probes } from '@synod/runtime';
+import type { Timestamp } from '@synod/two-phase-commit';
+import type { Leadership, Term } from '../host/leadership';
+import type { ShardHostOptions } from '../host/options';
+import type { WriteFlow } from '../host/write-flow';
+import type { Garbage } from '../state/commands';
+import type { ShardStateMachine } from '../state/shard-state-machine';
+import { SearchSchedule } from './search-schedule';
+import { later, spanOf } from './timestamps';
+
+/** Size of values that counts as one more write. Overwrites of large values therefore cause a search sooner. */
+const BYTES_PER_WRITE = 512;
+
+/** Finds garbage on a shard's leader, and removes the garbage through the log. All replicas therefore keep exactly the same rows. */
+export class ShardCollector {
+  private schedule = new SearchSchedule();
+  /** Identity of the rows that the schedule describes. An installed snapshot replaces the rows. */
+  private scheduledRows: object | undefined;
+  private scheduledFloor: Timestamp = 0n;
+  /** Timestamp below which the records of all transactions are gone. */
+  private collectedTs: Timestamp = 0n;
+  private sessionFloor: Timestamp = 0n;
+
+  constructor(
+    private readonly state: ShardStateMachine,
+    private readonly leadership: Leadership,
+    private readonly flow: WriteFlow,
+    private readonly options: ShardHostOptions,
+    private readonly ports: { readonly clock: Clock; readonly probes: Probes },
+  ) {}
+
+  /** Notes the oracle's time, by which idle sessions expire. */
+  setClock(clockTs: Timestamp): void {
+    this.sessionFloor = later(this.sessionFloor, clockTs - spanOf(this.options.sessionRetentionMs));
+  }
+
+  /**
+   * Removes old sessions, records and versions. Calls must not overlap.
+   * @param urgent whether to search for old versions even after few writes
+   * @throws {SynodError} if this replica loses its leadership
+   */
+  async collect(urgent: boolean): Promise<void> {
+    const term = this.leadership.current();
+    while ((this.state.oldestSessionTs ?? this.sessionFloor) < this.sessionFloor) await this.remove(term, {});
+    await this.collectRecords(term);
+    if (this.isSearchDue(urgent)) await this.collectVersions(term);
+  }
+
+  private async collectRecords(term: Term): Promise<void> {
+    const { horizon } = this.state.limits;
+    if (horizon === this.collectedTs) return;
+    for await (const txns of this.state.rows.endedTxns(this.collectedTs, horizon, this.options.collectRows)) {
+      await this.remove(term, { txns });
+      this.ports.probes.sometimes('records-collected');
+    }
+    this.leadership.assertStill(term);
+    this.collectedTs = horizon;
+  }
+
+  private isSearchDue(urgent: boolean): boolean {
+    const { rows, memory, highestTs } = this.state;
+    if (rows.floor === 0n) return false;
+    if (rows !== this.scheduledRows) this.schedule = new SearchSchedule();
+    if (rows.floor !== this.scheduledFloor)
+      this.schedule.advance(rows.floor, highestTs, memory.versionsWritten + memory.bytesWritten / BYTES_PER_WRITE);
+    this.scheduledRows = rows;
+    this.scheduledFloor = rows.floor;
+    return this.schedule.isDue(this.ports.clock.monotonicUs(), urgent);
+  }
+
+  private async collectVersions(term: Term): Promise<void> {
+    const found = { kept: 0, young: 0 };
+    for await (const { garbage, visited, young } of this.state.rows.oldVersions(this.options.collectRows)) {
+      this.leadership.assertStill(term);
+      found.kept += visited - garbage.length;
+      found.young += young;
+      if (garbage.length === 0) continue;
+      await this.remove(term, { versions: garbage });
+      this.ports.probes.sometimes('versions-collected');
+    }
+    this.schedule.searched(this.ports.clock.monotonicUs(), this.state.highestTs, found);
+  }
+
+  private remove(term: Term, { versions = [], txns = [] }: Partial<Garbage>): Promise<void> {
+    const bytes = versions.reduce((sum, { key }) => sum + key.length, 0);
+    const propose = async (): Promise<void> => {
+      this.leadership.assertStill(term);
+      await this.leadership.propose({ kind: 'collect', versions, txns, sessionFloor: this.sessionFloor });
+    };
+    return new Promise((resolve, reject) => this.flow.schedule(bytes, () => propose().then(resolve, reject)));
+  }
+}
