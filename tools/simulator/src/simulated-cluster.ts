@@ -52,7 +52,7 @@ const named = (service: string, count: number): string[] =>
 export class SimulatedCluster {
   watcher = new ReplicaWatcher();
   readonly consensus: readonly SimNode<ConsensusNode>[];
-  readonly storage: readonly SimNode<StorageNode>[];
+  readonly storage: SimNode<StorageNode>[] = [];
   readonly coordinators: readonly SimNode<CoordinatorNode>[];
   readonly clients: readonly SimNode<ClientHost>[];
   /** Whether faults are injected: delayed requests, lost answers and leadership transfers in shards. */
@@ -63,6 +63,8 @@ export class SimulatedCluster {
   private readonly consensusAddresses: readonly string[];
   /** Cluster id on the disk of each machine. */
   private readonly joined = new Map<string, string>();
+  /** Number of disks that each storage machine has lost. */
+  private readonly disksLost = new Map<string, number>();
   private readonly stores = new Map<string, StoreReader>();
 
   constructor(
@@ -73,9 +75,7 @@ export class SimulatedCluster {
     const members = named('consensus', shape.consensus);
     this.consensusAddresses = members.map(addressOf);
     this.consensus = members.map((name) => world.addNode(name, (ports) => this.startConsensus(name, ports)));
-    this.storage = named('storage', shape.storage).map((name) =>
-      world.addNode(name, (ports) => this.startStorage(name, ports)),
-    );
+    while (this.storage.length < shape.storage) this.addStorage();
     this.coordinators = named('coordinator', shape.coordinators).map((name) =>
       world.addNode(name, (ports) => this.startCoordinator(name, ports)),
     );
@@ -91,6 +91,27 @@ export class SimulatedCluster {
 
   start(): void {
     for (const node of [...this.servers, ...this.clients]) node.start();
+  }
+
+  /** Adds a storage machine with an empty disk. The machine joins the cluster when the caller starts the machine. */
+  addStorage(): SimNode<StorageNode> {
+    const name = `storage-${this.storage.length + 1}`;
+    const node = this.world.addNode(name, (ports) => this.startStorage(name, ports));
+    this.storage.push(node);
+    return node;
+  }
+
+  /** Kills a storage node, and replaces its disk by an empty disk. The node stays down. */
+  loseDisk(node: SimNode<StorageNode>): void {
+    node.kill('power');
+    node.replaceDisk();
+    this.joined.delete(node.name);
+    this.disksLost.set(node.name, (this.disksLost.get(node.name) ?? 0) + 1);
+  }
+
+  /** Returns the id of a storage machine's present data folder. */
+  incarnationOf(name: string): string {
+    return `${name}-disk${this.disksLost.get(name) ?? ''}`;
   }
 
   /** Destroys all servers with their disks, and starts a new cluster at the same addresses. The clients keep running. */
@@ -177,7 +198,7 @@ export class SimulatedCluster {
     const transport = withLag(ports, () => this.lagging && this.idleFollower() === name);
     const node = new StorageNode({
       nodeId: name,
-      incarnation: `${name}-disk`,
+      incarnation: this.incarnationOf(name),
       clusterId: this.joined.get(name),
       join: (clusterId) => Promise.resolve(void this.joined.set(name, clusterId)),
       advertised: { address: addressOf(name), peerAddress: addressOf(name) },
@@ -209,7 +230,7 @@ export class SimulatedCluster {
     const { random, timers } = ports;
     timers.after(random.below(TRANSFER_US_MAX), () => {
       const group = node.groups.get(random.below(this.shape.shards));
-      if (this.turbulent) void group?.transferLeadership(`storage-${1 + random.below(this.shape.storage)}`);
+      if (this.turbulent) void group?.transferLeadership(`storage-${1 + random.below(this.storage.length)}`);
       this.transferLater(node, ports);
     });
   }
