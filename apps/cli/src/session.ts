@@ -1,12 +1,13 @@
 import { isatty } from 'node:tty';
 import { type Command, Option } from 'commander';
 import { connect, type SynodClient } from '@synod/client';
-import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, loadPlan, planCluster } from '@synod/launcher';
+import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import type { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, listening, parseAddress, TlsMaterial } from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
 import { UsageError } from './failure';
 import { DEFAULT_FOLDER } from './foreground';
+import { localPlan } from './local-nodes';
 import { type Identity, identityOf, type IdentityOptions } from './security/identity';
 import { askPassword } from './security/password';
 import { SYNOD } from './terminal';
@@ -63,18 +64,10 @@ export function withEndpoints(command: Command): Command {
 export async function targetOf(options: EndpointOptions): Promise<Target> {
   const identity = await identityOf(options, {
     env: process.env,
-    localCertsDir: await localCertsDir(namedEndpoints(options).addresses),
+    localCertsDir: (await localPlan(DEFAULT_FOLDER, namedEndpoints(options).addresses))?.security?.certsDir,
     askPassword: isatty(0) ? (user) => askPassword(`Password of ${user}`) : undefined,
   });
   return { ...identity, endpoints: await endpointsOf(options) };
-}
-
-/** Returns the certificate folder of the cluster in the default data folder, if one of the addresses belongs to that cluster. */
-async function localCertsDir(addresses: readonly string[]): Promise<string | undefined> {
-  // An unreadable local folder must not stop a command that addresses another cluster.
-  const plan = await loadPlan(DEFAULT_FOLDER).catch(() => undefined);
-  const isAddressed = plan !== undefined && addressesOf(plan, 'consensus').some((member) => addresses.includes(member));
-  return isAddressed ? plan.security?.certsDir : undefined;
 }
 
 /**

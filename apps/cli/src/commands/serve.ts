@@ -13,6 +13,7 @@ import {
 import { SERVICES } from '@synod/metadata';
 import { lockFolder } from '@synod/runtime';
 import { UsageError } from '../failure';
+import { followPlan } from '../local-nodes';
 import { rebuildOnChange } from '../rebuild';
 import { DEFAULT_FOLDER, PROGRAMS, reportEvent, runInForeground, serviceLock, stopRequested } from '../foreground';
 
@@ -44,7 +45,9 @@ async function serve(name: string, options: ServeOptions): Promise<void> {
     await checkPortsAreFree(processes);
     const ids = processes.map(({ id }) => id);
     const supervisor = new Supervisor({ plan, folder, programs: PROGRAMS, restart: true, report: reportEvent });
-    if (options.watch === true) rebuildOnChange(service, () => supervisor.restart(ids));
+    if (service === 'storage-shard') void followPlan(folder, supervisor);
+    const currentIds = () => supervisor.plan.processes.filter((each) => each.service === service).map(({ id }) => id);
+    if (options.watch === true) rebuildOnChange(service, () => supervisor.restart(currentIds()));
     // Nx stops its tasks with a signal. A killed Nx sends no signal, so also check whether the parent process still runs.
     const stop = Promise.race([stopRequested(), new Promise<void>((resolve) => watchParent(resolve))]);
     await runInForeground(supervisor, stop, {

@@ -27,6 +27,8 @@ import {
   serviceLock,
   stopRequested,
 } from '../foreground';
+import { followPlan, PLAN_LOCK } from '../local-nodes';
+import { SYNOD } from '../terminal';
 import { announceReady, announceStart, type ReadyCluster } from '../up-report';
 
 /** Time limit for the whole cluster to become ready. */
@@ -80,7 +82,7 @@ export function upCommand(): Command {
 async function up(options: UpOptions, command: Command): Promise<void> {
   const folder = path.resolve(options.data);
   if (options.secure !== true && options.jobFolders !== undefined) throw new UsageError('--job-folders needs --secure');
-  const locks = await lockCluster(folder);
+  const locks = await lockCluster(folder, options);
   try {
     const fresh = freshPlan(options);
     let plan = await loadOrCreatePlan(folder, async () => {
@@ -135,7 +137,11 @@ function checkSingle(folder: string, plan: ClusterPlan): void {
 /** Returns a cluster with one process per node. With `--single`, all nodes run in this process. */
 async function clusterOf(plan: ClusterPlan, folder: string, options: UpOptions): Promise<ForegroundCluster> {
   const { single, restart } = options;
-  if (single !== true) return new Supervisor({ plan, folder, programs: PROGRAMS, restart, report: reportEvent });
+  if (single !== true) {
+    const supervisor = new Supervisor({ plan, folder, programs: PROGRAMS, restart, report: reportEvent });
+    void followPlan(folder, supervisor);
+    return supervisor;
+  }
   // Load the services only here, so that other commands start faster.
   const { SingleProcess } = await import('../single-process.js');
   return new SingleProcess({ plan, folder, failed: exitWith });
@@ -151,10 +157,12 @@ function exitWith(error: Error): never {
 }
 
 /** Locks the data folder, so that no other `up` or `serve` command can use it. */
-async function lockCluster(folder: string): Promise<FolderLock[]> {
+async function lockCluster(folder: string, { single }: UpOptions): Promise<FolderLock[]> {
   const locks: FolderLock[] = [];
   try {
     for (const name of ['synod.lock', ...SERVICES.map(serviceLock)]) locks.push(await lockFolder(folder, name));
+    // A single process cannot start further nodes.
+    if (single === true) locks.push(await lockFolder(folder, PLAN_LOCK));
     return locks;
   } catch (error) {
     await Promise.all(locks.map((lock) => lock.release()));
@@ -182,6 +190,7 @@ function warnOfIgnoredFlags(folder: string, plan: ClusterPlan, asked: ClusterPla
   process.stderr.write(
     `ignored: ${ignored.join(', ')}: ${path.join(folder, 'cluster.json')} keeps the settings of the first start; use another --data folder to change them\n`,
   );
+  if (ignored.includes('--storage')) process.stderr.write(`to add or remove storage nodes, see "${SYNOD} node --help"\n`);
 }
 
 function countOf(plan: ClusterPlan, wanted: Service): number {

@@ -27,7 +27,7 @@ export interface Ports {
   readonly http: number;
 }
 
-/** Launch settings for one cluster process. Saved to `cluster.json` on first start and never changed. */
+/** Launch settings for one cluster process. Saved to `cluster.json` and never changed. */
 export interface ProcessPlan {
   readonly service: Service;
   /** Node id: the service name and a 1-based index, such as `storage-shard-2`. */
@@ -111,6 +111,16 @@ export function planCluster(shape: ClusterShape, allocate: PortAllocator): Clust
     })),
   );
   return { processes };
+}
+
+/**
+ * Plans one more storage node.
+ * @param usedIds ids of all present and former storage nodes; the new node gets a higher number
+ */
+export function planStorageNode(usedIds: readonly string[], allocate: PortAllocator): ProcessPlan {
+  const service = 'storage-shard';
+  const index = Math.max(0, ...usedIds.map((id) => Number(/^storage-shard-(\d+)$/.exec(id)?.[1] ?? 0)));
+  return { service, id: `${service}-${index + 1}`, ports: allocate(service, index) };
 }
 
 const HOST = '127.0.0.1';

@@ -9,6 +9,7 @@ export {
   flagsOf,
   listedPorts,
   planCluster,
+  planStorageNode,
   portCount,
   type ClusterPlan,
   type ClusterShape,
@@ -17,7 +18,7 @@ export {
   type ProcessPlan,
 } from './cluster-plan';
 export { certsDirOf, loadOrCreatePlan, loadPlan, savePlan } from './cluster-folder';
-export { holdersOf, securePlan } from './secure-plan';
+export { holdersOf, securePlan, withProcess } from './secure-plan';
 export { freePorts, checkPortsAreFree } from './free-ports';
 // Functions and types for running the processes of a cluster.
 export { nodeEnvironment } from './node-environment';

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { CertsFolder, type Holder } from '@synod/certificates';
 import { certsDirOf } from './cluster-folder';
-import type { ClusterPlan } from './cluster-plan';
+import type { ClusterPlan, ProcessPlan } from './cluster-plan';
 
 /** Names by which clients reach a node on their own machine. */
 const LOCAL_HOSTS = ['localhost', '127.0.0.1'];
@@ -29,4 +29,11 @@ export async function securePlan(
   const certsDir = certsDirOf(folder);
   await new CertsFolder(certsDir).ensure(holdersOf(plan));
   return { ...plan, security: { certsDir, jobFolders: jobFolders.map((each) => path.resolve(each)) } };
+}
+
+/** Returns the plan with one more process. In a secure cluster, also creates the certificate of the process. */
+export async function withProcess(plan: ClusterPlan, process: ProcessPlan): Promise<ClusterPlan> {
+  const grown = { ...plan, processes: [...plan.processes, process] };
+  if (plan.security !== undefined) await new CertsFolder(plan.security.certsDir).ensure(holdersOf(grown));
+  return grown;
 }

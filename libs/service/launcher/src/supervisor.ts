@@ -71,28 +71,33 @@ interface Supervised {
 
 /** Starts, watches and stops the processes of a cluster on this machine. Each process writes its output to `logs/<id>.log`. */
 export class Supervisor {
-  private readonly supervised: ReadonlyMap<string, Supervised>;
+  private readonly supervised = new Map<string, Supervised>();
+  private currentPlan: ClusterPlan;
   private stopping = false;
   /** Number of pending `ready` calls. */
   private waiters = 0;
 
   constructor(private readonly options: SupervisorOptions) {
-    this.supervised = new Map(
-      options.plan.processes.map((process) => [
-        process.id,
-        {
-          process,
-          child: undefined,
-          stoppedOnPurpose: false,
-          lastOutput: '',
-          wasReady: false,
-          startError: undefined,
-          restartPauseMs: RESTART_PAUSE_MS.first,
-          startedAtMs: 0,
-          log: undefined,
-        },
-      ]),
-    );
+    this.currentPlan = options.plan;
+    for (const process of options.plan.processes) this.supervise(process);
+  }
+
+  get plan(): ClusterPlan {
+    return this.currentPlan;
+  }
+
+  /** Switches to a changed plan: starts the added processes, and stops the dropped processes. */
+  async replan(plan: ClusterPlan): Promise<void> {
+    const added = plan.processes.filter(({ id }) => !this.supervised.has(id));
+    const dropped = [...this.supervised.keys()].filter((id) => !plan.processes.some((kept) => kept.id === id));
+    this.currentPlan = plan;
+    for (const process of added) this.supervise(process);
+    await this.start(added.map(({ id }) => id));
+    await this.terminate(dropped);
+    for (const id of dropped) {
+      this.find(id).log?.end();
+      this.supervised.delete(id);
+    }
   }
 
   /** Starts the processes with the given ids; by default, all processes. Does not wait until they are ready. */
@@ -129,7 +134,7 @@ export class Supervisor {
   private async allReady(deadline: number, wanted: readonly Supervised[]): Promise<void> {
     let waiting = wanted;
     for (;;) {
-      await Promise.all(waiting.map(async (one) => (one.wasReady = await isReady(this.options.plan, one.process))));
+      await Promise.all(waiting.map(async (one) => (one.wasReady = await isReady(this.plan, one.process))));
       waiting = waiting.filter(({ wasReady }) => !wasReady);
       if (waiting.length === 0) return;
       const refusing = waiting.find(({ startError }) => startError !== undefined);
@@ -174,13 +179,7 @@ export class Supervisor {
 
   /** Stops the processes with the given ids and starts them again, for example after their programs on disk have changed. */
   async restart(ids: readonly string[]): Promise<void> {
-    await Promise.all(
-      ids.map((id) => {
-        const supervised = this.find(id);
-        supervised.stoppedOnPurpose = true;
-        return this.end(supervised, 'SIGTERM');
-      }),
-    );
+    await this.terminate(ids);
     await this.start(ids);
   }
 
@@ -188,6 +187,30 @@ export class Supervisor {
   async stop(): Promise<void> {
     this.stopping = true;
     await Promise.all([...this.supervised.values()].map((supervised) => this.end(supervised, 'SIGTERM')));
+  }
+
+  private supervise(process: ProcessPlan): void {
+    this.supervised.set(process.id, {
+      process,
+      child: undefined,
+      stoppedOnPurpose: false,
+      lastOutput: '',
+      wasReady: false,
+      startError: undefined,
+      restartPauseMs: RESTART_PAUSE_MS.first,
+      startedAtMs: 0,
+      log: undefined,
+    });
+  }
+
+  private async terminate(ids: readonly string[]): Promise<void> {
+    await Promise.all(
+      ids.map((id) => {
+        const supervised = this.find(id);
+        supervised.stoppedOnPurpose = true;
+        return this.end(supervised, 'SIGTERM');
+      }),
+    );
   }
 
   private async end(supervised: Supervised, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
@@ -209,7 +232,7 @@ export class Supervisor {
     const program = path.join(options.programs, plan.service, 'main.js');
     const child = spawn(
       process.execPath,
-      [...NODE_FLAGS, program, ...flagsOf(options.plan, plan, this.folderOf(plan))],
+      [...NODE_FLAGS, program, ...flagsOf(this.plan, plan, this.folderOf(plan))],
       {
         stdio: ['ignore', 'pipe', 'pipe'],
         // Detach the process from the terminal, so that Ctrl-C and the end of the terminal reach only the supervisor. The supervisor then

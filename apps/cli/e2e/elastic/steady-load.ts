@@ -1,0 +1,76 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import type { SynodClient } from '@synod/client';
+import { eventually } from '@synod/harness';
+
+const PREFIX = 'load/';
+const WRITERS = 3;
+/** Number of counters of each writer. Enough to reach nearly every shard. */
+const COUNTERS = 32;
+const THINK_MS = 40;
+/** Number of rounds that each writer needs to show progress. */
+const PROGRESS_ROUNDS = 3;
+
+/**
+ * Writers that keep using the store. Each key has a single writer, so every answer is predictable. A wrong answer or a failed request fails
+ * the test. Only the client's own retries hide faults.
+ */
+export class SteadyLoad {
+  private readonly expected = new Map<string, number>();
+  private readonly rounds = Array.from({ length: WRITERS }, () => 0);
+  private readonly failures: unknown[] = [];
+  private readonly writers: Promise<unknown>[];
+  private running = true;
+
+  constructor(private readonly client: SynodClient) {
+    this.writers = this.rounds.map((_, writer) => this.write(writer).catch((error) => this.failures.push(error)));
+  }
+
+  /** Waits until every writer has completed further rounds. */
+  async progress(): Promise<void> {
+    const before = [...this.rounds];
+    await eventually('every writer to go on', () => {
+      expect(this.failures).toEqual([]);
+      return this.rounds.every((round, writer) => round >= (before[writer] ?? 0) + PROGRESS_ROUNDS);
+    });
+  }
+
+  /** Stops the writers, and checks that a scan returns exactly the acknowledged writes. */
+  async verify(): Promise<void> {
+    await this.progress();
+    await this.stop();
+    expect(this.failures).toEqual([]);
+    const found: [string, number][] = [];
+    for await (const { key, value } of this.client.kv.rows({ prefix: PREFIX })) found.push([String(key), Number(value)]);
+    expect(found).toEqual([...this.expected].sort(([a], [b]) => (a < b ? -1 : 1)));
+  }
+
+  async stop(): Promise<void> {
+    this.running = false;
+    await Promise.all(this.writers);
+  }
+
+  private async write(writer: number): Promise<void> {
+    const { client } = this;
+    const counter = (index: number): string => `${PREFIX}${writer}/counter/${index % COUNTERS}`;
+    for (let round = 0; this.running; this.rounds[writer] = ++round) {
+      const [fresh, from, to] = [`${PREFIX}${writer}/round/${round}`, counter(round), counter(round + 1)];
+      await client.kv.put(fresh, String(this.add(fresh, round)));
+      expect(await client.kv.increment(from, 2)).toBe(this.add(from, 2));
+      await client.transaction(async (transaction) => {
+        const [source = 0, target = 0] = await transaction.getMany([from, to]);
+        transaction.put(from, String(Number(source) - 1));
+        transaction.put(to, String(Number(target) + 1));
+      });
+      this.add(from, -1);
+      expect(Number(await client.kv.get(to))).toBe(this.add(to, 1));
+      await pause(THINK_MS);
+    }
+  }
+
+  /** Adds to the expected value of a key, and returns the sum. */
+  private add(key: string, amount: number): number {
+    const sum = (this.expected.get(key) ?? 0) + amount;
+    this.expected.set(key, sum);
+    return sum;
+  }
+}

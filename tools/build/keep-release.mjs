@@ -1,0 +1,20 @@
+#!/usr/bin/env node
+// Keeps the programs of the present commit as the "previous release" of the upgrade test. See apps/cli/testdata/README.md.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { build } from 'esbuild';
+
+import { bundleOptions, WORKSPACE } from './build.mjs';
+
+const FOLDER = path.join(WORKSPACE, 'apps/cli/testdata');
+
+mkdirSync(FOLDER, { recursive: true });
+for (const service of ['consensus', 'storage-shard', 'txn-coordinator']) {
+  const entryPoints = [`apps/${service}/src/main.ts`];
+  // Packages stay outside, to keep the repository small.
+  const { outputFiles } = await build(
+    bundleOptions({ entryPoints, packages: 'external', minifyWhitespace: true, sourcemap: false, write: false }),
+  );
+  writeFileSync(path.join(FOLDER, `${service}.js.gz`), gzipSync(outputFiles[0].contents, { level: 9 }));
+}
