@@ -259,7 +259,7 @@ describe('synod status and ring', () => {
     expect(status.nodes.map(({ nodeId, address }) => `${nodeId} ${address}`).sort()).toEqual(
       ready.processes.map(({ id, address }) => `${id} ${address}`).sort(),
     );
-    expect(status.shards).toEqual({ count: 16, led: 16 });
+    expect(status.shards).toEqual({ count: 16, led: 16, underReplicated: 0 });
     const text = await eventually('the same as text', async () => {
       const shown = (await printed(['status'])).toString();
       return shown.includes('16 of 16 shards have a leader') && shown;
@@ -284,7 +284,9 @@ describe('synod status and ring', () => {
       expect(replicas).toContain(leader);
     }
     expect(ring.balance.map(({ replicas }) => replicas)).toEqual([16, 16, 16]);
-    expect((await printed(['ring'])).toString()).toMatch(/^shard +slots +replicas +leader\n0 +0–1023 +storage-shard-/m);
+    expect((await printed(['shards'])).toString()).toMatch(
+      /^shard +slots +replicas +leader +size\n0 +0–1023 +storage-shard-/m,
+    );
   });
 });
 

@@ -132,9 +132,11 @@ export class Up {
   }
 }
 
-/** Returns all ports of a default-sized cluster. `base` is the first port. */
+/** Returns all ports of a default-sized cluster and of one added storage node. `base` is the first port. */
 const portsFrom = (base: number): number[] =>
-  planCluster(DEFAULT_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values<number>({ ...ports }));
+  planCluster({ ...DEFAULT_SHAPE, 'storage-shard': 4 }, fixedPorts(base)).processes.flatMap(({ ports }) =>
+    Object.values<number>({ ...ports }),
+  );
 
 /** Temporary folder and free network ports for one test. */
 export class Place {

@@ -33,6 +33,7 @@ describe('synod', () => {
       ['snapshot', 'restore', 'x', '--data', '/nowhere', '--members', 'a,b'],
       'error: a cluster has 1, 3, 5 or 7 members with different names\n',
     ],
+    ['a duration without a unit', ['settings', '--grace', '10'], /expected a duration such as/],
     ['a grant without a right', ['role', 'grant', 'shop'], /^error: name a right/],
     ['a password as an argument', ['user', 'add', 'ann', 'secret'], /^error: too many arguments(?!.*secret)/],
     ['job folders without --secure', ['up', '--job-folders', 'a'], 'error: --job-folders needs --secure\n'],
@@ -54,7 +55,7 @@ describe('synod', () => {
 
   it.each([
     ...['', ' up', ' serve', ' kv', ' kv scan', ' txn', ' mr', ' mr run'],
-    ...[' status', ' ring', ' snapshot', ' snapshot restore'],
+    ...[' status', ' node drain', ' moves', ' snapshot', ' snapshot restore'],
   ])('prints help: synod%s --help', async (command) => {
     const { code, out, err } = await run([...command.split(' ').slice(1), '--help']);
     expect({ code, err }).toEqual({ code: 0, err: '' });

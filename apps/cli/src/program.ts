@@ -8,10 +8,8 @@ import { completionCommand } from './commands/completion';
 import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
 import { mrCommand } from './commands/mr';
-import { ringCommand } from './commands/ring';
 import { serveCommand } from './commands/serve';
 import { snapshotCommand } from './commands/snapshot';
-import { statusCommand } from './commands/status';
 import { txnCommand } from './commands/txn';
 import { upCommand } from './commands/up';
 import { watchCommand } from './commands/watch';
@@ -19,13 +17,20 @@ import { certsCommand } from './security/certs';
 import { roleCommand } from './security/role';
 import { tokenCommand } from './security/token';
 import { userCommand } from './security/user';
+import { movesCommand } from './store/moves';
+import { nodeCommand } from './store/node';
+import { settingsCommand } from './store/settings';
+import { shardsCommand } from './store/shards';
+import { statusCommand } from './store/status';
+import { upgradeCommand } from './store/upgrade';
 
 const HELP = 'Get help';
 
 /** Commands, grouped and ordered as in the help text. */
 const COMMANDS = {
   'Run a cluster': () => [upCommand(), serveCommand()],
-  'Look at a cluster': () => [statusCommand(), ringCommand()],
+  'Look at a cluster': () => [statusCommand(), shardsCommand()],
+  'Operate the sharded store': () => [nodeCommand(), movesCommand(), settingsCommand(), upgradeCommand()],
   'Use the sharded store': () => [kvCommand(), txnCommand(), backupCommand()],
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],

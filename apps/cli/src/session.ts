@@ -7,7 +7,7 @@ import { channelTls, GrpcChannels, listening, parseAddress, TlsMaterial } from '
 import { silentLog, SynodError } from '@synod/runtime';
 import { UsageError } from './failure';
 import { DEFAULT_FOLDER } from './foreground';
-import { localPlan } from './local-nodes';
+import { localPlan } from './store/local-nodes';
 import { type Identity, identityOf, type IdentityOptions } from './security/identity';
 import { askPassword } from './security/password';
 import { SYNOD } from './terminal';

@@ -1,3 +1,4 @@
+import { remainingMoves, type StoreState, underReplicated } from '@synod/metadata';
 import type { Metrics } from '@synod/service-kit';
 import type { StorageNode } from './node';
 
@@ -12,6 +13,13 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
   metrics.counter('synod_digest_checks_total', 'Comparisons of the replicas of shards led here.', ['result'], () =>
     Object.entries(node.digests.counts).map(([result, value]) => ({ labels: { result }, value })),
   );
+  const ofStore = (name: string, help: string, list: (store: StoreState) => readonly unknown[]): void =>
+    metrics.gauge(name, help, [], () => {
+      const store = node.routing.storeState();
+      return store === undefined ? [] : [{ labels: {}, value: list(store).length }];
+    });
+  ofStore('synod_shards_under_replicated', 'Shards of the cluster with too few running replicas.', underReplicated);
+  ofStore('synod_moves_remaining', 'Running and waiting moves of replicas in the cluster.', remainingMoves);
   type Status = ReturnType<StorageNode['statuses']>[number];
   const perGroup = (name: string, help: string, value: (status: Status) => number): void =>
     metrics.gauge(name, help, ['group'], () =>

@@ -13,7 +13,7 @@ import {
 import { SERVICES } from '@synod/metadata';
 import { lockFolder } from '@synod/runtime';
 import { UsageError } from '../failure';
-import { followPlan } from '../local-nodes';
+import { followPlan } from '../store/local-nodes';
 import { rebuildOnChange } from '../rebuild';
 import { DEFAULT_FOLDER, PROGRAMS, reportEvent, runInForeground, serviceLock, stopRequested } from '../foreground';
 

@@ -10,6 +10,8 @@ import {
   type Service,
   type ShardPlacement,
   type ShardReport,
+  type StoreState,
+  storeStateOf,
   StoreView,
 } from '@synod/metadata';
 import { type Cancel, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
@@ -129,6 +131,12 @@ export class Routing {
     if (report !== undefined) return report;
     const placement = this.placementOf(shard);
     return placement && initialReport(placement);
+  }
+
+  /** Returns the cached state of the whole store; undefined until the state has been read. */
+  storeState(): StoreState | undefined {
+    const founded = this.store.ready && this.directory.ready ? this.view.founded() : undefined;
+    return founded && storeStateOf(this.store, founded.placements, this.nodes('storage-shard'));
   }
 
   nodes(service?: Service): NodeRegistration[] {

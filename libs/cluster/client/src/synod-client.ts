@@ -1,4 +1,11 @@
-import type { ClusterRecord, Coordination, NodeRegistration } from '@synod/metadata';
+import {
+  type ClusterRecord,
+  type Coordination,
+  type NodeRegistration,
+  readStoreState,
+  type StoreState,
+  votersOf,
+} from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp, TxnHandle } from '@synod/two-phase-commit';
 import { Committer, type AttemptOutcome } from './committer';
@@ -17,7 +24,7 @@ import { TransactionClient, type Committed, type TransactionOptions } from './tr
 /** Replicas and leader of one shard. */
 export interface ShardStatus {
   readonly shard: ShardId;
-  /** Ids of the nodes with a replica of the shard, preferred leader first. */
+  /** Ids of the nodes with a voting replica of the shard. */
   readonly replicas: readonly string[];
   /** Id of the leader; undefined if no leader answered in time. */
   readonly leader: string | undefined;
@@ -27,6 +34,7 @@ export interface ClusterStatus {
   readonly cluster: ClusterRecord;
   readonly nodes: readonly NodeRegistration[];
   readonly shards: readonly ShardStatus[];
+  readonly store: StoreState;
 }
 
 /** Time limit for finding the leader of one shard. */
@@ -99,8 +107,14 @@ export class SynodClient<C extends Coordination = Coordination> {
   /** Returns the running nodes, and the replicas and leader of each shard. Sends a request to every shard. */
   async status(): Promise<ClusterStatus> {
     const cluster = await this.routing.ready();
-    const shards = Array.from({ length: cluster.shardCount }, (_, shard) => this.shardStatus(shard));
-    return { cluster, shards: await Promise.all(shards), nodes: this.routing.nodes() };
+    const leaders = await Promise.all(Array.from({ length: cluster.shardCount }, (_, shard) => this.leaderOf(shard)));
+    const store = await readStoreState(this.coordination);
+    const shards = store.shards.map(({ report }, shard) => ({
+      shard,
+      replicas: votersOf(report).map(({ nodeId }) => nodeId),
+      leader: leaders[shard],
+    }));
+    return { cluster, shards, nodes: store.registrations, store };
   }
 
   /** Closes the client. Requests in progress fail. While a client is open, it keeps the Node process running. */
@@ -111,11 +125,6 @@ export class SynodClient<C extends Coordination = Coordination> {
     this.router.close();
     this.routing.close();
     this.release();
-  }
-
-  private async shardStatus(shard: ShardId): Promise<ShardStatus> {
-    const replicas = (this.routing.placementOf(shard)?.members ?? []).map((member) => member.nodeId);
-    return { shard, replicas, leader: await this.leaderOf(shard) };
   }
 
   /** Returns the node id of a shard's leader; undefined if the leader was not found. */

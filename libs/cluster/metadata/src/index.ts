@@ -66,9 +66,11 @@ export {
   type StoreSettings,
 } from './store/records';
 export { isSameFolder, nextStep, type MoveStep } from './store/move';
-export { readStoreState, wantedReplicas, type ShardState, type StoreState } from './store/store-state';
+export { readStoreState, storeStateOf, wantedReplicas, type ShardState, type StoreState } from './store/store-state';
 export { planTargets, remainingMoves, type RemainingMove } from './store/plan-targets';
 export { StoreAdmin, type SettingsChange } from './store/store-admin';
+export { Roster, votersOf } from './store/roster';
+export { underReplicated } from './store/under-replication';
 export { StoreView } from './store/store-view';
 
 // Client for the etcd v3 API, which Synod's consensus members and etcd serve.

@@ -1,4 +1,5 @@
 import { connect as connectClient } from '@synod/client';
+import { underReplicated } from '@synod/metadata';
 import { listening } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import type { ConnectOptions, Synod } from './api/synod';
@@ -45,11 +46,12 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
     snapshot: (work, options = {}) => runSnapshot(client, work, options),
     execute: (transaction, options = {}) => runOneShot(client, transaction, options),
     status: async (options = {}) => {
-      const { nodes, cluster, shards } = await bounded(options, 'unavailable', () => client.status());
+      const { nodes, cluster, shards, store } = await bounded(options, 'unavailable', () => client.status());
       return {
         nodes: nodes.map(({ service, nodeId: id, address }) => ({ service, id, address })),
         shards: cluster.shardCount,
         shardsWithLeader: shards.filter(({ leader }) => leader !== undefined).length,
+        shardsUnderReplicated: underReplicated(store).length,
       };
     },
     metrics: () => ({ cache: client.recent.cache.metrics() }),

@@ -68,6 +68,8 @@ export interface ClusterStatus {
   readonly shards: number;
   /** Number of shards that have a leader and can therefore serve requests. */
   readonly shardsWithLeader: number;
+  /** Number of shards with fewer running replicas than wanted. Such shards survive fewer further failures. */
+  readonly shardsUnderReplicated: number;
 }
 
 /** Connection to a cluster. While it is open, the Node process keeps running. */

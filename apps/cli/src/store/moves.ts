@@ -1,0 +1,96 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { SingleBar } from 'cli-progress';
+import { Command, Option } from 'commander';
+import { type Coordination, readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
+import { table } from '../format';
+import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { SYNOD } from '../terminal';
+import { sizeText } from '../units';
+import { ADMIN, fetchStore, show, viewCommand, type ViewOptions } from './admin-api';
+import { haltOf, MoveProgress, summarizeMoves } from './move-progress';
+
+const POLL_MS = 250;
+/** Time between two lines of progress if the output is not a terminal. */
+const LINE_MS = 10_000;
+
+export function movesCommand(): Command {
+  const list = viewCommand('list', 'Show the unfinished moves and the time left. This is the default.')
+    .addOption(new Option('--wait', 'show progress until all moves are done').conflicts('json'))
+    .action((options: ViewOptions & { wait?: boolean }) => (options.wait === true ? wait(options) : print(options)));
+  const pauseMoves = withEndpoints(new Command('pause'))
+    .description('Stop copying replicas, also for repairs.')
+    .action(async (options: EndpointOptions) => {
+      await withClient(options, ({ coordination }) => coordination.write(ADMIN.ChangeSettings, { paused: true }));
+      process.stdout.write(`moves and repairs are paused until "${SYNOD} moves resume"\n`);
+    });
+  const resumeMoves = withEndpoints(new Command('resume'))
+    .description('Continue after a pause.')
+    .action(async (options: EndpointOptions) => {
+      await withClient(options, ({ coordination }) => coordination.write(ADMIN.ChangeSettings, { paused: false }));
+      process.stdout.write(`moves continue; follow them with "${SYNOD} moves --wait"\n`);
+    });
+  return new Command('moves')
+    .description('Show, pause and resume the moves of replicas between nodes.')
+    .addCommand(list, { isDefault: true })
+    .addCommand(pauseMoves)
+    .addCommand(resumeMoves);
+}
+
+/** Shows the progress of the moves until `isDone` holds; by default, until no move is left. Returns the last state of the store. */
+export async function followMoves(
+  coordination: Coordination,
+  isDone = (store: StoreState): boolean => remainingMoves(store).length === 0,
+): Promise<StoreState> {
+  const progress = new MoveProgress();
+  const bar = new SingleBar({
+    format: '{bar} {text}',
+    stream: process.stdout,
+    barCompleteChar: '█',
+    barIncompleteChar: '░',
+    barsize: 20,
+    clearOnComplete: true,
+    // Otherwise the bar turns off the terminal's line wrapping, and Ctrl-C would leave the wrapping off.
+    linewrap: true,
+  });
+  let printedAtMs = -Infinity;
+  bar.start(1, 0, { text: '' });
+  try {
+    for (;;) {
+      const store = await readStoreState(coordination);
+      if (isDone(store)) return store;
+      const nowMs = performance.now();
+      const { share, text } = progress.observe(store, nowMs);
+      bar.update(share, { text });
+      if (!process.stdout.isTTY && nowMs - printedAtMs >= LINE_MS) {
+        process.stdout.write(`${text}\n`);
+        printedAtMs = nowMs;
+      }
+      await pause(POLL_MS);
+    }
+  } finally {
+    bar.stop();
+  }
+}
+
+async function wait(options: EndpointOptions): Promise<void> {
+  process.stdout.write(movesText(await withClient(options, ({ coordination }) => followMoves(coordination))));
+}
+
+async function print(options: ViewOptions): Promise<void> {
+  const store = await fetchStore(options);
+  show(options, { paused: store.settings.paused, moves: summarizeMoves(store) }, movesText(store));
+}
+
+export function movesText(store: StoreState): string {
+  const rows = summarizeMoves(store).map(({ shard, from = '-', to, phase, bytes, sentBytes }) => [
+    String(shard),
+    from,
+    to ?? '-',
+    phase,
+    to === undefined ? '' : `${sizeText(sentBytes)} of ${sizeText(bytes)}`,
+  ]);
+  const { text } = new MoveProgress().observe(store, 0);
+  if (rows.length > 0) return `${table([['shard', 'from', 'to', 'phase', 'copied'], ...rows])}\n${text}\n`;
+  const halt = haltOf(store);
+  return halt === undefined ? `${text}\n` : `${text}; new moves are ${halt}\n`;
+}

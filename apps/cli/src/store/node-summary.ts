@@ -1,0 +1,42 @@
+import { Roster, type StoreState } from '@synod/metadata';
+
+/** State and contents of one storage node. */
+export interface NodeSummary {
+  readonly node: string;
+  /** Address for clients; null if the node is not running. */
+  readonly address: string | null;
+  readonly state: 'active' | 'draining' | 'drained' | 'removed';
+  /** A node is `gone` after being `down` for the grace time. A `full` node runs, but has no disk space left. */
+  readonly health: 'up' | 'full' | 'down' | 'gone';
+  readonly zone: string | null;
+  readonly weight: number;
+  /** Number of replicas, including unfinished copies. Excludes the replicas of a replaced disk. */
+  readonly replicas: number;
+  readonly leaders: number;
+  readonly bytes: number;
+}
+
+/** Summarizes the storage nodes. Omits a removed node once it has stopped and holds nothing. */
+export function summarizeNodes(store: StoreState): NodeSummary[] {
+  const roster = new Roster(store);
+  const replicas = store.shards.flatMap(({ report }) => report.members.map((member) => ({ ...member, report })));
+  return store.nodes
+    .map((node): NodeSummary => {
+      const named = replicas.filter(({ nodeId }) => nodeId === node.nodeId);
+      const held = named.filter((replica) => roster.isCurrent(replica));
+      const [ifUp, ifDown] = [roster.isFull(node) ? 'full' : 'up', node.gone === true ? 'gone' : 'down'] as const;
+      return {
+        node: node.nodeId,
+        address: store.running.find(({ nodeId }) => nodeId === node.nodeId)?.address ?? null,
+        state: node.state === 'draining' && named.length === 0 ? 'drained' : node.state,
+        health: roster.isUp(node) ? ifUp : ifDown,
+        zone: node.zone ?? null,
+        weight: node.weight,
+        replicas: held.length,
+        leaders: roster.isUp(node) ? held.filter(({ report }) => report.leader === node.nodeId).length : 0,
+        bytes: held.reduce((sum, { learner, report }) => sum + (learner ? (report.sentBytes ?? 0) : report.bytes), 0),
+      };
+    })
+    .filter((node) => node.state !== 'removed' || node.address !== null || node.replicas > 0)
+    .sort((a, b) => a.node.localeCompare(b.node, 'en', { numeric: true }));
+}

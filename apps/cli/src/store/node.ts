@@ -1,0 +1,141 @@
+import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command } from 'commander';
+import { addressOf } from '@synod/launcher';
+import { type Coordination, readStoreState, type StoreState } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import { DEFAULT_FOLDER } from '../foreground';
+import { table } from '../format';
+import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { SYNOD } from '../terminal';
+import { countText, sizeText } from '../units';
+import { ADMIN, fetchStore, show, viewCommand, type ViewOptions } from './admin-api';
+import { addLocalNode, dropLocalNode, localPlan } from './local-nodes';
+import { followMoves } from './moves';
+import { type NodeSummary, summarizeNodes } from './node-summary';
+
+/** Time limit for a new node to register. */
+const START_MS = 60_000;
+const POLL_MS = 100;
+
+interface MovingOptions extends EndpointOptions {
+  readonly wait: boolean;
+}
+
+interface LocalOptions extends MovingOptions {
+  readonly data: string;
+}
+
+export function nodeCommand(): Command {
+  const moving = (name: string, description: string): Command =>
+    withEndpoints(new Command(name))
+      .description(description)
+      .option('--no-wait', 'return before the replicas have moved; Ctrl-C also lets the moves continue');
+  const data = ['--data <folder>', 'folder of "synod up"', DEFAULT_FOLDER] as const;
+  return new Command('node')
+    .description('List, add, drain and remove storage nodes.')
+    .addCommand(viewCommand('list', 'Show the storage nodes and their replicas.').action(list))
+    .addCommand(
+      moving('add', 'Start one more storage node in a running "synod up".')
+        .option(...data)
+        .action(add),
+    )
+    .addCommand(moving('drain', 'Move all replicas off a node.').argument('<node>').action(drain))
+    .addCommand(
+      moving('undrain', 'Let a drained or removed node hold replicas again.').argument('<node>').action(undrain),
+    )
+    .addCommand(
+      moving('remove', 'Give up a drained or dead node, and rebuild its replicas on other nodes.')
+        .argument('<node>')
+        .option(...data)
+        .action(remove),
+    );
+}
+
+async function list(options: ViewOptions): Promise<void> {
+  const nodes = summarizeNodes(await fetchStore(options));
+  const heading = ['node', 'address', 'state', 'health', 'zone', 'weight', 'replicas', 'leads', 'data'];
+  const rows = nodes.map(({ node, address, state, health, zone, weight, replicas, leaders, bytes }) =>
+    [node, address ?? '-', state, health, zone ?? '-', weight, replicas, leaders, sizeText(bytes)].map(String),
+  );
+  show(options, { nodes }, table([heading, ...rows]));
+}
+
+function add(options: LocalOptions): Promise<void> {
+  return withClient(options, async ({ coordination }, { endpoints }) => {
+    const folder = path.resolve(options.data);
+    if ((await localPlan(folder, endpoints)) === undefined) {
+      throw new SynodError(
+        'failed-precondition',
+        `${folder} is not the folder of this cluster; correct --data, or start a storage-shard program with a new --node-id and --consensus ${endpoints.join(',')}`,
+      );
+    }
+    const usedIds = (await readStoreState(coordination)).nodes.map(({ nodeId }) => nodeId);
+    const node = await addLocalNode(folder, usedIds);
+    const deadline = performance.now() + START_MS;
+    while (summaryOf(await readStoreState(coordination), node.id) === undefined) {
+      if (performance.now() > deadline) {
+        throw new SynodError(
+          'unavailable',
+          `${node.id} was added, but has not started; see ${folder}/logs/${node.id}.log`,
+        );
+      }
+      await pause(POLL_MS);
+    }
+    say(`${node.id} has joined at ${addressOf(node)}`);
+    if (options.wait) await followFilling(coordination, node.id);
+  });
+}
+
+function drain(nodeId: string, options: MovingOptions): Promise<void> {
+  return withClient(options, async ({ coordination }) => {
+    await coordination.write(ADMIN.DrainNode, { nodeId });
+    if (!options.wait) return say(`${nodeId} is draining; follow the moves with "${SYNOD} moves --wait"`);
+    await followEmptying(coordination, nodeId);
+    say(`${nodeId} is drained; remove it with "${SYNOD} node remove ${nodeId}"`);
+  });
+}
+
+function undrain(nodeId: string, options: MovingOptions): Promise<void> {
+  return withClient(options, async ({ coordination }) => {
+    await coordination.write(ADMIN.UndrainNode, { nodeId });
+    say(`${nodeId} is active`);
+    if (options.wait) await followFilling(coordination, nodeId);
+  });
+}
+
+function remove(nodeId: string, options: LocalOptions): Promise<void> {
+  return withClient(options, async ({ coordination }, { endpoints }) => {
+    await coordination.write(ADMIN.RemoveNode, { nodeId });
+    const plan = await localPlan(options.data, endpoints);
+    const isLocal = plan?.processes.some(({ id }) => id === nodeId) === true;
+    if (isLocal) await dropLocalNode(options.data, nodeId);
+    if (!options.wait) return say(`${nodeId} is removed; follow the moves with "${SYNOD} moves --wait"`);
+    await followEmptying(coordination, nodeId);
+    const next = isLocal ? `delete ${path.join(options.data, nodeId)}` : 'stop it and delete its data folder';
+    say(`${nodeId} is removed; you may ${next}`);
+  });
+}
+
+async function followFilling(coordination: Coordination, nodeId: string): Promise<void> {
+  const { replicas = 0, bytes = 0 } = summaryOf(await followMoves(coordination), nodeId) ?? {};
+  say(`${nodeId} holds ${countText(replicas, 'replica')} with ${sizeText(bytes)}`);
+}
+
+/** Shows progress until the node is a member of no shard. */
+async function followEmptying(coordination: Coordination, nodeId: string): Promise<void> {
+  await followMoves(coordination, (store) => {
+    if (summaryOf(store, nodeId)?.state === 'active') {
+      throw new SynodError('conflict', `${nodeId} has become active again; see "${SYNOD} node list"`);
+    }
+    return store.shards.every(({ report }) => report.members.every((member) => member.nodeId !== nodeId));
+  });
+}
+
+function summaryOf(store: StoreState, nodeId: string): NodeSummary | undefined {
+  return summarizeNodes(store).find(({ node }) => node === nodeId);
+}
+
+function say(line: string): void {
+  process.stdout.write(`${line}\n`);
+}

@@ -1,0 +1,106 @@
+import type { ClusterStatus } from '@synod/client';
+import { DEFAULT_SETTINGS, STORE_VERSION, type StoreState } from '@synod/metadata';
+import { MoveProgress } from './move-progress';
+import { movesText } from './moves';
+import { summarizeNodes } from './node-summary';
+import { shardsText } from './shards';
+import { problemsOf, statusText } from './status';
+
+const MIB = 1 << 20;
+
+/** Returns the data folder with a given name: `c` is the first disk of node c, and `c2` is its replacement. */
+const folder = (name: string) => ({ nodeId: name.slice(0, 1), incarnation: name });
+
+/** Returns a store with two shards of 99 MiB, both with replicas on the `members`. */
+function aStore(members: string[], running = members): StoreState {
+  const current = new Map([...members, ...running].map(folder).map((each) => [each.nodeId, each]));
+  const voters = members.map((name, index) => ({ ...folder(name), replicaId: index + 1, learner: false }));
+  return {
+    settings: { ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION, moveBytesPerSecond: 10 * MIB },
+    nodes: [...current.values()].map((each) => ({ ...each, weight: 1, state: 'active' })),
+    running: running.map((name) => ({ ...folder(name), service: 'storage-shard', address: `${name}:2500` })),
+    shards: [0, 1].map((shard) => ({
+      report: { shard, version: 0, members: voters, highestId: voters.length, leader: 'a', bytes: 99 * MIB },
+      target: undefined,
+    })),
+  };
+}
+
+/** Returns a store in which node c has a new disk, and is receiving shard 0. */
+function repairing(sentBytes: number): StoreState {
+  const store = aStore(['a', 'b', 'c'], ['a', 'b', 'c2']);
+  const learner = { ...folder('c2'), replicaId: 4, learner: true };
+  const copying = store.shards.slice(0, 1).map(({ report }) => ({
+    report: { ...report, version: 1, members: [...report.members, learner], sentBytes },
+    target: { shard: 0, move: { version: 0, add: folder('c2'), remove: 3 } },
+  }));
+  return { ...store, shards: [...copying, ...store.shards.slice(1)] };
+}
+
+function statusOf(store: StoreState, leaders: (string | undefined)[] = ['a', 'a']): ClusterStatus {
+  return {
+    cluster: { clusterId: 'c1', shardCount: 2, hash: 'murmur3' } as unknown as ClusterStatus['cluster'],
+    nodes: [...store.running, { ...folder('m'), service: 'consensus', address: 'm:2379' }],
+    shards: leaders.map((leader, shard) => ({ shard, replicas: [], leader })),
+    store,
+  };
+}
+
+describe('synod status', () => {
+  it('names a storage node that does not run, and counts its replicas', () => {
+    expect(statusText(statusOf(aStore(['a', 'b', 'c'], ['a', 'b']), ['a', undefined]), {}).split('\n')).toEqual([
+      'cluster c1: 1 of 2 shards have no leader; 2 of 2 shards are under-replicated',
+      '',
+      'service        node  address',
+      'consensus      m     m:2379',
+      'storage-shard  a     a:2500       2 replicas, leads 1',
+      'storage-shard  b     b:2500       2 replicas, leads 0',
+      'storage-shard  c     not running  2 replicas, leads 0',
+      '',
+    ]);
+  });
+
+  it.each([[['a']], [['a', 'b', 'c']]])('finds no problem if every shard is on the running nodes %j', (members) => {
+    expect(problemsOf(statusOf(aStore(members)))).toEqual([]);
+  });
+
+  it('counts neither a replica on a replaced disk nor a learner', () => {
+    expect(problemsOf(statusOf(repairing(0)))).toEqual(['2 of 2 shards are under-replicated']);
+  });
+
+  it('reports a full disk', () => {
+    const store = aStore(['a']);
+    const full = { ...store, running: store.running.map((node) => ({ ...node, full: true })) };
+    expect(problemsOf(statusOf(full))).toEqual(['the disk of a is full']);
+    expect(summarizeNodes(full)).toMatchObject([{ health: 'full' }]);
+  });
+});
+
+it('synod shards marks lost replicas and learners', () => {
+  expect(shardsText(statusOf(repairing(0)))).toContain('a b c(lost) c(learner)');
+});
+
+describe('synod moves', () => {
+  it('derives the shortest time from the rate limit', () => {
+    expect(movesText(repairing(48 * MIB)).split('\n')).toEqual([
+      'shard  from  to  phase    copied',
+      '0      c     c   copying  48 MiB of 99 MiB',
+      '1      c     c   waiting  0 B of 99 MiB',
+      '',
+      '2 moves and 150 MiB left, at least 15s',
+      '',
+    ]);
+  });
+
+  it('derives the time left from the observed speed, and ignores the time of a pause', () => {
+    const progress = new MoveProgress();
+    const store = repairing(0);
+    progress.observe(store, 0);
+    const paused = { ...store, settings: { ...store.settings, paused: true } };
+    expect(progress.observe(paused, 500_000).text).toMatch(/left, paused until ".*synod moves resume"$/);
+    expect(progress.observe(repairing(50 * MIB), 530_000)).toEqual({
+      share: 0.25,
+      text: '2 moves and 148 MiB left, about 1m30s',
+    });
+  });
+});

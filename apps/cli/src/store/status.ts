@@ -1,0 +1,70 @@
+import type { Command } from 'commander';
+import type { ClusterStatus } from '@synod/client';
+import { remainingMoves, SERVICES, underReplicated, wantedReplicas } from '@synod/metadata';
+import { table } from '../format';
+import { withClient } from '../session';
+import { colorsOf, SYNOD, type TextStream } from '../terminal';
+import { countText } from '../units';
+import { show, viewCommand, type ViewOptions } from './admin-api';
+import { haltOf, MoveProgress } from './move-progress';
+import { type NodeSummary, summarizeNodes } from './node-summary';
+
+export function statusCommand(): Command {
+  return viewCommand('status', 'Show the nodes, and whether every shard has a leader and all its replicas.')
+    .option('--check', 'exit with 1 if a shard has no leader or too few replicas, or if a disk is full')
+    .action(status);
+}
+
+async function status(options: ViewOptions & { readonly check?: boolean }): Promise<void> {
+  const found = await withClient(options, (client) => client.status());
+  const { cluster, nodes, store } = found;
+  const problems = problemsOf(found);
+  const shards = { count: found.shards.length, led: ledCount(found), underReplicated: underReplicated(store).length };
+  const moves = remainingMoves(store).length;
+  show(options, { cluster, nodes, shards, moves, problems }, statusText(found, process.stdout));
+  if (options.check === true && problems.length > 0)
+    throw new Error(`${problems.join('; ')}; see "${SYNOD} node list"`);
+}
+
+/** Returns one sentence for each problem that needs an operator's attention. */
+export function problemsOf(found: ClusterStatus): string[] {
+  const { shards, store } = found;
+  const affecting = (count: number, problem: string): string[] =>
+    count === 0 ? [] : [`${count} of ${shards.length} shards ${problem}`];
+  return [
+    ...affecting(shards.length - ledCount(found), 'have no leader'),
+    ...affecting(underReplicated(store).length, 'are under-replicated'),
+    ...store.running.filter(({ full }) => full === true).map(({ nodeId }) => `the disk of ${nodeId} is full`),
+  ];
+}
+
+/** Formats the cluster status as a summary and a table of nodes, sorted by service. */
+export function statusText(found: ClusterStatus, stream: TextStream): string {
+  const { bold, green, red, yellow } = colorsOf(stream);
+  const { cluster, nodes, shards, store } = found;
+  const problems = problemsOf(found);
+  const healthy = `${shards.length} of ${shards.length} shards have a leader and ${countText(wantedReplicas(store), 'replica')}`;
+  const summary = [
+    `cluster ${cluster.clusterId}: ${problems.length === 0 ? green(healthy) : red(problems.join('; '))}`,
+  ];
+  const halt = haltOf(store);
+  if (remainingMoves(store).length > 0) summary.push(yellow(new MoveProgress().observe(store, 0).text));
+  else if (halt !== undefined) summary.push(yellow(`moves and repairs are ${halt}`));
+
+  const storageRow = ({ node, address, state, replicas }: NodeSummary): string[] => {
+    const leads = shards.filter(({ leader }) => leader === node).length;
+    const notes = [countText(replicas, 'replica'), `leads ${leads}`, ...(state === 'active' ? [] : [state])];
+    return ['storage-shard', node, address ?? red('not running'), notes.join(', ')];
+  };
+  const sorted = nodes.toSorted((a, b) => a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true }));
+  const rows = SERVICES.flatMap((service) =>
+    service === 'storage-shard'
+      ? summarizeNodes(store).map(storageRow)
+      : sorted.filter((node) => node.service === service).map(({ nodeId, address }) => [service, nodeId, address]),
+  );
+  return [...summary, '', table([['service', 'node', 'address', ''].map(bold), ...rows])].join('\n');
+}
+
+function ledCount({ shards }: ClusterStatus): number {
+  return shards.filter(({ leader }) => leader !== undefined).length;
+}

@@ -1,0 +1,43 @@
+import { Command } from 'commander';
+import { readStoreState, STORE_VERSION } from '@synod/metadata';
+import { table } from '../format';
+import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { SYNOD } from '../terminal';
+import { ADMIN, show, viewCommand, type ViewOptions } from './admin-api';
+
+export function upgradeCommand(): Command {
+  return new Command('upgrade')
+    .description('Follow and finalize a rolling upgrade.')
+    .addCommand(viewCommand('status', 'Show the store version of each node. This is the default.').action(status), {
+      isDefault: true,
+    })
+    .addCommand(
+      withEndpoints(new Command('finalize'))
+        .description('Enable the new formats. Afterwards no node can return to the previous release.')
+        .action(finalize),
+    );
+}
+
+async function status(options: ViewOptions): Promise<void> {
+  const { settings, registrations } = await withClient(options, ({ coordination }) => readStoreState(coordination));
+  const nodes = registrations.map(({ nodeId, storeVersion = 1 }) => ({ node: nodeId, storeVersion }));
+  const old = nodes.filter(({ storeVersion }) => storeVersion < STORE_VERSION).map(({ node }) => node);
+  const rows = nodes.map(({ node, storeVersion }) => [node, String(storeVersion)]);
+  const summary = `the cluster uses store version ${settings.storeVersion}; ${nextStep(settings.storeVersion, old)}\n`;
+  const text = `${table([['node', 'supports version'], ...rows])}\n${summary}`;
+  show(options, { storeVersion: settings.storeVersion, nodes }, text);
+}
+
+function nextStep(storeVersion: number, oldNodes: readonly string[]): string {
+  if (oldNodes.length > 0) return `restart ${oldNodes.join(', ')} with the new release, one at a time`;
+  return storeVersion < STORE_VERSION
+    ? `complete the upgrade with "${SYNOD} upgrade finalize"`
+    : 'no upgrade is pending';
+}
+
+async function finalize(options: EndpointOptions): Promise<void> {
+  const { storeVersion } = await withClient(options, ({ coordination }) =>
+    coordination.write(ADMIN.FinalizeUpgrade, {}),
+  );
+  process.stdout.write(`the cluster uses store version ${storeVersion}\n`);
+}
