@@ -45,6 +45,16 @@ describe('catch-up', () => {
     expect(asks(4)).toEqual([1, 5]);
   });
 
+  it('returns to a reporter that is not a known member, after all known members were silent', () => {
+    catchUp.noteChosen(9, 7);
+    const asked = [1, 2, 3, 4].map(() => {
+      catchUp.tick();
+      catchUp.tick();
+      return asks(4)?.[0];
+    });
+    expect(asked).toEqual([7, 1, 3, 7]);
+  });
+
   it('asks another peer if the first one has no more values', () => {
     catchUp.noteChosen(9, 3);
     asks(4);

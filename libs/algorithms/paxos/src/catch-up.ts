@@ -20,6 +20,8 @@ export class CatchUp {
   private highestChosen: Instance = 0;
   /** Peer that receives the next request for missing values. */
   private holder: ReplicaId | undefined;
+  /** Peer that last reported `highestChosen`. A replica that is far behind may not know this peer as a member. */
+  private reporter: ReplicaId | undefined;
   private pending: PendingRequest | undefined;
 
   constructor(
@@ -30,6 +32,7 @@ export class CatchUp {
 
   /** Records that a peer has all chosen values up to `through`, so that they can be fetched from it. */
   noteChosen(through: Instance, holder: ReplicaId): void {
+    if (through >= this.highestChosen) this.reporter = holder;
     if (through <= this.highestChosen) return;
     this.highestChosen = through;
     if (holder !== this.membership.current.self) this.holder = holder;
@@ -55,13 +58,21 @@ export class CatchUp {
   replied(from: ReplicaId, progress: boolean, theirs: Instance, knownThrough: Instance): void {
     if (!progress) return;
     this.pending = undefined;
-    this.holder = theirs > knownThrough ? from : this.membership.current.nextOther(from);
+    this.holder = theirs > knownThrough ? from : this.peerAfter(from);
   }
 
   /** Advances the pending request's timeout by one tick. Switches to another peer when it expires. */
   tick(): void {
     if (this.pending === undefined || ++this.pending.ticks < this.limits.retransmitTicks) return;
-    this.holder = this.membership.current.nextOther(this.pending.peer);
+    this.holder = this.peerAfter(this.pending.peer);
     this.pending = undefined;
+  }
+
+  /** Returns the next peer to ask. The round includes the reporter, because all members that this replica knows may have left. */
+  private peerAfter(peer: ReplicaId): ReplicaId | undefined {
+    const { reporter } = this;
+    const members = this.membership.current;
+    const isUnlisted = reporter !== undefined && reporter !== members.self && !members.has(reporter);
+    return isUnlisted && peer === members.others.at(-1) ? reporter : members.nextOther(peer);
   }
 }
