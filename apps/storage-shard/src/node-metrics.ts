@@ -30,7 +30,10 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
     'Gets with an age limit, answered or redirected to the leader.',
     ['result'],
     () =>
-      (['answered', 'redirected'] as const).map((result) => ({ labels: { result }, value: node.recentGets(result) })),
+      (['answered', 'redirected'] as const).map((result) => ({
+        labels: { result },
+        value: node.replicas.recentGets(result),
+      })),
   );
   perGroup('synod_group_leader', 'Whether this replica leads its group.', ({ status }) =>
     Number(status.role === 'leader'),

@@ -24,6 +24,7 @@ import { Reporter } from './replicas/reporter';
 import { ShardReplicas } from './replicas/shard-replicas';
 import { ShardSizes } from './replicas/shard-sizes';
 import { Throttle } from './replicas/throttle';
+import { UpgradeFence } from './replicas/upgrade-fence';
 import { AUDIENCES, authorize } from './request-access';
 
 /** Maximum number of requests that this node handles at the same time. */
@@ -76,8 +77,12 @@ export class StorageNode {
     const sizes = new ShardSizes(options, this.replicas);
     this.tasks.add(this.mover, throttle, new Reconciler(options, this.routing, this.replicas));
     this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes));
+    this.tasks.add(new UpgradeFence(options, this.routing, this.replicas));
     this.tasks.add(new PeerAddresses(this.routing, this.replicas));
-    this.tasks.add(new FloorDriver(ports, this, this.local), new Collection(ports.log, this.replicas.hosts, this.routing));
+    this.tasks.add(
+      new FloorDriver(ports, this, this.local),
+      new Collection(ports.log, this.replicas.hosts, this.routing),
+    );
     this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
     serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
@@ -88,7 +93,7 @@ export class StorageNode {
   }
 
   /**
-   * Starts the replicas of this node. A new node first waits until shards are assigned to it.
+   * Starts the replicas of this node. A new node first waits until the cluster is created.
    * @throws {SynodError} `failed-precondition` if this data folder must not join the cluster; `corrupt` if stored data is invalid
    */
   async start(): Promise<void> {
@@ -126,7 +131,9 @@ export class StorageNode {
   get obstacle(): string | undefined {
     if (this.withdrawal.obstacle !== undefined) return this.withdrawal.obstacle;
     if (!this.hosting) return 'waiting to learn which shards are placed here';
-    const leaderless = this.statuses().filter(({ status }) => status.leader === undefined);
+    const leaderless = [...this.groups.values()].filter(
+      (group) => !group.isLearner && group.status().leader === undefined,
+    );
     return leaderless.length === 0
       ? undefined
       : `${leaderless.length} of ${this.replicas.hosts.size} shards have no leader`;
@@ -139,11 +146,6 @@ export class StorageNode {
       status: group.status(),
       inDoubtCount: this.replicas.hosts.get(shard)?.inDoubtCount ?? 0,
     }));
-  }
-
-  /** Returns how many gets with an age limit this node has answered, or has redirected to a leader. */
-  recentGets(result: 'answered' | 'redirected'): number {
-    return [...this.replicas.hosts.values()].reduce((sum, { replicaReads }) => sum + replicaReads.counts[result], 0);
   }
 
   /** Prepares a planned stop: removes the node's registration and hands over its leaderships. The node still redirects clients. */

@@ -78,6 +78,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     clusterId,
     returnsTo,
     join: (cluster) => data.join(cluster),
+    finalizeFormat: () => storage.finalizeFormat(),
     advertised: {
       address: config.advertise,
       peerAddress: config.peerAdvertise,

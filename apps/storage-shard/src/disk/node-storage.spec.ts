@@ -24,7 +24,7 @@ async function open(): Promise<{ store: LevelStore; close: () => Promise<void> }
   const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log });
   const release = (): Promise<void> => storage.data.release();
   const store = await storage.openStore(refuse).catch((error: Error) => refuse(error).finally(release) as never);
-  return { store, close: () => store.close().then(release) };
+  return { store, finalize: () => storage.finalizeFormat(), close: () => store.close().then(release) };
 }
 
 const openAsFormerRelease = (): Promise<DataFolder> =>
@@ -65,6 +65,17 @@ it('a folder of format 1 is migrated with all versions, and the earlier release 
   await expectMigrated();
   expect(log.info).toHaveBeenCalledWith('migrated rows', { copied: 6, total: 6, percent: 100 });
   await expect(openAsFormerRelease()).rejects.toThrow('has format 2');
+});
+
+it('the previous release opens an upgraded folder until the upgrade is finalized', async () => {
+  const stepBack = () => DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 2 });
+  await expectMigrated();
+  await (await stepBack()).release();
+  const storage = await open();
+  await storage.finalize();
+  await storage.close();
+  await expect(stepBack()).rejects.toThrow('has format 3');
+  await expectMigrated();
 });
 
 it('a migration that stopped before its commit starts again from nothing', async () => {

@@ -7,8 +7,10 @@ import { LevelStore } from '@synod/store';
 import { checkLog, WAL_FOLDER } from '../health/disk-recovery';
 import { migrateStore } from './migration';
 
-/** Format of the data folder. Format 1 kept the store in LMDB. */
-const FORMAT = 2;
+/** Format of the data folder. Format 3 may contain the log records and rows of store version 2. */
+const FORMAT = 3;
+/** First format that keeps the store in LevelDB. Format 1 used LMDB. */
+const LEVEL_FORMAT = 2;
 const LMDB_FOLDER = 'store';
 const LEVEL_FOLDER = 'level';
 
@@ -51,6 +53,11 @@ export class NodeStorage {
     });
   }
 
+  /** Raises the folder to the current format. Until then, the previous release can still open an upgraded folder. */
+  async finalizeFormat(): Promise<void> {
+    if (this.data.version.format < FORMAT) await this.data.recordFormat(FORMAT);
+  }
+
   freeBytes(): Promise<number> {
     return freeBytesOf([this.data.folder]);
   }
@@ -85,10 +92,10 @@ export class NodeStorage {
     if (harm !== undefined) throw new SynodError('corrupt', harm);
     if (clusterId !== undefined) await checkLog(openDisk(data.folder));
     const [lmdbFolder, folder] = [this.pathOf(LMDB_FOLDER), this.pathOf(LEVEL_FOLDER)];
-    if (format < FORMAT) {
+    if (format < LEVEL_FORMAT) {
       await migrateStore(lmdbFolder, folder, log);
       // This atomic write commits the migration. Until then, the earlier release can still use the folder.
-      await data.recordFormat(FORMAT);
+      await data.recordFormat(LEVEL_FORMAT);
     }
     if (clusterId !== undefined && (await isMissing(folder))) throw new SynodError('corrupt', `${folder} is missing`);
     await rm(lmdbFolder, { recursive: true, force: true });

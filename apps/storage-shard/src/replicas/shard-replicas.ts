@@ -38,6 +38,10 @@ interface LoadedShard {
 export class ShardReplicas {
   readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
   readonly hosts = new Map<ShardId, ShardHost>();
+  /** Versions of the peer protocol. Version 3 changed commands and rows. Version 4 reads the commands of store version 2. */
+  private readonly release = { speaks: 4, understands: 3 };
+  /** Counts of `ReplicaReads` from replicas that have left. Without them, the node's counters would fall. */
+  private readonly formerGets = { answered: 0, redirected: 0 };
   private opened: ReplicaHost | undefined;
   /** Initial members of all shards. */
   private placements: readonly ShardPlacement[] = [];
@@ -67,8 +71,7 @@ export class ShardReplicas {
       logLimits,
       peerProtocol: peerProtocol(),
       messaging: 'thrifty',
-      // Version 3 changed commands and rows. An older node would install a snapshot and then find no values in it.
-      release: { speaks: 3, understands: 3 },
+      release: this.release,
       moves: {
         prefixOf: (group) => prefixOf(shardOfGroup(group) as ShardId),
         pace: (group, bytes) => this.throttle.pace(shardOfGroup(group) as ShardId, bytes),
@@ -98,6 +101,19 @@ export class ShardReplicas {
     if (this.stopped) return;
     const loaded = await this.load(shard, bootstrap);
     if (!this.stopped) this.add(loaded);
+  }
+
+  /** Refuses new connections from nodes of earlier releases. */
+  rejectOlderPeers(): void {
+    this.release.understands = this.release.speaks;
+  }
+
+  /** Returns how many gets with an age limit this node has answered, or has redirected to a leader. */
+  recentGets(result: 'answered' | 'redirected'): number {
+    return [...this.hosts.values()].reduce(
+      (sum, { replicaReads }) => sum + replicaReads.counts[result],
+      this.formerGets[result],
+    );
   }
 
   leads(shard: ShardId): boolean {
@@ -157,6 +173,8 @@ export class ShardReplicas {
         this.groups.delete(shard);
         this.hosts.delete(shard);
         this.tasks.removed(shard);
+        this.formerGets.answered += host.replicaReads.counts.answered;
+        this.formerGets.redirected += host.replicaReads.counts.redirected;
       },
     };
     await this.replication.preload(options);

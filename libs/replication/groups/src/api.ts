@@ -155,6 +155,8 @@ export interface Group<R> {
 export interface ReconfigurableGroup<R> extends Group<R> {
   /** Members of the group, according to the log entries that this replica has applied. */
   readonly configuration: GroupConfiguration;
+  /** Whether this replica receives the log without counting in any quorum. */
+  readonly isLearner: boolean;
   /** Same as `readBarrier`, but always asks a majority and never trusts a lease. The result therefore depends on no clock. */
   quorumBarrier(): Promise<BarrierResult>;
   /** Proposes the next configuration. Each change may add or remove one voter (decision 0010). The promise never rejects. */

@@ -1,0 +1,191 @@
+import { nodeKey } from '@synod/metadata';
+import { prefixOf } from '../shard-groups';
+import { MoveBench, VALUE_BYTES } from '../testing/move-bench';
+import { prepareOf, commitOf, handleOf, readOf, scanOf } from '../testing/requests';
+
+const ARCHIVES = Buffer.of(0, 1);
+
+/** Returns a cluster in which a new replica of shard 0 needs a snapshot. */
+async function filled(seed: number, values = 6): Promise<MoveBench> {
+  const bench = await MoveBench.start(seed);
+  await bench.write(values);
+  await bench.pass(2);
+  return bench;
+}
+
+describe('a moving shard', () => {
+  it('passes through learner, voter and learner, and never has fewer than three voters', async () => {
+    const bench = await filled(1);
+    const seen = new Set<string>();
+    const move = bench.order('s2', 's4');
+    await bench.until(() => {
+      seen.add(
+        bench.report.members
+          .map(({ nodeId, learner }) => (learner ? `${nodeId}?` : nodeId))
+          .sort()
+          .join(' '),
+      );
+      return bench.isDone(move);
+    });
+    expect([...seen]).toEqual(['s1 s2 s3', 's1 s2 s3 s4?', 's1 s2 s3 s4', 's1 s2? s3 s4', 's1 s3 s4']);
+    await bench.expectOn('s1', 's3', 's4');
+  });
+
+  it('takes a prepared transaction along, and clients follow after all first members have left', async () => {
+    const bench = await filled(2);
+    bench.addNode('s6').start();
+    const key = bench.keyOf(0);
+    await bench.ask(prepareOf(0, { txn: 't', anchor: 1, writes: { [key]: 'kept' } }));
+    await bench.ask(commitOf(handleOf('t', 1)));
+    for (const n of [1, 2, 3]) await bench.move(`s${n}`, `s${n + 3}`);
+    await bench.expectOn('s4', 's5', 's6');
+    expect(bench.routing.shard(0).candidates().toSorted()).toEqual(['s4:2500', 's5:2500', 's6:2500']);
+    expect(await bench.ask(readOf(0, [key], await bench.now()))).toMatchObject({
+      values: [{ value: Buffer.from('kept') }],
+    });
+  });
+
+  it('can return to a node, whose log is still truncated and read after a restart', async () => {
+    const bench = await filled(3);
+    for (const [from, to] of [
+      ['s1', 's4'],
+      ['s4', 's1'],
+    ] as const) {
+      await bench.move(from, to);
+      await bench.write(2);
+      await bench.write(24, 1);
+      await bench.pass(3);
+      expect((await bench.settle(bench.ports.get('s1')!.disk.list('wal'))).length).toBeLessThanOrEqual(4);
+      for (const node of bench.nodes) node.kill('process');
+      for (const node of bench.nodes) node.start();
+      await bench.ready();
+    }
+    await bench.expectOn('s1', 's2', 's3');
+    expect(bench.node('s1').host?.groups.get(0)?.status().replicaId).toBe(5);
+  });
+
+  it('starts afresh on a node that was down while it lost and regained the shard', async () => {
+    const bench = await filled(4);
+    bench.node('s1').kill('process');
+    await bench.move('s1', 's4');
+    const back = bench.order('s4', 's1');
+    await bench.pass(2);
+    expect(bench.voters).toEqual(['s2', 's3', 's4']);
+    bench.node('s1').start();
+    await bench.until(() => bench.isDone(back));
+    await bench.expectOn('s1', 's2', 's3');
+  });
+
+  it('replaces the replica of a lost disk on the same node', async () => {
+    const bench = await filled(5);
+    bench.node('s1').kill('process');
+    bench.node('s1').replaceDisk();
+    bench.joined.delete('s1');
+    bench.incarnations.set('s1', 'blank');
+    bench.coordination.remove(nodeKey('storage-shard', 's1'));
+    bench.node('s1').start();
+    await bench.move('s1', 's1');
+    await bench.expectOn('s1', 's2', 's3');
+  });
+
+  it.each([1, 2, 3, 4])(
+    'arrives with its only replica, although all nodes lose power just after change %i',
+    async (change) => {
+      const bench = await filled(10 + change);
+      for (const name of ['s2', 's3']) await bench.move(name);
+      const move = bench.order('s1', 's4');
+      const versions = () => bench.nodes.map(({ host }) => host?.groups.get(0)?.configuration.version ?? 0);
+      await bench.until(() => Math.max(...versions()) >= move.version + change);
+      for (const node of bench.nodes) node.kill('power');
+      for (const node of bench.nodes) node.start();
+      await bench.until(() => bench.isDone(move));
+      await bench.pass(bench.world.shape.network.silenceMaxUs / 1e6);
+      await bench.expectOn('s4');
+    },
+  );
+
+  it('keeps the rate, reports progress, and needs one snapshot although writes overflow the memory for the log', async () => {
+    const bench = await filled(6, 64);
+    bench.set({ moveBytesPerSecond: 16 * VALUE_BYTES });
+    const startUs = bench.world.now;
+    const move = bench.order('s1', 's4');
+    const progress: number[] = [];
+    for (let round = 0; round < 60 && !bench.isDone(move); round++) {
+      await bench.write(1);
+      await bench.pass(0.1);
+      if (bench.report.sentBytes !== undefined) progress.push(bench.report.sentBytes);
+    }
+    expect(bench.isDone(move)).toBe(true);
+    expect(bench.world.now - startUs).toBeGreaterThan(3_000_000);
+    expect(new Set(progress).size).toBeGreaterThan(2);
+    expect(progress).toEqual(progress.toSorted((a, b) => a - b));
+    await bench.pass(3);
+    await bench.expectOn('s2', 's3', 's4');
+    expect(bench.nodes.map(({ name }) => bench.rowCount(name, ARCHIVES))).toEqual([0, 0, 0, 0, 0]);
+    expect(bench.report.bytes).toBeGreaterThan(64 * VALUE_BYTES);
+  });
+
+  it('halts during a pause, and leaves nothing behind if the move is cancelled', async () => {
+    const bench = await filled(7, 40);
+    bench.set({ moveBytesPerSecond: 16 * VALUE_BYTES });
+    bench.order('s1', 's4');
+    await bench.until(() => bench.report.sentBytes !== undefined);
+    bench.set({ paused: true });
+    const copied = bench.rowCount('s4', prefixOf(0));
+    expect(copied).toBeGreaterThan(0);
+    await bench.pass(5);
+    expect(bench.rowCount('s4', prefixOf(0))).toBe(copied);
+    await bench.move('s4');
+    bench.set({ paused: false });
+    await bench.expectOn('s1', 's2', 's3');
+  });
+
+  it('waits until the upgrade is finalized', async () => {
+    const bench = await filled(8, 1);
+    bench.set({ storeVersion: 1 });
+    bench.order('s1', 's4');
+    await bench.pass(2);
+    expect(bench.report.version).toBe(0);
+    bench.set({});
+    await bench.expectOn('s2', 's3', 's4');
+  });
+
+  it('fails a scan that reaches the disk after the replica was erased', async () => {
+    const bench = await filled(9);
+    const { leader } = bench.report;
+    const host = bench.node(leader).host!;
+    const { rows } = host.replicas.hosts.get(0)!.stateMachine;
+    const page = rows.page.bind(rows);
+    let release = (): void => undefined;
+    rows.page = (...range) => new Promise<void>((resolve) => (release = resolve)).then(() => page(...range));
+    const scanned = host.handle(scanOf(0, '', '', await bench.now()));
+    await bench.move(leader, 's4');
+    await bench.pass(1);
+    release();
+    await expect(bench.settle(scanned)).rejects.toMatchObject({ kind: 'not-leader' });
+  });
+});
+
+describe('the leadership of a shard', () => {
+  it('passes to the wanted leader, which then stops writing reports', async () => {
+    const bench = await filled(20, 1);
+    const leader = bench.voters.find((name) => name !== bench.report.leader);
+    bench.aim({ leader });
+    await bench.until(() => bench.report.leader === leader);
+    await bench.pass(2);
+    const revision = bench.coordination.currentRevision;
+    await bench.pass(5);
+    expect(bench.coordination.currentRevision).toBe(revision);
+  });
+
+  it('leaves a node that prepares to stop, and does not return although the node is the wanted leader', async () => {
+    const bench = await filled(21, 1);
+    const { leader } = bench.report;
+    bench.aim({ leader });
+    await bench.settle(bench.node(leader).host!.resign());
+    for (const seconds of [0.1, 5]) {
+      await bench.pass(seconds);
+      expect(bench.voters.filter((name) => name !== leader)).toContain(bench.leaderOf(0)?.name);
+    }
+  });
+});

@@ -1,0 +1,125 @@
+import { groupKeyOf, stateDigest } from '@synod/groups';
+import {
+  DEFAULT_SETTINGS,
+  nextStep,
+  settingsCodec,
+  settingsKey,
+  type ShardMove,
+  type ShardReport,
+  type ShardTarget,
+  STORE_VERSION,
+  type StoreSettings,
+  targetCodec,
+  targetKey,
+} from '@synod/metadata';
+import { calmBut, type SimNode, World } from '@synod/simulation';
+import type { StorageNode } from '../node';
+import { groupOf, prefixOf } from '../shard-groups';
+import { onePhaseOf, readOf } from './requests';
+import { StorageCluster } from './storage-cluster';
+
+/** Limits under which a few writes truncate the log and exhaust the memory of a lagging replica. */
+const TINY_LOG = { segmentBytes: 64 << 10, tailInstances: 4, tailBytes: 16 << 10, behindBytes: 32 << 10 };
+export const VALUE_BYTES = 16 << 10;
+
+/** Cluster of five storage nodes, of which three hold the two shards. The test acts as the planner of shard 0. */
+export class MoveBench extends StorageCluster {
+  private readonly written: string[] = [];
+
+  static async start(seed: number): Promise<MoveBench> {
+    const bench = new MoveBench(new World({ seed, shape: calmBut({}) }), 2, TINY_LOG);
+    await bench.ready();
+    bench.planner.host?.stop();
+    for (const name of ['s4', 's5']) bench.addNode(name).start();
+    await bench.ready();
+    bench.aim({});
+    return bench;
+  }
+
+  get report(): ShardReport {
+    return this.routing.reportOf(0) as ShardReport;
+  }
+
+  get voters(): string[] {
+    return this.report.members
+      .filter(({ learner }) => !learner)
+      .map(({ nodeId }) => nodeId)
+      .sort();
+  }
+
+  node(name: string): SimNode<StorageNode> {
+    return this.world.node(name) as SimNode<StorageNode>;
+  }
+
+  set(change: Partial<StoreSettings>): void {
+    this.coordination.put(
+      settingsKey(),
+      settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION, ...change }),
+    );
+  }
+
+  aim(target: Omit<ShardTarget, 'shard'>): void {
+    this.coordination.put(targetKey(0), targetCodec.encode({ shard: 0, ...target }));
+  }
+
+  /** Orders a move without waiting. Without `to`, the shard only loses a replica. */
+  order(from: string, to?: string): ShardMove {
+    const { version, members } = this.report;
+    const add = to === undefined ? undefined : { nodeId: to, incarnation: this.incarnationOf(to) };
+    const move = { version, add, remove: members.find(({ nodeId }) => nodeId === from)?.replicaId };
+    this.aim({ move });
+    return move;
+  }
+
+  isDone(move: ShardMove): boolean {
+    return nextStep(this.report, move) === undefined;
+  }
+
+  async move(from: string, to?: string): Promise<void> {
+    const move = this.order(from, to);
+    await this.until(() => this.isDone(move));
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    expect(await this.world.run(condition, 60_000_000)).toBe(true);
+  }
+
+  /** Runs the simulation until a promise has settled. */
+  async settle<T>(promise: Promise<T>): Promise<T> {
+    let settled = false;
+    void Promise.allSettled([promise]).then(() => (settled = true));
+    await this.until(() => settled);
+    return promise;
+  }
+
+  async pass(seconds: number): Promise<void> {
+    await this.world.run(this.world.now + seconds * 1e6);
+  }
+
+  async write(count: number, shard = 0): Promise<void> {
+    for (let left = count; left > 0; left--) {
+      const key = this.keyOf(shard, `${await this.now()}/`);
+      const answer = await this.ask(onePhaseOf(shard, { txn: key, writes: { [key]: key.padEnd(VALUE_BYTES) } }));
+      expect(answer).toMatchObject({ record: { state: 'committed' } });
+      if (shard === 0) this.written.push(key);
+    }
+  }
+
+  /** Returns the number of rows on a node whose keys begin with `prefix`, in either slot. */
+  rowCount(name: string, prefix: Buffer): number {
+    const rows = [...this.storeOf(name).range({ start: Buffer.alloc(0), end: Buffer.of(0xff) })];
+    return rows.filter(({ key }) => prefix.equals(groupKeyOf(key).subarray(0, prefix.length))).length;
+  }
+
+  /** Checks that exactly the named nodes store shard 0, that their replicas are equal, and that no write is lost. */
+  async expectOn(...names: string[]): Promise<void> {
+    await this.pass(5);
+    expect(this.voters).toEqual(names);
+    expect(this.nodes.filter(({ host }) => host?.groups.has(0)).map(({ name }) => name)).toEqual(names);
+    expect(this.nodes.map(({ name }) => name).filter((name) => this.rowCount(name, prefixOf(0)) > 0)).toEqual(names);
+    expect(new Set(names.map((name) => stateDigest(this.storeOf(name), groupOf(0), prefixOf(0)))).size).toBe(1);
+    const answer = await this.ask(readOf(0, this.written, await this.now()));
+    expect(answer.kind === 'read' && answer.values.map(({ value }) => value?.toString().trim())).toEqual(this.written);
+    expect([...this.refusals]).toEqual([]);
+  }
+}
