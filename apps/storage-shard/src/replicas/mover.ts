@@ -22,7 +22,7 @@ const TRANSFER_RETRY_US = 10_000_000;
 export class Mover implements BackgroundTask {
   /** Shards with a member change or a leadership transfer in progress. */
   private readonly busy = new Set<ShardId>();
-  /** Earliest time at which to yield each led shard to its wanted leader. */
+  /** Earliest time for the next leadership transfer of each led shard. */
   private readonly yieldAtUs = new Map<ShardId, number>();
   private cancelWatch: Cancel | undefined;
   private cancelPoll: Cancel | undefined;
@@ -76,7 +76,7 @@ export class Mover implements BackgroundTask {
       case 'wait':
         return undefined;
       case 'hand-over':
-        return this.handOver(shard, group);
+        return this.mayYield(shard) ? this.handOver(shard, group) : undefined;
       case 'change':
         // The flush makes the previous change durable, so that no crash can undo a demotion after the erasure.
         return this.options.store.flush().then(() => group.change(action.next));
@@ -92,19 +92,22 @@ export class Mover implements BackgroundTask {
 
   private yieldToWanted(shard: ShardId, group: Group): Promise<unknown> | undefined {
     const wanted = this.routing.store.targetOf(shard)?.leader;
-    const nowUs = this.options.ports.clock.monotonicUs();
-    if (wanted === undefined || wanted === group.status().leader || nowUs < (this.yieldAtUs.get(shard) ?? 0))
-      return undefined;
-    if (!this.successors(group).includes(wanted)) return undefined;
-    this.yieldAtUs.set(shard, nowUs + TRANSFER_RETRY_US);
-    return group.transferLeadership(wanted);
+    if (wanted === undefined || wanted === group.status().leader || !this.mayYield(shard)) return undefined;
+    return this.successors(group).includes(wanted) ? this.handOver(shard, group) : undefined;
   }
 
+  private mayYield(shard: ShardId): boolean {
+    return this.options.ports.clock.monotonicUs() >= (this.yieldAtUs.get(shard) ?? 0);
+  }
+
+  /** Transfers a leadership to the wanted leader, or else to any ready voter. Returns undefined if no voter is ready. */
   private handOver(shard: ShardId, group: Group): Promise<unknown> | undefined {
     const wanted = this.routing.store.targetOf(shard)?.leader;
     const ready = this.successors(group);
     const to = ready.find((nodeId) => nodeId === wanted) ?? ready[shard % ready.length];
-    return to === undefined ? undefined : group.transferLeadership(to);
+    if (to === undefined) return undefined;
+    this.yieldAtUs.set(shard, this.options.ports.clock.monotonicUs() + TRANSFER_RETRY_US);
+    return group.transferLeadership(to);
   }
 
   /** Returns the nodes that may take over a group. A node without a registration is shutting down, or clients cannot find the node. */

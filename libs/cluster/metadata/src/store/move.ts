@@ -13,7 +13,7 @@ interface Configuration {
 }
 
 /**
- * Returns the next step of a move: add a learner, promote the learner, remove the old replica. Each step fits exactly one version of the
+ * Returns the next step of a move: add a learner, promote the learner, remove the old replica. Each step fits a fixed version of the
  * configuration. So a new leader can continue a move, and any other change of the members ends the move (invariant `one-move-at-a-time`).
  * @returns undefined if the move is finished or does not fit the configuration
  */
