@@ -20,7 +20,7 @@ const log = { debug: jest.fn(), info: jest.fn(), warn: jest.fn(), error: jest.fn
 let folder = '';
 const refuse = (corruption: Error): Promise<void> => Promise.reject(corruption);
 
-async function open(): Promise<{ store: LevelStore; close: () => Promise<void> }> {
+async function open(): Promise<{ store: LevelStore; finalize: () => Promise<void>; close: () => Promise<void> }> {
   const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log });
   const release = (): Promise<void> => storage.data.release();
   const store = await storage.openStore(refuse).catch((error: Error) => refuse(error).finally(release) as never);

@@ -70,7 +70,7 @@ export class Mover implements BackgroundTask {
     if (step === undefined) return this.yieldToWanted(shard, group);
     // The report must never lag by more than one change. Otherwise clients could lose track of all members.
     if (this.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
-    const action = nextAction(leaderView(group, this.replicas.replication), group.status().replicaId, step);
+    const action = nextAction(leaderView(group, this.replicas.replication), group.status(), step);
     this.pollLater();
     switch (action.kind) {
       case 'wait':

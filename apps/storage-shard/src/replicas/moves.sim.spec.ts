@@ -104,11 +104,35 @@ describe('a moving shard', () => {
     },
   );
 
+  it('survives if its only remaining voter forgets in a crash that the other voter has left', async () => {
+    const bench = await filled(15);
+    for (const name of ['s2', 's3']) await bench.move(name);
+    const move = bench.order('s1', 's4');
+    const node = bench.node('s4');
+    await bench.until(() => node.host!.groups.has(0));
+    const group = node.host!.groups.get(0)!;
+    const change = group.change.bind(group);
+    group.change = (next) => {
+      bench.stalled.add('s4');
+      return change(next);
+    };
+    await bench.until(() => bench.stalled.has('s4'));
+    await bench.pass(0.5);
+    expect(bench.node('s1').host?.groups.get(0)?.isLearner).toBe(true);
+    node.kill('process');
+    bench.stalled.clear();
+    node.start();
+    await bench.until(() => bench.isDone(move));
+    await bench.expectOn('s4');
+  });
+
   it('keeps the rate, reports progress, and needs one snapshot although writes overflow the memory for the log', async () => {
     const bench = await filled(6, 64);
     bench.set({ moveBytesPerSecond: 16 * VALUE_BYTES });
     const startUs = bench.world.now;
     const move = bench.order('s1', 's4');
+    await bench.until(() => bench.node('s4').host!.groups.has(0));
+    const installs = jest.spyOn(bench.node('s4').host!.replicas.hosts.get(0)!.stateMachine, 'load');
     const progress: number[] = [];
     for (let round = 0; round < 60 && !bench.isDone(move); round++) {
       await bench.write(1);
@@ -122,6 +146,7 @@ describe('a moving shard', () => {
     await bench.pass(3);
     await bench.expectOn('s2', 's3', 's4');
     expect(bench.nodes.map(({ name }) => bench.rowCount(name, ARCHIVES))).toEqual([0, 0, 0, 0, 0]);
+    expect(installs).toHaveBeenCalledTimes(1);
     expect(bench.report.bytes).toBeGreaterThan(64 * VALUE_BYTES);
   });
 

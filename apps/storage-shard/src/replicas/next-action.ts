@@ -1,4 +1,4 @@
-import type { GroupConfiguration, GroupMember, NodeId } from '@synod/groups';
+import type { GroupConfiguration, GroupMember, GroupStatus, NodeId } from '@synod/groups';
 import { isReady, keepsQuorum, type LeaderView, withChanged, withMember, withoutMember } from '@synod/membership';
 import type { MoveStep } from '@synod/metadata';
 
@@ -15,9 +15,8 @@ export type MoveAction =
  *
  * Invariant `demoted-before-erased`: a voter becomes a learner before its removal. A crash can make the other members forget that
  * the voter has left. They then need its answer once more, and only a replica that still exists can answer.
- * @param self replica id of the leader
  */
-export function nextAction(view: LeaderView, self: number, step: MoveStep): MoveAction {
+export function nextAction(view: LeaderView, leader: GroupStatus, step: MoveStep): MoveAction {
   const { configuration } = view;
   const changeTo = (next: GroupConfiguration): MoveAction =>
     keepsQuorum(view, next) ? { kind: 'change', next } : { kind: 'wait' };
@@ -27,10 +26,12 @@ export function nextAction(view: LeaderView, self: number, step: MoveStep): Move
   }
   const member = configuration.members.find(({ replicaId }) => replicaId === step.replicaId) as GroupMember;
   if (step.kind === 'promote') {
-    if (!isReady(view, member)) return { kind: 'wait' };
+    // A learner that still depends on the archive would need another snapshot if the leader failed.
+    const needsArchive = (view.progressOf(member.replicaId) ?? 0) < leader.truncatedThrough;
+    if (!isReady(view, member) || needsArchive) return { kind: 'wait' };
     return changeTo(withChanged(configuration, { ...member, learner: false }));
   }
-  if (member.replicaId === self) return { kind: 'hand-over' };
+  if (member.replicaId === leader.replicaId) return { kind: 'hand-over' };
   if (!member.learner) return changeTo(withChanged(configuration, { ...member, learner: true }));
   return changeTo(withoutMember(configuration, member.replicaId));
 }
