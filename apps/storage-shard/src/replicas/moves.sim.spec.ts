@@ -118,11 +118,13 @@ describe('a moving shard', () => {
     };
     await bench.until(() => bench.stalled.has('s4'));
     await bench.pass(0.5);
-    expect(bench.node('s1').host?.groups.get(0)?.isLearner).toBe(true);
-    node.kill('process');
+    // A crash returns the store to a random recent state. Choose the oldest.
+    jest.spyOn(node.store['fate'], 'pick').mockImplementationOnce(([flushed]) => flushed);
+    node.kill('power');
     bench.stalled.clear();
     node.start();
     await bench.until(() => bench.isDone(move));
+    await bench.pass(bench.world.shape.network.silenceMaxUs / 1e6);
     await bench.expectOn('s4');
   });
 
