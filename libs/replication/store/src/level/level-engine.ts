@@ -14,6 +14,7 @@ import {
 import type { Change } from '../change';
 import type { Memtable } from '../memtable';
 import type { Engine } from '../write-buffer';
+import { SpaceReclaimer } from './space-reclaimer';
 import { checkBlocks } from './table-check';
 
 const SETTINGS = {
@@ -35,7 +36,7 @@ const WATERMARK_BYTES = 6;
 const EMPTY = Buffer.alloc(0);
 
 /**
- * LevelDB with two safeguards. Only this file uses classic-level.
+ * LevelDB with two safeguards.
  *
  * Invariant `rows-are-checked`: every row ends with a checksum of its key and value, and every read verifies the checksum. classic-level
  * never verifies LevelDB's block checksums, and a compaction gives damaged data a new, valid block checksum.
@@ -46,6 +47,7 @@ const EMPTY = Buffer.alloc(0);
 export class LevelEngine implements Engine {
   private readonly db: ClassicLevel<Uint8Array, Buffer>;
   private readonly disk: Disk;
+  private readonly reclaimer: SpaceReclaimer;
   /** Number of the last batch written. */
   private watermark = 0;
 
@@ -55,6 +57,7 @@ export class LevelEngine implements Engine {
   ) {
     this.db = new ClassicLevel(folder, SETTINGS);
     this.disk = openDisk(folder);
+    this.reclaimer = new SpaceReclaimer(this.db, WATERMARKS);
   }
 
   /** Opens LevelDB, and checks that no batch before the last one is missing. */
@@ -108,10 +111,13 @@ export class LevelEngine implements Engine {
 
   async write(tables: readonly Memtable[]): Promise<void> {
     const batch = this.db.batch();
+    let freedBytes = 0;
     for (const table of tables) {
       for (const change of table.latestChanges()) {
-        if (change.isRemoval) batch.del(change.key());
-        else batch.put(change.key(), rowOf(change));
+        if (change.isRemoval) {
+          freedBytes += this.reclaimer.estimate(change.key(), this);
+          batch.del(change.key());
+        } else batch.put(change.key(), rowOf(change));
       }
     }
     if (this.watermark === 0) batch.put(watermarkKey(0), EMPTY);
@@ -124,6 +130,7 @@ export class LevelEngine implements Engine {
     } catch (error) {
       throw this.explain(error);
     }
+    void this.reclaimer.reclaim(freedBytes);
   }
 
   /** Verifies all blocks of the current table files. Yields the size of each verified block. */
@@ -141,8 +148,9 @@ export class LevelEngine implements Engine {
     }
   }
 
-  close(): Promise<void> {
-    return this.db.close();
+  async close(): Promise<void> {
+    await this.reclaimer.stop();
+    await this.db.close();
   }
 
   private verifiedValue(key: Uint8Array, row: Buffer): Buffer {

@@ -93,3 +93,30 @@ it('reads and pages equal those of a list of all writes', async () => {
   });
   await fc.assert(property, { numRuns: 200 });
 });
+
+it('collection changes no read at or above the floor, and leaves only the rows that such reads need', async () => {
+  const keys = ['a', 'ab', 'b'];
+  const write = fc.tuple(fc.constantFrom(...keys), fc.constantFrom('small', LARGE, undefined));
+  const rowsOf = (store: MemoryStore) => [...store.range({ start: bytes('p'), end: bytes('q') })];
+  await fc.assert(
+    fc.asyncProperty(fc.array(write), fc.nat(10), fc.integer({ min: 1, max: 4 }), async (writes, floor, pageRows) => {
+      const store = storeWith(writes);
+      const read = () =>
+        Promise.all([floor, floor + 1, 99].map((ts) => versions.page(store, { ...ALL, timestamp: BigInt(ts) })));
+      const before = await read();
+      for await (const { garbage } of versions.garbage(store, BigInt(floor), pageRows)) {
+        for (const id of garbage) store.transaction((tx) => versions.remove(tx, id));
+        expect(await read()).toEqual(before);
+      }
+      const needed = new MemoryStore();
+      writes.forEach(([key, value], index) => {
+        const isOverwritten = writes.slice(index + 1, floor).some(([other]) => other === key);
+        if (index < floor && (isOverwritten || value === undefined)) return;
+        needed.transaction((tx) =>
+          versions.put(tx, bytes(key), BigInt(index + 1), value === undefined ? undefined : bytes(value)),
+        );
+      });
+      expect(rowsOf(store)).toEqual(rowsOf(needed));
+    }),
+  );
+});
