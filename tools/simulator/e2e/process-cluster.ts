@@ -25,6 +25,7 @@ const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 }
 const READY_MS = 200_000;
 const CALL = { deadlineMs: 30_000, idempotent: true };
 const MEMBER_STATUS = serviceDefinition('etcdserverpb.Maintenance').Status;
+const CHANGE_SETTINGS = serviceDefinition('synod.consensus.v1.StoreAdmin').ChangeSettings;
 const STORAGE_STATUS = serviceDefinition('synod.storage.v1.Storage').Status;
 
 /** Cluster of real processes that a test can kill and suspend. */
@@ -53,6 +54,10 @@ export class ProcessCluster {
     for (const { pid } of this.supervisor.running()) process.kill(pid, 'SIGCONT');
     await this.supervisor.start();
     await this.supervisor.ready(READY_MS);
+  }
+
+  async setRetention(retentionMs: number): Promise<void> {
+    await this.channels.callUnary(this.endpoints[0] ?? '', CHANGE_SETTINGS, { retentionMs }, CALL);
   }
 
   all(role: Role): RunningProcess[] {

@@ -1,6 +1,7 @@
 import { runBackupSeed } from './backup/backup-area';
 import { runClusterSeed } from './cluster-area';
 import { runConsensusSeed } from './consensus/consensus-area';
+import { FORGETTING_STATES, forgettingScenario } from './forgetting/forgetting-scenario';
 import { CLUSTER_STATES, CONSENSUS_STATES, STORE_STATES } from './rare-states';
 import { clusterScenario, storeScenario } from './scenarios';
 import type { SeedResult } from './seed-result';
@@ -8,7 +9,7 @@ import type { SeedOptions } from './seed-run';
 import { runUsersSeed } from './users/users-area';
 
 /** Subject of a simulation: the whole cluster, the store under heavy load, only the consensus service, or its users in secure mode. */
-export type AreaName = 'cluster' | 'store' | 'consensus' | 'users' | 'backup';
+export type AreaName = 'cluster' | 'store' | 'forgetting' | 'consensus' | 'users' | 'backup';
 
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
@@ -29,6 +30,11 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     runSeed: runBackupSeed,
     rareStates: ['expiry-met-lock', 'restore-skipped-parts'],
     rareStatesFromSeeds: 100,
+  },
+  forgetting: {
+    runSeed: (options) => runClusterSeed(forgettingScenario(options.seed), options),
+    rareStates: FORGETTING_STATES,
+    rareStatesFromSeeds: 200,
   },
   cluster: {
     runSeed: (options) => runClusterSeed(clusterScenario(options.seed), options),

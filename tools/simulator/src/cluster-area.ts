@@ -62,7 +62,7 @@ class ClusterArea {
       world: this.world,
       nemesis: this.nemesis,
       tally,
-      workloads: scenario.workloads({ world: this.world, tally }),
+      workloads: scenario.workloads({ world: this.world, tally }, this.cluster),
       thinkUsMax: scenario.thinkUsMax,
       patienceUs: HEAL_US,
       acknowledgedMin: ACKNOWLEDGED_MIN,

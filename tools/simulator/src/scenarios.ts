@@ -1,6 +1,6 @@
 import { Draws } from '@synod/simulation';
 import { drawLogLimits } from './log-limits';
-import type { ClusterShape } from './simulated-cluster';
+import type { ClusterShape, SimulatedCluster } from './simulated-cluster';
 import { Bank } from './workload/bank';
 import { CoordinationRegisters } from './workload/coordination-registers';
 import { Intruders } from './workload/intruders';
@@ -24,7 +24,7 @@ export interface Scenario {
   readonly lagging?: boolean;
   /** Whether the run includes a MapReduce job. */
   readonly runsJob: boolean;
-  workloads(context: WorkloadContext): Workload[];
+  workloads(context: WorkloadContext, cluster: SimulatedCluster): Workload[];
 }
 
 /** Returns a long run under light load. Such runs find bugs in failover and recovery. */

@@ -28,6 +28,8 @@ export interface ClusterShape {
   /** Limits for the log of each node. */
   readonly logLimits: LogLimits;
   readonly sessionRetentionMs: number;
+  /** Number of rows that garbage collection examines for one log entry. */
+  readonly collectRows?: number;
   /** Whether storage nodes and coordinators check their callers. */
   readonly secure?: boolean;
 }
@@ -212,7 +214,7 @@ export class SimulatedCluster {
       failed: (error) => this.world.fail(error),
       observer: this.watcher,
       logLimits: this.shape.logLimits,
-      shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs },
+      shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs, collectRows: this.shape.collectRows ?? 64 },
     });
     await node.start();
     this.transferLater(node, ports);

@@ -243,6 +243,8 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
           ...only(['coordinator'], batch({ resolve: { shard, txn, outcome: aborted } })),
           ...only(['coordinator', 'storage'], batch({ status: { shard, txn } })),
           ...only(['storage'], batch({ readIndex: {} })),
+          ...only(['storage'], batch({ raiseFloor: {} })),
+          ...only([...STORE_USERS, 'coordinator', 'master'], batch({ hold: { readTs } })),
         ],
       },
     },

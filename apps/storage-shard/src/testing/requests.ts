@@ -1,11 +1,13 @@
 import type { ReadRange, StorageRequest } from '@synod/messages';
-import type { Decision, ShardId, Timestamp, TxnHandle } from '@synod/two-phase-commit';
+import { datedTxnId, type Decision, type ShardId, type Timestamp, type TxnHandle } from '@synod/two-phase-commit';
 
 /**
  * Returns a transaction handle for tests.
+ * @param name any text, or a begin timestamp
  * @param anchor shard that stores the transaction's decision
  */
-export function handleOf(name: string, anchor: ShardId): TxnHandle {
+export function handleOf(name: string | Timestamp, anchor: ShardId): TxnHandle {
+  if (typeof name === 'bigint') return { id: datedTxnId(name), anchor };
   return { id: Buffer.from(name).toString('hex').padEnd(32, '0'), anchor };
 }
 
@@ -14,7 +16,7 @@ export function handleOf(name: string, anchor: ShardId): TxnHandle {
  * the version timestamp of each key read. `writes` gives the new values; undefined deletes the key.
  */
 export interface TxnSketch {
-  readonly txn: string;
+  readonly txn: string | Timestamp;
   readonly anchor?: ShardId;
   readonly attempt?: number;
   readonly priority?: Timestamp;
@@ -29,7 +31,7 @@ function work(sketch: TxnSketch) {
     attempt: {
       txn: handleOf(sketch.txn, sketch.anchor ?? 0),
       attempt: sketch.attempt ?? 1,
-      priority: sketch.priority ?? 1n,
+      priority: sketch.priority ?? (typeof sketch.txn === 'bigint' ? sketch.txn : 1n),
     },
     alone: sketch.alone ?? false,
     ranges: sketch.ranges ?? [],

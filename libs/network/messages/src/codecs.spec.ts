@@ -35,6 +35,8 @@ const storageRequests: StorageRequest[] = [
   { kind: 'commit-one-phase', afterTs: TS, ...work },
   { kind: 'decide', shard: 63, txn, proposal: committed },
   { kind: 'decide', shard: 63, txn, proposal: aborted },
+  { kind: 'hold', shard: 0, readTs: TS },
+  { kind: 'raise-floor', shard: 2, floor: TS, horizon: TS - 1n, clockTs: TS + 1n },
   { kind: 'status', shard: 63, txn },
   { kind: 'resolve', shard: 3, txn, outcome: aborted },
 ];
@@ -52,6 +54,8 @@ const storageResponses: StorageResponse[] = [
   { kind: 'conflict', reason: 'k is locked', final: true },
   { kind: 'record', record: { state: 'none' } },
   { kind: 'record', record: committed },
+  { kind: 'held', leaseMs: 3_000 },
+  { kind: 'floor', floor: TS, settledTs: TS - 1n, idle: true },
   { kind: 'resolved' },
   error,
 ];

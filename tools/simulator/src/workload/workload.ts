@@ -76,6 +76,16 @@ export function recordFailure<O>({ tally }: WorkloadContext, pending: Pending<O>
   tally[end === 'fail' ? 'failed' : 'unknown']++;
 }
 
+/** Waits for an operation that has no history, and counts its outcome. */
+export async function counted({ tally }: WorkloadContext, operation: Promise<void>): Promise<void> {
+  try {
+    await operation;
+    tally.acknowledged++;
+  } catch (error) {
+    tally[endOfFailure(error) === 'fail' ? 'failed' : 'unknown']++;
+  }
+}
+
 const BURST_OPERATIONS_MAX = 6;
 const BURST_US = 12_000;
 

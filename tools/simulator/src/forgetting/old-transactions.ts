@@ -1,0 +1,76 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { SynodClient } from '@synod/client';
+import { datedTxnId, type ShardId } from '@synod/two-phase-commit';
+import { Broken } from '../broken';
+import { type ClientHost, counted, pause, type Workload, type WorkloadContext } from '../workload/workload';
+
+const ABSENCE_US_MAX = 5_000_000;
+
+/**
+ * Imitates coordinators that die before phase 2 and return much later. A committed transaction must stay committed on both shards, and
+ * must never commit again.
+ */
+export class OldTransactions implements Workload {
+  readonly name = 'old-transactions';
+  readonly clients = 2;
+
+  constructor(private readonly context: WorkloadContext) {}
+
+  step(host: ClientHost): Promise<void> {
+    return counted(this.context, this.abandon(host));
+  }
+
+  check() {
+    return [];
+  }
+
+  private async abandon(host: ClientHost): Promise<void> {
+    const { client, random } = host;
+    const beginTs = await host.timestamps.next();
+    const txn = { id: datedTxnId(beginTs), anchor: random.below(2) };
+    const other = 1 - txn.anchor;
+    const key = keyAt(client, other, txn.id);
+    const common = { attempt: { txn, attempt: 1, priority: beginTs }, alone: true, reads: [], ranges: [] };
+    const vote = await client.router.request(other, {
+      kind: 'prepare',
+      shard: other,
+      ...common,
+      writes: [{ key, value: key }],
+    });
+    if (vote.kind !== 'prepared' || random.below(8) === 0) return;
+    const commit = {
+      kind: 'commit-one-phase',
+      shard: txn.anchor,
+      afterTs: vote.prepTs,
+      ...common,
+      writes: [],
+    } as const;
+    const first = await client.router.request(txn.anchor, commit);
+    if (first.kind !== 'record' || first.record.state !== 'committed') return;
+
+    await pause(host, ABSENCE_US_MAX);
+    if ((await client.kv.get(key)) === undefined)
+      throw new Broken(
+        'history',
+        'horizon-respects-locks',
+        `${txn.id} has committed, but shard ${other} lost the write`,
+      );
+    const abort = { kind: 'decide', shard: txn.anchor, txn, proposal: { state: 'aborted', attempt: 1 } } as const;
+    for (const late of [commit, abort]) {
+      const again = await client.router.request(txn.anchor, late);
+      if (!isDeepStrictEqual(again, first) && (again.kind !== 'conflict' || again.final))
+        throw new Broken(
+          'history',
+          'old-and-unknown-is-rejected',
+          `a late ${late.kind} changed the outcome of ${txn.id}`,
+        );
+    }
+  }
+}
+
+function keyAt({ routing }: SynodClient, shard: ShardId, name: string): Buffer {
+  for (let suffix = 0; ; suffix++) {
+    const key = Buffer.from(`abandoned/${name}/${suffix}`);
+    if (routing.shardOf(key) === shard) return key;
+  }
+}

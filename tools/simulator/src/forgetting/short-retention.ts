@@ -1,0 +1,58 @@
+import { TIMESTAMP_MAX } from '@synod/messages';
+import { StoreAdmin } from '@synod/metadata';
+import type { ShardStateMachine } from '../../../../apps/storage-shard/src/state/shard-state-machine';
+import { Broken } from '../broken';
+import type { SimulatedCluster } from '../simulated-cluster';
+import { type ClientHost, pause, type Workload } from '../workload/workload';
+
+const RETENTION_MS = 1_000;
+const PAGE_ROWS = 1_000;
+/** Time limit for collecting all garbage after the last write. */
+const COLLECT_US = 25_000_000;
+
+/** Sets the shortest retention time. Checks that no garbage remains in the end. */
+export class ShortRetention implements Workload {
+  readonly name = 'short-retention';
+  readonly clients = 0;
+
+  constructor(private readonly cluster: SimulatedCluster) {}
+
+  async prepare(): Promise<void> {
+    const member = this.cluster.consensus[0]?.host;
+    if (member === undefined) throw new Error('the first consensus member is not running');
+    await new StoreAdmin(member.coordination).changeSettings({ retentionMs: RETENTION_MS });
+  }
+
+  step(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  async finish(host: ClientHost): Promise<void> {
+    const { world, storage } = this.cluster;
+    const deadlineUs = world.now + COLLECT_US;
+    for (const node of storage) {
+      for (const [shard, { stateMachine }] of node.host?.replicas.hosts ?? []) {
+        for (let left = await garbageOf(stateMachine); left !== undefined; left = await garbageOf(stateMachine)) {
+          if (world.now > deadlineUs)
+            throw new Broken('liveness', 'garbage-is-collected', `shard ${shard} on ${node.name} still has ${left}`);
+          await pause(host, 1_000_000);
+        }
+      }
+    }
+  }
+
+  check() {
+    return [];
+  }
+}
+
+/** Names some garbage of a replica that receives no more writes; undefined if the replica has none. */
+async function garbageOf({ rows, limits, highestTs, oldestSessionTs }: ShardStateMachine): Promise<string | undefined> {
+  if (limits.horizon < highestTs) return 'writes above the horizon';
+  if (oldestSessionTs !== undefined) return 'a session';
+  for await (const txns of rows.endedTxns(0n, limits.horizon, PAGE_ROWS)) return `${txns.length} records`;
+  let versions = 0;
+  for await (const { visited } of rows.oldVersions(PAGE_ROWS)) versions += visited;
+  const { entries } = await rows.page(Buffer.alloc(0), undefined, TIMESTAMP_MAX, PAGE_ROWS);
+  return versions === entries.length ? undefined : `${versions} versions of ${entries.length} keys`;
+}
