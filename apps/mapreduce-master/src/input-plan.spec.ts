@@ -5,6 +5,7 @@ import { jobSpecOf } from './job-spec';
 const key = Buffer.from('k');
 const store: SnapshotStore = {
   openSnapshot: () => Promise.resolve(1n),
+  hold: (ts) => ({ ts, release: () => undefined }),
   async *rows() {
     for (let row = 0; row <= 100_000; row++) yield { key, value: key };
   },

@@ -291,9 +291,10 @@ describe('a submission', () => {
       key: Buffer.from(key),
       value: Buffer.alloc(key === 'p/d' ? 9 : 2),
     }));
+    const release = jest.fn();
     const store: SnapshotStore = {
       openSnapshot: () => Promise.resolve(42n),
-      hold: (ts) => ({ ts, release: () => undefined }),
+      hold: (ts) => ({ ts, release }),
       rows: async function* () {
         yield* rows;
       },
@@ -312,6 +313,9 @@ describe('a submission', () => {
       [42n, 'p/c', 'p/d', ['p/c']],
       [42n, 'p/d', 'p0', ['p/d']],
     ]);
+    expect(release).not.toHaveBeenCalled();
+    await node.stop();
+    expect(release).toHaveBeenCalled();
   });
 });
 

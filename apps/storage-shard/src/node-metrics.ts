@@ -1,4 +1,4 @@
-import { remainingMoves, type StoreState, underReplicated } from '@synod/metadata';
+import { LOGICAL_BITS, remainingMoves, type StoreState, underReplicated } from '@synod/metadata';
 import type { Metrics } from '@synod/service-kit';
 import type { StorageNode } from './node';
 
@@ -39,6 +39,15 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
     Number(status.role === 'leader'),
   );
   perGroup('synod_group_ballot_round', 'Round of the highest ballot promised.', ({ status }) => status.promised.round);
+  perGroup(
+    'synod_group_horizon_lag_seconds',
+    'Time from the horizon of garbage collection to the last write.',
+    ({ shard }) => {
+      const state = node.replicas.hosts.get(shard)?.stateMachine;
+      if (state === undefined || state.limits.horizon === 0n) return 0;
+      return Math.max(0, Number((state.highestTs - state.limits.horizon) >> LOGICAL_BITS) / 1_000);
+    },
+  );
   perGroup('synod_group_chosen', 'Last instance known to be chosen.', ({ status }) => status.chosenThrough);
   perGroup('synod_group_applied', 'Last instance applied.', ({ status }) => status.appliedThrough);
   perGroup(

@@ -359,9 +359,16 @@ it.each([
   ['a broken invariant otherwise', undefined, { message: expect.stringContaining('one-attempt-commits') as string }],
 ])('the commit of an attempt that the client never made is %s', async (_what, owner, error) => {
   const { cluster, client } = bench();
-  const { routing, router, timestamps } = client;
+  const { routing, router, timestamps, holds } = client;
   const commit = jest.fn().mockResolvedValue({ outcome: { state: 'committed', attempt: 1_000, commitTs: 1n } });
-  const parts = { routing, router, timestamps, reader: undefined as never, committer: { commit, outcome: commit } };
+  const parts = {
+    routing,
+    router,
+    timestamps,
+    holds,
+    reader: undefined as never,
+    committer: { commit, outcome: commit },
+  };
   const running = new TransactionClient(cluster.ports('c:1'), parts).run(
     async (txn) => ['n', FAR].forEach((key) => txn.put(key, 'v')),
     { owner },

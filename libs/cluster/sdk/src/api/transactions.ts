@@ -33,7 +33,7 @@ export interface TransactionOptions extends CallOptions {
 
 /** Options of `Synod.snapshot`. */
 export interface SnapshotOptions extends CallOptions {
-  /** Value of `timestamp` from an earlier snapshot or transaction. By default, the snapshot shows the present. */
+  /** Value of `timestamp` from an earlier snapshot or transaction. By default, the snapshot shows the present. A timestamp older than the store's retention time may fail with `expired`. */
   readonly at?: bigint;
 }
 
