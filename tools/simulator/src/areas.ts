@@ -7,9 +7,10 @@ import { clusterScenario, storeScenario } from './scenarios';
 import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
 import { runUsersSeed } from './users/users-area';
+import { runHealingSeed } from './healing/healing-area';
 
 /** Subject of a simulation: the whole cluster, the store under heavy load, only the consensus service, or its users in secure mode. */
-export type AreaName = 'cluster' | 'store' | 'forgetting' | 'consensus' | 'users' | 'backup';
+export type AreaName = 'cluster' | 'store' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup';
 
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
@@ -42,5 +43,10 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStatesFromSeeds: 200,
   },
   consensus: { runSeed: runConsensusSeed, rareStates: CONSENSUS_STATES, rareStatesFromSeeds: 1000 },
+  healing: {
+    runSeed: runHealingSeed,
+    rareStates: ['digests-equal', 'digests-outvoted', 'folder-quarantined'],
+    rareStatesFromSeeds: 50,
+  },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },
 };

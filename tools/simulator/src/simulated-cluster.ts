@@ -9,6 +9,7 @@ import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-plann
 import { ConsensusNode } from '../../../apps/consensus/src/node';
 import { addEtcdServices } from '../../../apps/consensus/src/services/etcd-services';
 import { StorageNode } from '../../../apps/storage-shard/src/node';
+import type { StorageNodeOptions } from '../../../apps/storage-shard/src/node-options';
 import { prefixOf, shardOfGroup } from '../../../apps/storage-shard/src/shard-groups';
 import { CoordinatorNode } from '../../../apps/txn-coordinator/src/node';
 import { withLag } from './lagging-node';
@@ -61,6 +62,8 @@ export class SimulatedCluster {
   turbulent = false;
   /** While true, one storage node that leads no shard hears late from the other storage nodes. */
   lagging = false;
+  /** Runs before each start of a storage node, and returns the options to start with. */
+  prepareStorage = (options: StorageNodeOptions): Promise<StorageNodeOptions> => Promise.resolve(options);
   private readonly users: SimulatedUsers | undefined;
   private readonly consensusAddresses: readonly string[];
   /** Cluster id on the disk of each machine. */
@@ -198,7 +201,7 @@ export class SimulatedCluster {
   private async startStorage(name: string, ports: NodePorts): Promise<StorageNode> {
     this.stores.set(name, ports.store);
     const transport = withLag(ports, () => this.lagging && this.idleFollower() === name);
-    const node = new StorageNode({
+    const options = await this.prepareStorage({
       nodeId: name,
       incarnation: this.incarnationOf(name),
       clusterId: this.joined.get(name),
@@ -216,6 +219,7 @@ export class SimulatedCluster {
       logLimits: this.shape.logLimits,
       shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs, collectRows: this.shape.collectRows ?? 64 },
     });
+    const node = new StorageNode(options);
     await node.start();
     this.transferLater(node, ports);
     return node;
@@ -275,7 +279,7 @@ export class SimulatedCluster {
   }
 
   /** Creates the production coordination client on top of the simulated network. */
-  private coordination(ports: NodePorts, identity: EtcdOptions['identity']): EtcdCoordination {
+  coordination(ports: NodePorts, identity: EtcdOptions['identity']): EtcdCoordination {
     return new EtcdCoordination(
       { ...ports, channels: simulatedChannels(ports) },
       { endpoints: this.consensusAddresses, identity },

@@ -1,10 +1,11 @@
 import type { Routing } from '@synod/client';
 import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
-import type { Standing } from '@synod/membership';
+import { keepsQuorum, leaderView, type Standing, withoutMember } from '@synod/membership';
 import type { StorageRequest, StorageResponse } from '@synod/messages';
 import type { Registration } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
+import { successors } from '../replicas/next-action';
 import type { ShardReplicas } from '../replicas/shard-replicas';
 
 type ShardGroup = ReconfigurableGroup<unknown>;
@@ -63,31 +64,27 @@ export class Withdrawal implements BackgroundTask, Standing {
 
   /** Removes another replica, unless the remaining voters would lack a responsive majority. Reports whether the replica is gone. */
   private async remove(group: ShardGroup, replicaId: number): Promise<boolean> {
-    const { version, members, highestId } = group.configuration;
-    const staying = members.filter((member) => member.replicaId !== replicaId);
-    if (staying.length === members.length) return true;
-    const voters = staying.filter(({ learner }) => !learner);
-    if (1 + voters.filter((voter) => this.isResponsivePeer(voter)).length <= voters.length / 2) return false;
-    return (await group.change({ version: version + 1, members: staying, highestId })).kind === 'changed';
+    if (!group.configuration.members.some((member) => member.replicaId === replicaId)) return true;
+    // Unlike a move, this removal needs no demotion: the voters that outvoted the replica are a majority before and after.
+    const next = withoutMember(group.configuration, replicaId);
+    return (
+      keepsQuorum(leaderView(group, this.node.replicas.replication), next) &&
+      (await group.change(next)).kind === 'changed'
+    );
   }
 
   private async stepDown(group: ShardGroup): Promise<void> {
     if (group.status().role !== 'leader') return;
-    const successor = this.responsiveOthers(group).find((peer) => this.isRegistered(peer));
+    const view = leaderView(group, this.node.replicas.replication);
+    const successor = successors(view, group.status().replicaId).find((peer) => this.isRegistered(peer));
     if (successor !== undefined) await group.transferLeadership(successor);
   }
 
   private responsiveOthers(group: ShardGroup): NodeId[] {
-    return votersOf(group)
-      .filter((voter) => this.isResponsivePeer(voter))
-      .flatMap(({ nodeId }) => nodeId ?? []);
-  }
-
-  /** Reports whether a replica runs on another node. A node that responds with a new data folder has lost its earlier replicas. */
-  private isResponsivePeer({ nodeId, incarnation }: GroupMember): boolean {
-    const { routing, replicas } = this.node;
-    if (nodeId === undefined || nodeId === this.node.nodeId || !replicas.replication.isResponsive(nodeId)) return false;
-    return (routing.find('storage-shard', nodeId) ?? routing.store.node(nodeId))?.incarnation === incarnation;
+    const { nodeId: self, replicas } = this.node;
+    return votersOf(group).flatMap(({ nodeId = self, incarnation }) =>
+      nodeId !== self && replicas.replication.isResponsive(nodeId, incarnation) ? nodeId : [],
+    );
   }
 
   private isRegistered(nodeId: NodeId): boolean {

@@ -1,0 +1,144 @@
+import { SynodError } from '@synod/runtime';
+import type { Draws } from '@synod/simulation';
+import { WAL_FOLDER } from '../../../../apps/storage-shard/src/health/disk-recovery';
+import { StorageNode } from '../../../../apps/storage-shard/src/node';
+import { prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
+import { Broken } from '../broken';
+import { corruptLog } from '../consensus/bit-rot';
+import type { SeedRun } from '../seed-run';
+import type { SimulatedCluster } from '../simulated-cluster';
+import type { ClientHost } from '../workload/workload';
+import type { AilingDisks, Machine } from './ailing-disks';
+
+/** Healthy cluster of three storage nodes under load, to which an incident happens. */
+export interface Scene {
+  readonly cluster: SimulatedCluster;
+  readonly disks: AilingDisks;
+  readonly run: SeedRun<ClientHost>;
+  readonly draws: Draws;
+  readonly victim: Machine;
+  /** Another storage node than `victim`. */
+  readonly neighbour: Machine;
+  /** Injects random faults for some seconds, then ends all faults. */
+  readonly storm: () => Promise<void>;
+}
+
+/** Time in which a node would wrongly give up its data. Exceeds the delay of a self-repair. */
+const TEMPTATION_US = 8_000_000;
+
+/** Flips bits in a stopped node's log. In some runs a second node is down, so the corrupt folder must stay in place. */
+export async function rottenLog({ cluster, run, draws, victim, neighbour, storm }: Scene): Promise<void> {
+  const isReplaced = watchFolder(cluster, victim);
+  victim.kill('process');
+  const hasRotted = corruptLog(victim, WAL_FOLDER, draws);
+  victim.start();
+  if (draws.chance(1, 2)) {
+    neighbour.kill('power');
+    if (await cluster.world.run(isReplaced, TEMPTATION_US))
+      throw new Broken('invariant', 'last-copy-stays', victim.name);
+    neighbour.start();
+  }
+  await storm();
+  if (hasRotted) await run.until('corrupt-disk-heals', isReplaced);
+}
+
+/** Lets a running node find corruption, while a second node is down or corrupt too. */
+export async function rottenStore({ cluster, disks, run, draws, victim, neighbour, storm }: Scene): Promise<void> {
+  await storm();
+  const corrupt = draws.chance(1, 2) ? [victim, neighbour] : [victim];
+  const folders = corrupt.map((machine) => watchFolder(cluster, machine));
+  for (const machine of corrupt) disks.rotStore(machine);
+  if (corrupt.length === 1) {
+    neighbour.kill('power');
+    if (await cluster.world.run(() => disks.recorded.size > 0, TEMPTATION_US))
+      throw new Broken('invariant', 'withdraws-when-spared', victim.name);
+    neighbour.start();
+  }
+  await run.until('corrupt-disk-heals', () => folders.every((isReplaced) => isReplaced()));
+}
+
+/** Writes a stray row into one replica. No client reads the row, so only a digest can notice. */
+export async function divergence({ cluster, disks, draws, victim, storm }: Scene): Promise<void> {
+  const key = Buffer.concat([prefixOf(draws.below(cluster.shape.shards)), Buffer.of(0xff)]);
+  const inSecondSlot = Buffer.concat([Buffer.of(0xfe), key]);
+  disks.optionsOf(victim).store.transaction((transaction) => {
+    for (const stray of [key, inSecondSlot]) transaction.put(stray, Buffer.from('stray'));
+  });
+  await storm();
+}
+
+/** Fills the disk of a node, which has a replica of every shard. Later makes room again. */
+export async function fullDisk({ cluster, disks, run, victim, storm }: Scene): Promise<void> {
+  const { client } = cluster.clients[0]?.host as ClientHost;
+  const keys = Array.from({ length: 8 }, (_, index) => `space/${index}`);
+  const expectPuts = async (wanted: 'done' | 'no-space', fullNode?: string): Promise<void> => {
+    const servers = [...cluster.storage, ...cluster.coordinators];
+    await run.until('space-is-announced', () => servers.every(({ host }) => host?.routing.fullNodeOf(0) === fullNode));
+    await run.finished('space-is-checked', async () => {
+      // The puts and the deletions share batches.
+      await Promise.all(
+        keys.flatMap((key) => [
+          expectOutcome(wanted, () => client.kv.put(key, 'x')),
+          expectOutcome('done', () => client.kv.delete(key)),
+        ]),
+      );
+      await expectOutcome(wanted, () => client.transaction(async (tx) => keys.forEach((key) => tx.put(key, 'x'))));
+      await expectOutcome('done', () => client.transaction(async (tx) => keys.forEach((key) => tx.delete(key))));
+    });
+  };
+  disks.full.add(victim.name);
+  await expectPuts('no-space', victim.name);
+  await storm();
+  disks.full.clear();
+  await run.until('space-is-announced', () => victim.host?.space.isFull === false);
+  await expectPuts('done');
+}
+
+/** Starts a second node with the victim's id: with an empty folder, with the victim's incarnation, or with a folder of another cluster. */
+export async function impostor({ cluster, disks, run, draws, victim, storm }: Scene): Promise<void> {
+  const folder = draws.pick([
+    { incarnation: 'blank', clusterId: undefined },
+    {},
+    { incarnation: 'foreign', clusterId: 'other' },
+  ]);
+  const isForeign = folder.clusterId === 'other';
+  if (isForeign) victim.kill('process');
+  let outcome: string | undefined;
+  const machine = cluster.world.addNode('impostor', async (ports) => {
+    const node = new StorageNode({
+      ...disks.optionsOf(victim),
+      ...folder,
+      advertised: { address: 'impostor:1', peerAddress: 'impostor:1' },
+      ports,
+      store: ports.pointStore,
+      peerTransport: ports.transport,
+      clientTransport: ports.transport,
+      coordination: cluster.coordination(ports, 'service'),
+    });
+    outcome = await node.start().then(() => 'the impostor has started', String);
+  });
+  machine.start();
+  await run.until('living-node-keeps-its-id', () => outcome !== undefined);
+  if (outcome?.includes(isForeign ? 'belongs to cluster other' : 'is already running at') !== true)
+    throw new Broken('invariant', 'living-node-keeps-its-id', String(outcome));
+  machine.kill('process');
+  victim.start();
+  await storm();
+}
+
+/** Returns a function that reports whether the machine has got a new data folder since this call. */
+function watchFolder(cluster: SimulatedCluster, { name }: Machine): () => boolean {
+  const before = cluster.incarnationOf(name);
+  return () => cluster.incarnationOf(name) !== before;
+}
+
+/** Repeats a write until the write is done or is refused for lack of space. */
+async function expectOutcome(wanted: 'done' | 'no-space', write: () => Promise<unknown>): Promise<void> {
+  const outcome = await write().then(
+    () => 'done',
+    (error: unknown) => (error instanceof SynodError ? error.kind : String(error)),
+  );
+  if (outcome === 'unavailable' || outcome === 'outcome-unknown') return expectOutcome(wanted, write);
+  if (outcome !== wanted)
+    throw new Broken('invariant', 'reserve-is-for-making-room', `expected ${wanted}, got ${outcome}`);
+}
