@@ -53,7 +53,7 @@ export class CoordinatorNode {
   readonly thin: ThinTransactions;
   /** Client that runs the one-shot transactions of thin clients. */
   readonly transactions: TransactionClient;
-  private readonly routing: Routing;
+  readonly routing: Routing;
   private readonly router: ShardRouter;
   private readonly timestamps: TimestampClient;
   private readonly holds: SnapshotHolds;

@@ -34,6 +34,7 @@ export function problemsOf(found: ClusterStatus): string[] {
   return [
     ...affecting(shards.length - ledCount(found), 'have no leader'),
     ...affecting(underReplicated(store).length, 'are under-replicated'),
+    ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `the disk of ${nodeId} is corrupt`),
     ...store.running.filter(({ full }) => full === true).map(({ nodeId }) => `the disk of ${nodeId} is full`),
   ];
 }

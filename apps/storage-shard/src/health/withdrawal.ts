@@ -32,18 +32,18 @@ export class Withdrawal implements BackgroundTask, Standing {
     });
   }
 
-  /** Number of corrupt peers that restart before this node. A corrupt peer still responds, but has no registration. */
+  /** Number of corrupt peers that restart before this node. */
   get position(): number {
     const { replicas, nodeId } = this.node;
     const peers = [...replicas.groups.values()].flatMap((group) => this.responsiveOthers(group));
-    return new Set(peers.filter((peer) => peer < nodeId && !this.isRegistered(peer))).size;
+    return new Set(peers.filter((peer) => peer < nodeId && !this.node.routing.serves(peer))).size;
   }
 
   /** Stops serving and leading, because the store is corrupt. The replicas keep voting, because votes depend only on the log. */
   begin(corruption: SynodError): void {
     if (this.reason !== undefined) return;
     this.reason = `the data folder of ${this.node.nodeId} is corrupt: ${corruption.message}`;
-    void this.registration.stop();
+    this.registration.update({ corrupt: true });
     this.tick();
   }
 
@@ -76,7 +76,7 @@ export class Withdrawal implements BackgroundTask, Standing {
   private async stepDown(group: ShardGroup): Promise<void> {
     if (group.status().role !== 'leader') return;
     const view = leaderView(group, this.node.replicas.replication);
-    const successor = successors(view, group.status().replicaId).find((peer) => this.isRegistered(peer));
+    const successor = successors(view, group.status().replicaId).find((peer) => this.node.routing.serves(peer));
     if (successor !== undefined) await group.transferLeadership(successor);
   }
 
@@ -85,10 +85,6 @@ export class Withdrawal implements BackgroundTask, Standing {
     return votersOf(group).flatMap(({ nodeId = self, incarnation }) =>
       nodeId !== self && replicas.replication.isResponsive(nodeId, incarnation) ? nodeId : [],
     );
-  }
-
-  private isRegistered(nodeId: NodeId): boolean {
-    return this.node.routing.find('storage-shard', nodeId) !== undefined;
   }
 }
 

@@ -113,7 +113,7 @@ export class Mover implements BackgroundTask {
   /** Returns the nodes that may take over a group. A node without a registration is shutting down, or clients cannot find the node. */
   private successors(group: Group): NodeId[] {
     const ready = successors(leaderView(group, this.replicas.replication), group.status().replicaId);
-    return ready.filter((nodeId) => this.routing.find('storage-shard', nodeId) !== undefined);
+    return ready.filter((nodeId) => this.routing.serves(nodeId));
   }
 
   private pollLater(): void {

@@ -147,6 +147,12 @@ export class Routing {
     return this.directory.find(service, nodeId);
   }
 
+  /** Reports whether a storage node is registered and has found no corruption. */
+  serves(nodeId: string): boolean {
+    const node = this.find('storage-shard', nodeId);
+    return node !== undefined && node.corrupt !== true;
+  }
+
   onChange(listener: () => void): Cancel {
     const cancels = [this.directory.onChange(listener), this.view.onChange(listener)];
     return () => cancels.forEach((cancel) => cancel());

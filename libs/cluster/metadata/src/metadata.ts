@@ -62,6 +62,8 @@ export interface NodeRegistration {
   readonly weight?: number | undefined;
   /** Whether the disk of a storage node is too full to accept more data. */
   readonly full?: boolean | undefined;
+  /** Whether a storage node has found corruption. Such a node still votes, but neither serves nor leads. */
+  readonly corrupt?: boolean | undefined;
   /** Highest store version that the node's program understands. Absent for version 1. */
   readonly storeVersion?: number | undefined;
 }
@@ -165,6 +167,7 @@ export const nodeCodec: MetadataCodec<NodeRegistration> = codec(
     zone: name.optional(),
     weight: weight.optional(),
     full: z.boolean().optional(),
+    corrupt: z.boolean().optional(),
     storeVersion: z.int().min(1).optional(),
   }),
 );

@@ -22,8 +22,9 @@ export class Roster {
     return isSameFolder(this.node(folder.nodeId), folder);
   }
 
+  /** Reports whether a folder is in service. A corrupt folder counts as down. */
   isUp(folder: NodeFolder): boolean {
-    return isSameFolder(this.running.get(folder.nodeId), folder);
+    return this.canVote(folder) && this.running.get(folder.nodeId)?.corrupt !== true;
   }
 
   isActive({ nodeId }: NodeFolder): boolean {
@@ -45,7 +46,11 @@ export class Roster {
   }
 
   hasMajority(voters: readonly NodeFolder[]): boolean {
-    return 2 * voters.filter((voter) => this.isUp(voter)).length > voters.length;
+    return 2 * voters.filter((voter) => this.canVote(voter)).length > voters.length;
+  }
+
+  private canVote(folder: NodeFolder): boolean {
+    return isSameFolder(this.running.get(folder.nodeId), folder);
   }
 }
 

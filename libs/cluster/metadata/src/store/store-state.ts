@@ -113,11 +113,13 @@ export async function readStoreState(coordination: Coordination): Promise<StoreS
 
 /** Returns the record of a running node. A new data folder under the id of a removed node counts as a new node. */
 function recordOf(
-  { nodeId, incarnation, weight = 1, zone }: NodeRegistration,
+  { nodeId, incarnation, weight = 1, zone, corrupt }: NodeRegistration,
   before: StoreNode | undefined,
 ): StoreNode {
   const isNew = before === undefined || (before.state === 'removed' && before.incarnation !== incarnation);
-  return { nodeId, incarnation, weight, zone, state: isNew ? 'active' : before.state };
+  const record: StoreNode = { nodeId, incarnation, weight, zone, state: isNew ? 'active' : before.state };
+  // A corrupt node counts as down, so its registration does not end the node's absence.
+  return corrupt === true && before?.gone === true ? { ...record, gone: true } : record;
 }
 
 function decodeIfValid<T>(codec: MetadataCodec<T>, entry: CoordinationEntry | undefined): T | undefined {

@@ -1,0 +1,120 @@
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { connect, type SynodClient } from '@synod/client';
+import { builtProgram, eventually, freePorts, LoggedProcess, succeeds } from '@synod/harness';
+import {
+  addressesOf,
+  type ClusterPlan,
+  flagsOf,
+  listedPorts,
+  planCluster,
+  portCount,
+  type ProcessPlan,
+} from '@synod/launcher';
+import { readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
+import { LevelStore } from '@synod/store';
+import { prefixOf } from '../src/shard-groups';
+
+const SHAPE = { consensus: 1, 'storage-shard': 3, 'txn-coordinator': 0, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
+const KEYS = Array.from({ length: 200 }, (_, index) => `key-${index}`);
+const VALUE = 'precious';
+
+const root = mkdtempSync(join(tmpdir(), 'synod-healing-'));
+const processes = new Map<string, LoggedProcess>();
+let plan: ClusterPlan;
+let client: SynodClient;
+
+const storage = (index: number): ProcessPlan =>
+  plan.processes.filter(({ service }) => service === 'storage-shard')[index] as ProcessPlan;
+const stop = ({ id }: ProcessPlan): Promise<unknown> => (processes.get(id) as LoggedProcess).end('SIGTERM');
+
+function start(node: ProcessPlan, extra: readonly string[] = [], name = node.id): LoggedProcess {
+  const own = node.service === 'consensus' ? ['--shards', '4'] : ['--state-check-seconds', '1'];
+  const flags = [...flagsOf(plan, node, join(root, name)), ...own, ...extra];
+  const started = new LoggedProcess(name, { program: builtProgram(node.service), flags });
+  processes.set(name, started);
+  return started;
+}
+
+/** Changes one stored value in each file of a folder that has the given ending. */
+function rot(folder: string, ending: string): void {
+  for (const name of readdirSync(folder).filter((file) => file.endsWith(ending)))
+    writeFileSync(
+      join(folder, name),
+      readFileSync(join(folder, name), 'latin1').replace(VALUE, VALUE.toUpperCase()),
+      'latin1',
+    );
+}
+
+/** Does some damage, then waits until the node has a new replica of shard 0 and all shards are complete. */
+async function expectRebuilt({ id }: ProcessPlan, damage: () => unknown): Promise<void> {
+  const highestId = client.routing.reportOf(0)?.highestId ?? Infinity;
+  await damage();
+  await eventually(`${id} to be rebuilt`, async () => {
+    const state = await readStoreState(client.coordination);
+    const isNew = state.shards[0]?.report.members.some(
+      ({ nodeId, replicaId }) => nodeId === id && replicaId > highestId,
+    );
+    return isNew === true && underReplicated(state).length + remainingMoves(state).length === 0;
+  });
+  expect((await client.kv.getMany(KEYS)).map(String)).toEqual(KEYS.map(() => VALUE));
+}
+
+beforeAll(async () => {
+  plan = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  await Promise.all(plan.processes.map((node) => start(node).logged('"ready"')));
+  client = await connect({ endpoints: addressesOf(plan, 'consensus') });
+  for (const key of KEYS) await client.kv.put(key, VALUE);
+});
+
+afterAll(async () => {
+  await Promise.all([...processes.values()].map((each) => each.end('SIGKILL')));
+  rmSync(root, { recursive: true });
+  client.close();
+});
+
+it.each([
+  ['wal', '.wal', 0],
+  ['level', '.ldb', 1],
+])('a node with changed bytes in %s quarantines its files and is rebuilt', async (part, ending, index) => {
+  const node = storage(index);
+  await expectRebuilt(node, async () => {
+    await stop(node);
+    await (await LevelStore.open({ folder: join(root, node.id, 'level') })).close(); // Turns the journal into a table.
+    rot(join(root, node.id, part), ending);
+    start(node);
+  });
+  expect(existsSync(join(root, node.id, 'harmed-1', part))).toBe(true);
+});
+
+it('a replica with a stray row is rebuilt', async () => {
+  const node = storage(2);
+  await expectRebuilt(node, async () => {
+    await stop(node);
+    const store = await LevelStore.open({ folder: join(root, node.id, 'level') });
+    store.transaction((tx) => tx.put(Buffer.concat([prefixOf(0), Buffer.of(0xff)]), Buffer.from('stray')));
+    await store.close();
+    start(node);
+  });
+});
+
+it('a running node whose folder is deleted is rebuilt without a new process', async () => {
+  await expectRebuilt(storage(2), () => rmSync(join(root, storage(2).id), { recursive: true }));
+});
+
+it('a second node with the id of a running node is refused', async () => {
+  const other = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  const twin = start(other.processes.find(({ id }) => id === storage(0).id) as ProcessPlan, [], 'twin');
+  expect(await twin.ended()).toBe(1);
+  expect(twin.log).toContain('is already running at');
+});
+
+it('a node below its disk reserve stops puts and allows deletions', async () => {
+  await stop(storage(0));
+  start(storage(0), ['--disk-reserve-bytes', String(Number.MAX_SAFE_INTEGER)]);
+  await eventually('a refused put', async () => !(await succeeds(client.kv.put('k', 'v'))));
+  await expect(client.kv.put('k', 'v')).rejects.toMatchObject({ kind: 'no-space' });
+  await client.kv.delete('k');
+  expect(await client.kv.get('k')).toBeUndefined();
+});
