@@ -1,0 +1,124 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { connect, type SynodClient } from '@synod/client';
+import { builtProgram, eventually, freePorts, succeeds, synod, WORKSPACE } from '@synod/harness';
+import {
+  addressesOf,
+  type ClusterPlan,
+  DEFAULT_SHAPE,
+  listedPorts,
+  planCluster,
+  planStorageNode,
+  portCount,
+  securePlan,
+  Supervisor,
+  type SupervisorEvent,
+  withProcess,
+} from '@synod/launcher';
+import type { EtcdCoordination, Service } from '@synod/metadata';
+import { clientTlsFiles } from '@synod/rpc';
+import { SteadyLoad } from './steady-load';
+
+export type Release = 'previous' | 'present';
+export const MODES = ['plain', 'secure'] as const;
+
+const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator'] as const;
+const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
+const READY_MS = 100_000;
+
+/** Runs `operate` on a new cluster under a `SteadyLoad`. Fails if a request fails, a write is lost, or a process ends by itself. */
+export async function operating(
+  { release = 'present', mode = 'plain' }: { release?: Release; mode?: (typeof MODES)[number] },
+  operate: (cluster: OperatedCluster, load: SteadyLoad, client: SynodClient<EtcdCoordination>) => Promise<void>,
+): Promise<void> {
+  const folder = mkdtempSync(path.join(tmpdir(), 'synod-operated-'));
+  const plain = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  const plan = mode === 'secure' ? await securePlan(plain, folder) : plain;
+  const cluster = new OperatedCluster(plan, folder);
+  let client: SynodClient<EtcdCoordination> | undefined;
+  try {
+    await cluster.restart(cluster.ids(), release);
+    const tls = plan.security && clientTlsFiles(plan.security.certsDir, 'root');
+    client = await connect({ endpoints: addressesOf(plan, 'consensus'), tls });
+    const load = new SteadyLoad(client);
+    await load.progress();
+    await operate(cluster, load, client);
+    await load.verify();
+    expect(cluster.crashes).toEqual([]);
+  } finally {
+    client?.close();
+    await cluster.remove();
+  }
+}
+
+/** Cluster of real processes, each of which runs the present or the previous release. */
+export class OperatedCluster {
+  readonly supervisor: Supervisor;
+  readonly crashes: SupervisorEvent[] = [];
+  /** Folder of the programs. The folder is inside the workspace, where the previous release finds its packages. */
+  private readonly programs = mkdtempSync(path.join(WORKSPACE, 'dist/releases-'));
+
+  constructor(
+    plan: ClusterPlan,
+    private readonly folder: string,
+  ) {
+    const { programs, crashes } = this;
+    this.supervisor = new Supervisor({
+      plan,
+      folder,
+      programs,
+      restart: false,
+      report: (event) => crashes.push(event),
+    });
+    for (const service of SERVICES) {
+      const kept = readFileSync(path.join(WORKSPACE, `apps/cli/testdata/${service}.js.gz`));
+      mkdirSync(path.join(programs, service));
+      writeFileSync(path.join(programs, service, 'previous.js'), gunzipSync(kept));
+    }
+  }
+
+  /** Returns the node ids of one service; by default, of all services. */
+  ids(wanted?: Service): string[] {
+    return this.supervisor.plan.processes.filter(({ service }) => service === (wanted ?? service)).map(({ id }) => id);
+  }
+
+  /** Stops nodes with SIGTERM, starts them with the given release, and waits until they are ready. */
+  async restart(ids: readonly string[], release: Release = 'present'): Promise<void> {
+    for (const service of SERVICES) {
+      const link = path.join(this.programs, service, 'main.js');
+      rmSync(link, { force: true });
+      symlinkSync(release === 'present' ? builtProgram(service) : 'previous.js', link);
+    }
+    await this.supervisor.restart(ids);
+    await this.supervisor.ready(READY_MS, ids);
+  }
+
+  /** Starts one more storage node, and waits until the node has registered. */
+  async addStorage(): Promise<void> {
+    const node = planStorageNode(this.ids(), listedPorts(await freePorts(3)));
+    await this.supervisor.replan(await withProcess(this.supervisor.plan, node));
+    await this.supervisor.ready(READY_MS, [node.id]);
+  }
+
+  /** Runs the `synod` command, and returns its output. Rejects with the output if the command fails. */
+  async synod(...args: string[]): Promise<string> {
+    const { plan } = this.supervisor;
+    const certs = plan.security && { SYNOD_CERTS_DIR: plan.security.certsDir };
+    const { code, output } = await synod(args, {
+      env: { SYNOD_ENDPOINTS: addressesOf(plan, 'consensus').join(), ...certs },
+    });
+    if (code !== 0) throw new Error(`synod ${args.join(' ')} ended with ${code}: ${output}`);
+    return output;
+  }
+
+  async healthy(): Promise<void> {
+    await eventually('a healthy status', () => succeeds(this.synod('status', '--check')));
+  }
+
+  async remove(): Promise<void> {
+    await this.supervisor.stop();
+    for (const folder of [this.folder, this.programs]) rmSync(folder, { recursive: true });
+  }
+}
