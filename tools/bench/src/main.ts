@@ -1,26 +1,28 @@
 import { consensusArea } from './consensus/area';
 import { rpcArea } from './rpc/area';
+import { elasticArea } from './store/elastic-area';
 import { secureArea } from './store/secure-area';
 import { storeArea } from './store/store-area';
 import { txnArea } from './store/txn-area';
 
 /** Benchmarks by name. Each function runs one benchmark and returns a table of results. */
-const AREAS: Readonly<Record<string, (say: (text: string) => void, only: RegExp) => Promise<string>>> = {
+const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: string) => Promise<string>>> = {
   rpc: rpcArea,
   consensus: consensusArea,
-  store: storeArea,
-  secure: secureArea,
-  txn: txnArea,
+  store: (say, rows) => storeArea(say, new RegExp(rows)),
+  secure: (say, rows) => secureArea(say, new RegExp(rows)),
+  txn: (say, rows) => txnArea(say, new RegExp(rows)),
+  elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
 };
 
 async function main(): Promise<void> {
-  const [name = '', only = ''] = process.argv.slice(2);
+  const [name = '', argument = ''] = process.argv.slice(2);
   const area = AREAS[name];
   if (area === undefined) {
     process.stderr.write(`error: npm run bench -- AREA, with one of: ${Object.keys(AREAS).join(', ')}\n`);
     process.exit(2);
   }
-  const table = await area((text) => process.stderr.write(`${text}\n`), new RegExp(only));
+  const table = await area((text) => process.stderr.write(`${text}\n`), argument);
   process.stdout.write(`${table}\n`);
   process.exit(0);
 }

@@ -77,17 +77,19 @@ export function table(rows: readonly (readonly string[])[]): string {
 }
 
 /**
- * Runs `operation` in `inflight` concurrent loops for the given number of seconds. Rejects on the first failure, because errors would
- * invalidate the measurement.
+ * Runs `operation` in `inflight` concurrent loops. Rejects on the first failure, because errors would invalidate the measurement.
+ * @param duration number of seconds, or a promise that ends the loops when it settles
  */
 export async function closedLoop(
   inflight: number,
-  seconds: number,
+  duration: number | Promise<unknown>,
   operation: () => Promise<unknown>,
 ): Promise<Sample> {
   const latenciesMs: number[] = [];
   const startedAt = performance.now();
-  const endsAt = startedAt + seconds * 1000;
+  let endsAt = Infinity;
+  if (typeof duration === 'number') endsAt = startedAt + duration * 1000;
+  else void Promise.allSettled([duration]).then(() => (endsAt = 0));
   const worker = async (): Promise<void> => {
     for (let now = performance.now(); now < endsAt;) {
       await operation();

@@ -45,24 +45,31 @@ export async function loadText(
   const figures = latencies.figures(startedAt);
   const megabytes = stored.reduce((sum, { bytes }) => sum + bytes.length, 0) / 1e6;
 
-  const expected = new Map(stored.map(({ name, bytes }) => [name, bytes]));
-  let wrong = 0;
-  for await (const { key, value } of client.kv.rows({ prefix: PREFIX })) {
-    const wanted = expected.get(key.toString());
-    if (wanted?.equals(value) !== true) wrong++;
-    expected.delete(key.toString());
-  }
-  report.check(
-    'load: every document reads back as it was written',
-    wrong === 0 && expected.size === 0,
-    `${stored.length} documents, ${rounded(megabytes)} MB; ${wrong} differ, ${expected.size} missing`,
-  );
+  await checkDocuments(report, 'load: every document reads back as it was written', client, stored);
   report.say(`${total} documents with ${megabytes.toFixed(1)} MB: ${speed(figures)}.`);
   return { stored, figures: { documents: total, megabytes: rounded(megabytes), ...figures } };
 }
 
+/** Checks that the keys with a prefix hold exactly the given documents. */
+export async function checkDocuments(
+  report: Report,
+  check: string,
+  client: SynodClient,
+  documents: readonly Document[],
+  prefix = PREFIX,
+): Promise<void> {
+  const expected = new Map(documents.map(({ name, bytes }) => [name, bytes]));
+  let wrong = 0;
+  for await (const { key, value } of client.kv.rows({ prefix })) {
+    if (expected.get(key.toString())?.equals(value) !== true) wrong++;
+    expected.delete(key.toString());
+  }
+  const detail = `${documents.length} documents; ${wrong} differ, ${expected.size} missing`;
+  report.check(check, wrong === 0 && expected.size === 0, detail);
+}
+
 /** Retries a write until it is acknowledged. Retries are safe, because the key has no other writer. */
-async function write(client: SynodClient, name: string, bytes: Buffer): Promise<void> {
+export async function write(client: SynodClient, name: string, bytes: Buffer): Promise<void> {
   for (let tries = 1; ; tries++) {
     try {
       await client.kv.put(name, bytes);

@@ -3,11 +3,12 @@ import { Command } from 'commander';
 import { showCoordination } from './coordination';
 import { collectCorpus } from './corpus';
 import { DemoCluster } from './demo-cluster';
+import { showGrowth } from './growth';
 import { loadText } from './load';
 import { showMapReduce } from './map-reduce';
 import { Report } from './report';
 import { Screen } from './screen';
-import { COORDINATION, LOAD, MAP_REDUCE, OPENING, START, STOPPING, TRANSFERS, USERS } from './story';
+import { COORDINATION, GROWTH, LOAD, MAP_REDUCE, OPENING, START, STOPPING, TRANSFERS, USERS } from './story';
 import { ACCOUNT_PREFIX, showTransfers } from './transfers';
 import { addUser, showUsers } from './users';
 
@@ -76,6 +77,7 @@ async function run(report: Report, cluster: DemoCluster, input: string | undefin
     });
     const teller = secure ? await addUser(client.coordination, 'teller', ACCOUNT_PREFIX) : undefined;
     await report.phase(TRANSFERS, () => showTransfers(report, cluster, teller));
+    await report.phase(GROWTH, () => showGrowth(report, cluster, client, stored));
     await report.phase(MAP_REDUCE, () => showMapReduce(report, cluster, { folder: corpus, names, stored }));
   } finally {
     client.close();

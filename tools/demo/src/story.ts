@@ -6,7 +6,7 @@ export interface Chapter {
 
 export const OPENING = `Synod coordinates services, stores data and runs jobs on many machines.
 It goes on when some of them fail. This demo starts 12 processes on this
-machine, kills 3 of them while they work, and checks every result. It takes
+machine, kills 4 of them while they work, and checks every result. It takes
 about two minutes. Ctrl-C stops the demo and removes everything.`;
 
 export const START: Chapter = {
@@ -44,6 +44,14 @@ export const TRANSFERS: Chapter = {
 Sixteen clients move money between accounts. Each transfer changes two shards,
 or none. Meanwhile, SIGKILL ends the consensus leader, and later a storage
 node. No money may be lost.`,
+};
+
+export const GROWTH: Chapter = {
+  name: 'A storage node joins, and a lost disk heals',
+  introduction: `
+A fourth storage node starts, and a quarter of the replicas move to it. Then
+another node loses all its data. The cluster rebuilds the lost copies without
+any command. A client writes all the time.`,
 };
 
 export const MAP_REDUCE: Chapter = {

@@ -1,10 +1,27 @@
 import { Command } from 'commander';
-import { serviceDefinition } from '@synod/messages';
-import { readStoreState, type StoreState } from '@synod/metadata';
+import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
+import { type EtcdCoordination, readStoreState, type StoreState } from '@synod/metadata';
+import { statusOf } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 
 /** Methods that change the nodes and settings of the store. */
 export const ADMIN = serviceDefinition('synod.consensus.v1.StoreAdmin');
+
+/** Calls a method of `ADMIN`. The error for a refusal omits the member's address, because every member would refuse. */
+export async function order<Request extends MessageShape, Response extends MessageShape>(
+  coordination: EtcdCoordination,
+  method: MethodDefinition<Request, Response>,
+  request: Request['input'],
+): Promise<Response['output']> {
+  try {
+    return await coordination.write(method, request);
+  } catch (error) {
+    if (!(error instanceof SynodError)) throw error;
+    const isRefusal = ['failed-precondition', 'invalid-argument', 'not-found'].includes(error.kind);
+    throw isRefusal ? new SynodError(error.kind, statusOf(error)?.details ?? error.message, { cause: error }) : error;
+  }
+}
 
 export interface ViewOptions extends EndpointOptions {
   readonly json?: boolean;

@@ -6,7 +6,7 @@ import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
 import { sizeText } from '../units';
-import { ADMIN, fetchStore, show, viewCommand, type ViewOptions } from './admin-api';
+import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
 import { haltOf, MoveProgress, summarizeMoves } from './move-progress';
 
 const POLL_MS = 250;
@@ -20,13 +20,13 @@ export function movesCommand(): Command {
   const pauseMoves = withEndpoints(new Command('pause'))
     .description('Stop copying replicas, also for repairs.')
     .action(async (options: EndpointOptions) => {
-      await withClient(options, ({ coordination }) => coordination.write(ADMIN.ChangeSettings, { paused: true }));
+      await withClient(options, ({ coordination }) => order(coordination, ADMIN.ChangeSettings, { paused: true }));
       process.stdout.write(`moves and repairs are paused until "${SYNOD} moves resume"\n`);
     });
   const resumeMoves = withEndpoints(new Command('resume'))
     .description('Continue after a pause.')
     .action(async (options: EndpointOptions) => {
-      await withClient(options, ({ coordination }) => coordination.write(ADMIN.ChangeSettings, { paused: false }));
+      await withClient(options, ({ coordination }) => order(coordination, ADMIN.ChangeSettings, { paused: false }));
       process.stdout.write(`moves continue; follow them with "${SYNOD} moves --wait"\n`);
     });
   return new Command('moves')

@@ -9,7 +9,7 @@ import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
 import { countText, sizeText } from '../units';
-import { ADMIN, fetchStore, show, viewCommand, type ViewOptions } from './admin-api';
+import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
 import { addLocalNode, dropLocalNode, localPlan } from './local-nodes';
 import { followMoves } from './moves';
 import { type NodeSummary, summarizeNodes } from './node-summary';
@@ -89,7 +89,7 @@ function add(options: LocalOptions): Promise<void> {
 
 function drain(nodeId: string, options: MovingOptions): Promise<void> {
   return withClient(options, async ({ coordination }) => {
-    await coordination.write(ADMIN.DrainNode, { nodeId });
+    await order(coordination, ADMIN.DrainNode, { nodeId });
     if (!options.wait) return say(`${nodeId} is draining; follow the moves with "${SYNOD} moves --wait"`);
     await followEmptying(coordination, nodeId);
     say(`${nodeId} is drained; remove it with "${SYNOD} node remove ${nodeId}"`);
@@ -98,7 +98,7 @@ function drain(nodeId: string, options: MovingOptions): Promise<void> {
 
 function undrain(nodeId: string, options: MovingOptions): Promise<void> {
   return withClient(options, async ({ coordination }) => {
-    await coordination.write(ADMIN.UndrainNode, { nodeId });
+    await order(coordination, ADMIN.UndrainNode, { nodeId });
     say(`${nodeId} is active`);
     if (options.wait) await followFilling(coordination, nodeId);
   });
@@ -106,7 +106,7 @@ function undrain(nodeId: string, options: MovingOptions): Promise<void> {
 
 function remove(nodeId: string, options: LocalOptions): Promise<void> {
   return withClient(options, async ({ coordination }, { endpoints }) => {
-    await coordination.write(ADMIN.RemoveNode, { nodeId });
+    await order(coordination, ADMIN.RemoveNode, { nodeId });
     const plan = await localPlan(options.data, endpoints);
     const isLocal = plan?.processes.some(({ id }) => id === nodeId) === true;
     if (isLocal) await dropLocalNode(options.data, nodeId);

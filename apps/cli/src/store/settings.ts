@@ -3,7 +3,7 @@ import { readStoreState, type StoreSettings } from '@synod/metadata';
 import { table } from '../format';
 import { withClient } from '../session';
 import { durationText, parseDuration, parseSize, sizeText } from '../units';
-import { ADMIN, show, viewCommand, type ViewOptions } from './admin-api';
+import { ADMIN, order, show, viewCommand, type ViewOptions } from './admin-api';
 
 interface SettingsOptions extends ViewOptions {
   readonly replicas?: string;
@@ -37,7 +37,7 @@ async function settings(options: SettingsOptions): Promise<void> {
     ...(moveRate !== undefined && { moveBytesPerSecond: moveRate }),
   };
   const store = await withClient(options, async ({ coordination }) => {
-    if (Object.keys(changes).length > 0) await coordination.write(ADMIN.ChangeSettings, changes);
+    if (Object.keys(changes).length > 0) await order(coordination, ADMIN.ChangeSettings, changes);
     return readStoreState(coordination);
   });
   show(options, store.settings, settingsText(store.settings));

@@ -3,7 +3,7 @@ import { readStoreState, STORE_VERSION } from '@synod/metadata';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { SYNOD } from '../terminal';
-import { ADMIN, show, viewCommand, type ViewOptions } from './admin-api';
+import { ADMIN, order, show, viewCommand, type ViewOptions } from './admin-api';
 
 export function upgradeCommand(): Command {
   return new Command('upgrade')
@@ -37,7 +37,7 @@ function nextStep(storeVersion: number, oldNodes: readonly string[]): string {
 
 async function finalize(options: EndpointOptions): Promise<void> {
   const { storeVersion } = await withClient(options, ({ coordination }) =>
-    coordination.write(ADMIN.FinalizeUpgrade, {}),
+    order(coordination, ADMIN.FinalizeUpgrade, {}),
   );
   process.stdout.write(`the cluster uses store version ${storeVersion}\n`);
 }

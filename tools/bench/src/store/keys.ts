@@ -24,10 +24,14 @@ export function zipf(count: number): Draw {
 }
 
 /** Calls `write` for each index in `[0, count)`, with many calls in flight. */
-export async function fill(count: number, write: (index: number) => Promise<unknown>): Promise<void> {
+export async function fill(
+  count: number,
+  write: (index: number) => Promise<unknown>,
+  inflight = FILL_INFLIGHT,
+): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {
     while (next < count) await write(next++);
   };
-  await Promise.all(Array.from({ length: FILL_INFLIGHT }, worker));
+  await Promise.all(Array.from({ length: inflight }, worker));
 }

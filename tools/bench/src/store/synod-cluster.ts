@@ -16,9 +16,10 @@ import { addBenchUser } from './bench-user';
 import type { System } from './system';
 
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
-const READY_MS = 120_000;
+export const READY_MS = 120_000;
 
 export interface SynodCluster extends System {
+  readonly supervisor: Supervisor;
   readonly synod: Synod;
   readonly endpoints: readonly string[];
 }
@@ -45,6 +46,7 @@ export async function startSynod(
   const user = plan.security && (await addBenchUser(endpoints[0] ?? '', plan.security.certsDir));
   const synod = await connect({ endpoints, ...user });
   return {
+    supervisor,
     synod,
     endpoints,
     processes: () => supervisor.running().map(({ service, pid }) => ({ role: service, pid })),
