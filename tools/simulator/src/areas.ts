@@ -2,7 +2,8 @@ import { runBackupSeed } from './backup/backup-area';
 import { runClusterSeed } from './cluster-area';
 import { runConsensusSeed } from './consensus/consensus-area';
 import { FORGETTING_STATES, forgettingScenario } from './forgetting/forgetting-scenario';
-import { CLUSTER_STATES, CONSENSUS_STATES, STORE_STATES } from './rare-states';
+import { elasticScenario } from './elastic/elastic-scenario';
+import { CLUSTER_STATES, CONSENSUS_STATES, ELASTIC_STATES, STORE_STATES } from './rare-states';
 import { clusterScenario, storeScenario } from './scenarios';
 import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
@@ -10,7 +11,7 @@ import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 
 /** Subject of a simulation: the whole cluster, the store under heavy load, only the consensus service, or its users in secure mode. */
-export type AreaName = 'cluster' | 'store' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup';
+export type AreaName = 'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup';
 
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
@@ -35,6 +36,11 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   forgetting: {
     runSeed: (options) => runClusterSeed(forgettingScenario(options.seed), options),
     rareStates: FORGETTING_STATES,
+    rareStatesFromSeeds: 200,
+  },
+  elastic: {
+    runSeed: (options) => runClusterSeed(elasticScenario(options.seed), options),
+    rareStates: ELASTIC_STATES,
     rareStatesFromSeeds: 200,
   },
   cluster: {

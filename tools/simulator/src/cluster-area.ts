@@ -5,7 +5,7 @@ import { withGroupCuts } from './group-cuts';
 import type { Scenario } from './scenarios';
 import type { SeedFault, SeedResult } from './seed-result';
 import { runSeed, SeedRun, type SeedOptions } from './seed-run';
-import { checkStates } from './state-check';
+import { checkShardDigests, checkStates } from './state-check';
 import { SimulatedCluster, type ClusterShape } from './simulated-cluster';
 import type { ClientHost, Tally } from './workload/workload';
 
@@ -64,7 +64,7 @@ class ClusterArea {
       tally,
       workloads: scenario.workloads({ world: this.world, tally }, this.cluster),
       thinkUsMax: scenario.thinkUsMax,
-      patienceUs: HEAL_US,
+      patienceUs: scenario.patienceUs ?? HEAL_US,
       acknowledgedMin: ACKNOWLEDGED_MIN,
       excuse: () => this.checkStates(),
     });
@@ -125,9 +125,10 @@ class ClusterArea {
     return statuses.filter(({ group, appliedThrough }) => appliedThrough < (most.get(group) ?? 0)).length;
   }
 
-  /** Checks that no consensus member has raised a corruption alarm. Members raise this alarm when their state digests differ. */
+  /** Checks that neither consensus members nor storage nodes have found different state digests. */
   private checkStates(): void {
     checkStates(this.cluster.consensus.flatMap((node) => node.host?.host ?? []));
+    checkShardDigests(this.world);
   }
 
   private checkReplicas(): void {
@@ -136,8 +137,12 @@ class ClusterArea {
   }
 }
 
-function serversOf({ consensus, storage, coordinators }: ClusterShape): string[] {
+function serversOf({ consensus, storage, spares = 0, coordinators }: ClusterShape): string[] {
   const named = (service: string, count: number): string[] =>
     Array.from({ length: count }, (_, index) => `${service}-${index + 1}`);
-  return [...named('consensus', consensus), ...named('storage', storage), ...named('coordinator', coordinators)];
+  return [
+    ...named('consensus', consensus),
+    ...named('storage', storage + spares),
+    ...named('coordinator', coordinators),
+  ];
 }

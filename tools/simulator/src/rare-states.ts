@@ -45,6 +45,26 @@ export const STORE_STATES: readonly string[] = [
   'token-renewed',
 ];
 
+/** Rare states that the simulations with changing storage nodes must reach. */
+export const ELASTIC_STATES: readonly string[] = [
+  'operator-join',
+  'operator-drain',
+  'operator-undrain',
+  'operator-lose-disk',
+  'operator-lose-node',
+  'operator-restart',
+  'operator-pause',
+  'operator-shrink',
+  'moves-counted',
+  'move-interrupted',
+  'node-is-a-member-twice',
+  'paxos.snapshot-installed',
+  'paxos.prepared-again',
+  'digests-equal',
+  'versions-collected',
+  'records-collected',
+];
+
 /** Rare states that the simulations of the consensus service must reach. */
 export const CONSENSUS_STATES: readonly string[] = [
   // Excluded: promises of more than one page, and votes that do not fit into a message. They need values so large that

@@ -8,6 +8,7 @@ import {
   NO_BALLOT,
   type ReplicaRecord,
   fencingBallotOf,
+  type Vote,
 } from '@synod/paxos';
 import type { Member, RecoveredState, ReplicationObserver } from '@synod/groups';
 
@@ -15,6 +16,14 @@ import type { Member, RecoveredState, ReplicationObserver } from '@synod/groups'
 interface Vouched {
   promised: Ballot;
   readonly votes: Map<number, Ballot>;
+}
+
+/** Further checker of the groups' logs. */
+export interface LogListener {
+  /** Observes a vote that is durable on the voter's disk. */
+  voted(group: string, by: Member, vote: Pick<Vote, 'instance' | 'ballot'>): void;
+  /** Observes each log entry once, when the first replica applies the entry. */
+  chosen(group: string, by: Member, delivery: Delivery): void;
 }
 
 /**
@@ -32,6 +41,7 @@ export class ReplicaWatcher implements ReplicationObserver {
   /** Highest ballot of any applied value, by group. */
   private readonly terms = new Map<string, Ballot>();
   leaderChanges = 0;
+  listener: LogListener | undefined;
 
   vouched(group: string, from: Member, { message }: Envelope): void {
     const sent = this.sentBy(group, from);
@@ -44,6 +54,7 @@ export class ReplicaWatcher implements ReplicationObserver {
         this.noteLeader(group, message.ballot);
         return;
       case 'accepted':
+        this.listener?.voted(group, from, message);
         sent.promised = higher(sent.promised, message.ballot);
         sent.votes.set(message.instance, higher(sent.votes.get(message.instance) ?? NO_BALLOT, message.ballot));
         return;
@@ -61,6 +72,7 @@ export class ReplicaWatcher implements ReplicationObserver {
     if (known === undefined) {
       this.canonical.set(place, digest);
       this.appliedFirst(group, delivery);
+      this.listener?.chosen(group, by, delivery);
     } else invariant(known === digest, 'one-command-per-instance', () => `${place} differs on ${by.nodeId}`);
   }
 

@@ -18,6 +18,8 @@ export interface Scenario {
   readonly workUs: number;
   /** Maximum pause between two operations of a client. */
   readonly thinkUsMax: number;
+  /** Time limit for each stage of the recovery after the faults; 30 seconds if absent. */
+  readonly patienceUs?: number;
   /** Whether to delay single requests, lose their answers, and transfer the leadership of shards. */
   readonly turbulent: boolean;
   /** Whether one storage node stays behind the others while clients still reach it. */

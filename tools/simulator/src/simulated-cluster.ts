@@ -1,6 +1,6 @@
 import { openGuard } from '@synod/access';
 import { SynodClient } from '@synod/client';
-import { EtcdCoordination, type EtcdOptions } from '@synod/metadata';
+import { EtcdCoordination, type EtcdOptions, StoreAdmin } from '@synod/metadata';
 import { type LogLimits, stateDigest } from '@synod/groups';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import type { StoreReader } from '@synod/runtime';
@@ -22,6 +22,8 @@ import type { ClientHost } from './workload/workload';
 export interface ClusterShape {
   readonly consensus: number;
   readonly storage: number;
+  /** Number of further storage machines, which are absent at first. */
+  readonly spares?: number;
   readonly coordinators: number;
   readonly clients: number;
   /** Number of shards, a power of two. */
@@ -31,6 +33,8 @@ export interface ClusterShape {
   readonly sessionRetentionMs: number;
   /** Number of rows that garbage collection examines for one log entry. */
   readonly collectRows?: number;
+  /** Pause between two comparisons of the shards' digests. */
+  readonly checkPeriodUs?: number;
   /** Whether storage nodes and coordinators check their callers. */
   readonly secure?: boolean;
 }
@@ -64,6 +68,10 @@ export class SimulatedCluster {
   lagging = false;
   /** Runs before each start of a storage node, and returns the options to start with. */
   prepareStorage = (options: StorageNodeOptions): Promise<StorageNodeOptions> => Promise.resolve(options);
+  /** Names of the storage machines that are out of service. Even if started, such a machine runs no node. */
+  readonly absent = new Set<string>();
+  /** Commands of operators, sent from the first client machine. Available once that machine has started. */
+  admin!: StoreAdmin;
   private readonly users: SimulatedUsers | undefined;
   private readonly consensusAddresses: readonly string[];
   /** Cluster id on the disk of each machine. */
@@ -81,6 +89,7 @@ export class SimulatedCluster {
     this.consensusAddresses = members.map(addressOf);
     this.consensus = members.map((name) => world.addNode(name, (ports) => this.startConsensus(name, ports)));
     while (this.storage.length < shape.storage) this.addStorage();
+    while (this.absent.size < (shape.spares ?? 0)) this.absent.add(this.addStorage().name);
     this.coordinators = named('coordinator', shape.coordinators).map((name) =>
       world.addNode(name, (ports) => this.startCoordinator(name, ports)),
     );
@@ -135,7 +144,9 @@ export class SimulatedCluster {
   get healthy(): boolean {
     return (
       this.consensus.some((node) => node.host?.host.isLeader === true) &&
-      this.storage.every((node) => node.host !== undefined && node.host.obstacle === undefined) &&
+      this.storage.every(
+        ({ name, host }) => this.absent.has(name) || (host !== undefined && host.obstacle === undefined),
+      ) &&
       this.coordinators.every((node) => node.host !== undefined && node.host.obstacle() === undefined)
     );
   }
@@ -199,6 +210,7 @@ export class SimulatedCluster {
   }
 
   private async startStorage(name: string, ports: NodePorts): Promise<StorageNode> {
+    if (this.absent.has(name)) return new Promise<never>(() => undefined);
     this.stores.set(name, ports.store);
     const transport = withLag(ports, () => this.lagging && this.idleFollower() === name);
     const options = await this.prepareStorage({
@@ -218,6 +230,7 @@ export class SimulatedCluster {
       observer: this.watcher,
       logLimits: this.shape.logLimits,
       shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs, collectRows: this.shape.collectRows ?? 64 },
+      ...(this.shape.checkPeriodUs === undefined ? {} : { checkPeriodUs: this.shape.checkPeriodUs }),
     });
     const node = new StorageNode(options);
     await node.start();
@@ -259,6 +272,7 @@ export class SimulatedCluster {
   private startClient(ports: NodePorts): ClientHost {
     const coordination = this.coordination(ports, 'client');
     const transport = withRequestFaults(ports, () => this.turbulent);
+    this.admin ??= new StoreAdmin(this.coordination(ports, 'service'));
     const { users } = this;
     const connectAs = (user: string, over = transport): SynodClient =>
       new SynodClient(coordination, () => this.consensusAddresses, {

@@ -1,3 +1,4 @@
+import type { World } from '@synod/simulation';
 import type { CoordinationHost } from '../../../apps/consensus/src/coordination-host';
 import { Broken } from './broken';
 
@@ -6,4 +7,11 @@ export function checkStates(hosts: readonly Pick<CoordinationHost, 'alarms'>[]):
   const corrupt = hosts.flatMap(({ alarms }) => alarms.raised).find(({ type }) => type === 'corrupt');
   if (corrupt === undefined) return;
   throw new Broken('invariant', 'replicas-are-equal', `the state of member ${corrupt.member} differs from the others'`);
+}
+
+/** Checks the invariant `replicas-are-equal` for shards. The store rebuilds an odd replica, so a comparison at the end would find nothing. */
+export function checkShardDigests({ probes }: World): void {
+  const counts = probes.counts();
+  if (counts.has('digests-outvoted') || counts.has('digests-no-majority'))
+    throw new Broken('invariant', 'replicas-are-equal', 'the leader of a shard has found different digests');
 }

@@ -31,7 +31,7 @@ export {
 } from './options';
 export { LostData, lostLogError } from './startup-errors';
 export { ReplicaHost } from './replica-host';
-export { groupKeyOf, stateDigest, stateRange, writeGroupState, type GroupState } from './group-states';
+export { groupKeyOf, slotPrefix, stateDigest, stateRange, writeGroupState, type GroupState } from './group-states';
 export { writeBootstrapLog } from './bootstrap-log';
 export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './offline-group';
 export type { Identity } from './peer-link';

@@ -96,6 +96,10 @@ export async function inBurst(host: CoordinationClient, operation: () => Promise
 }
 
 /** Waits for a random time of up to `maxUs`. */
-export function pause({ random, timers }: CoordinationClient, maxUs: number): Promise<void> {
-  return new Promise((resolve) => void timers.after(1 + random.below(maxUs), resolve));
+export function pause(host: CoordinationClient, maxUs: number): Promise<void> {
+  return sleep(host, 1 + host.random.below(maxUs));
+}
+
+export function sleep({ timers }: CoordinationClient, delayUs: number): Promise<void> {
+  return new Promise((resolve) => void timers.after(delayUs, resolve));
 }

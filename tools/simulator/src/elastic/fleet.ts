@@ -1,0 +1,82 @@
+import type { GroupMember } from '@synod/groups';
+import { voters } from '@synod/paxos';
+import type { SimNode } from '@synod/simulation';
+import type { StorageNode } from '../../../../apps/storage-shard/src/node';
+import type { SimulatedCluster } from '../simulated-cluster';
+import { type ClientHost, sleep } from '../workload/workload';
+import { MemberWatcher } from './member-watcher';
+
+export type Machine = SimNode<StorageNode>;
+
+/** Time that a process gets for a planned stop. */
+const STOP_US = 2_000_000;
+
+/** Storage machines of a simulated cluster, with the true members of their shards. */
+export class Fleet {
+  readonly members: MemberWatcher;
+
+  constructor(readonly cluster: SimulatedCluster) {
+    this.members = new MemberWatcher(cluster.world);
+    cluster.watcher.listener = this.members;
+  }
+
+  /** Machines in service. A fault may have stopped their processes for a while. */
+  get present(): Machine[] {
+    return this.cluster.storage.filter(({ name }) => !this.cluster.absent.has(name));
+  }
+
+  get absent(): Machine[] {
+    return this.cluster.storage.filter(({ name }) => this.cluster.absent.has(name));
+  }
+
+  /** Records the initial members of the shards. */
+  bootstrapped(): void {
+    for (const { bootstrap, configuration } of this.present.flatMap(({ host }) => [...(host?.groups.values() ?? [])]))
+      this.members.configurations.set(bootstrap.group, configuration);
+  }
+
+  /** Returns the number of shards that count a machine's current data folder as a member. */
+  replicasOn({ name }: Machine): number {
+    const members = [...this.members.configurations.values()].flatMap((configuration) => configuration.members);
+    return members.filter(({ incarnation }) => incarnation === this.cluster.incarnationOf(name)).length;
+  }
+
+  /** Whether every shard must survive the loss of a machine: the shard keeps three voters, and all earlier losses are repaired. */
+  get toleratesLoss(): boolean {
+    return (
+      this.members.votersMin >= 3 &&
+      [...this.members.configurations.values()].every(
+        (configuration) =>
+          voters(configuration).length >= 3 && configuration.members.every((member) => this.exists(member)),
+      )
+    );
+  }
+
+  /** Reports whether a member's data folder lies on a machine in service. */
+  exists({ nodeId = '', incarnation }: GroupMember): boolean {
+    return !this.cluster.absent.has(nodeId) && incarnation === this.cluster.incarnationOf(nodeId);
+  }
+
+  switchOn(machine: Machine): void {
+    this.cluster.absent.delete(machine.name);
+    machine.kill('process');
+    machine.start();
+  }
+
+  switchOff(machine: Machine): void {
+    this.cluster.absent.add(machine.name);
+    machine.kill('power');
+  }
+
+  /** Lets a machine hand over its leaderships and end its registration, and then switches the machine off. */
+  async shutDown(machine: Machine, host: ClientHost): Promise<void> {
+    if (machine.state === 'running') await Promise.race([machine.host?.resign(), sleep(host, STOP_US)]);
+    await sleep(host, 0); // A process must not be killed from one of its own events.
+    this.switchOff(machine);
+  }
+
+  replaceDisk(machine: Machine): void {
+    this.cluster.loseDisk(machine);
+    this.switchOn(machine);
+  }
+}

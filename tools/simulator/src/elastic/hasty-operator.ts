@@ -1,0 +1,120 @@
+import type { SettingsChange } from '@synod/metadata';
+import { Draws } from '@synod/simulation';
+import { type ClientHost, endOfFailure, pause, type Workload } from '../workload/workload';
+import type { Fleet, Machine } from './fleet';
+import { insist, settled } from './settling';
+
+const ACTIONS = ['join', 'drain', 'undrain', 'lose-disk', 'lose-node', 'restart', 'pause', 'shrink'] as const;
+type Action = (typeof ACTIONS)[number];
+
+/** Maximum length of a pause of moves, and of a planned outage. Exceeds the grace time. */
+const INTERRUPTION_US_MAX = 3_000_000;
+
+/** Operator who changes the storage nodes at random, without waiting for earlier changes. The store must settle in the end. */
+export class HastyOperator implements Workload {
+  readonly name = 'hasty operator';
+  readonly clients = 1;
+  private readonly draws: Draws;
+  /** Actions of this run. Each run leaves some out, so that the others occur in quick succession. */
+  private readonly actions: readonly Action[];
+  private readonly gapUsMax: number;
+  /** Machines that a command may have drained or removed. */
+  private readonly leaving = new Set<Machine>();
+
+  constructor(
+    private readonly fleet: Fleet,
+    private readonly settings: SettingsChange,
+  ) {
+    this.draws = new Draws(fleet.cluster.world.seed, 'plan', 'operator');
+    this.actions = ['join', ...ACTIONS.filter((action) => this.draws.chance(action === 'shrink' ? 1 : 4, 6))];
+    this.gapUsMax = this.draws.logUniform(200_000, 2_000_000);
+  }
+
+  prepare(): Promise<void> {
+    this.fleet.bootstrapped();
+    return this.fleet.cluster.admin.changeSettings(this.settings);
+  }
+
+  async step(host: ClientHost): Promise<void> {
+    const action = this.draws.pick(this.actions);
+    const machines = this.candidatesFor(action);
+    if (machines.length === 0) return;
+    await this.perform(action, this.draws.pick(machines), host).then(
+      () => this.fleet.cluster.world.probes.sometimes(`operator-${action}`),
+      endOfFailure,
+    );
+    await pause(host, this.gapUsMax);
+  }
+
+  /** Provides three active nodes, and waits for the store to settle. Any further drained or lost node stays away. */
+  async finish(host: ClientHost): Promise<void> {
+    const { fleet, leaving } = this;
+    const { admin } = this.fleet.cluster;
+    await admin.changeSettings({ paused: false, replicas: 3 });
+    for (const machine of [...fleet.present, ...fleet.absent]) {
+      if (fleet.present.filter((each) => !leaving.has(each)).length >= 3) break;
+      if (fleet.absent.includes(machine)) fleet.switchOn(machine);
+      if (leaving.delete(machine)) await admin.undrain(machine.name).catch(endOfFailure);
+    }
+    await settled(fleet, host);
+  }
+
+  check() {
+    return [];
+  }
+
+  private candidatesFor(action: Action): readonly Machine[] {
+    const { fleet } = this;
+    switch (action) {
+      case 'join':
+        return fleet.absent;
+      case 'undrain':
+        return [...this.leaving];
+      case 'lose-disk':
+      case 'lose-node':
+      case 'shrink':
+        return fleet.toleratesLoss ? fleet.present : [];
+      default:
+        return fleet.present;
+    }
+  }
+
+  private async perform(action: Action, machine: Machine, host: ClientHost): Promise<void> {
+    const { fleet, draws } = this;
+    const { admin } = this.fleet.cluster;
+    switch (action) {
+      case 'join':
+        return fleet.switchOn(machine);
+      case 'drain':
+        this.leaving.add(machine);
+        return admin.drain(machine.name);
+      case 'undrain':
+        await admin.undrain(machine.name);
+        return void this.leaving.delete(machine);
+      case 'lose-disk':
+        return fleet.replaceDisk(machine);
+      case 'lose-node':
+        if (draws.chance(1, 4)) return fleet.switchOff(machine);
+        await fleet.shutDown(machine, host);
+        if (draws.chance(1, 2)) return;
+        this.leaving.add(machine);
+        return admin.remove(machine.name);
+      case 'restart':
+        await fleet.shutDown(machine, host);
+        await pause(host, INTERRUPTION_US_MAX);
+        return fleet.switchOn(machine);
+      case 'pause':
+        return this.changeBriefly(host, { paused: true });
+      case 'shrink':
+        fleet.members.votersMin = 1;
+        return this.changeBriefly(host, { replicas: 1 });
+    }
+  }
+
+  private async changeBriefly(host: ClientHost, change: SettingsChange): Promise<void> {
+    const { admin } = this.fleet.cluster;
+    await admin.changeSettings(change).catch(endOfFailure);
+    await pause(host, INTERRUPTION_US_MAX);
+    await insist(host, () => admin.changeSettings({ paused: false, replicas: 3 }));
+  }
+}

@@ -1,0 +1,88 @@
+import type { GroupConfiguration, GroupId, GroupMember, Member } from '@synod/groups';
+import { invariant } from '@synod/invariant';
+import { changeIn, type Delivery, formatBallot, type Vote, voters } from '@synod/paxos';
+import type { Cancel } from '@synod/runtime';
+import type { World } from '@synod/simulation';
+import type { LogListener } from '../replica-watcher';
+import { checkShardDigests } from '../state-check';
+
+/** Member change that a shard has just chosen. */
+export interface MemberChange {
+  readonly leader: Member;
+  /** Members before and after the change. */
+  readonly members: readonly GroupMember[];
+}
+
+/**
+ * Follows the members of each shard through the shard's log, and checks these invariants:
+ *
+ * - `chosen-by-a-majority`: a majority of the current voters has voted for each log entry, in one ballot.
+ * - `one-move-at-a-time`: a shard has at most one learner.
+ * - `never-below-wanted-voters`: a voter leaves only if enough voters remain.
+ * - `demoted-before-erased`: replicas join and leave as learners.
+ */
+export class MemberWatcher implements LogListener {
+  /** Newest chosen configuration of each shard. The checks of a shard begin when its first configuration is set. */
+  readonly configurations = new Map<GroupId, GroupConfiguration>();
+  /** Lowest number of replicas that the operator has ever asked for. */
+  votersMin = 3;
+  /** Number of learners that have become voters. */
+  promotions = 0;
+  /** Votes for each log position. */
+  private readonly votes = new Map<string, { readonly replicaId: number; readonly ballot: string }[]>();
+  private readonly listeners = new Set<(change: MemberChange) => void>();
+
+  constructor(private readonly world: World) {}
+
+  onChange(listener: (change: MemberChange) => void): Cancel {
+    this.listeners.add(listener);
+    return () => void this.listeners.delete(listener);
+  }
+
+  voted(group: GroupId, { replicaId }: Member, { instance, ballot }: Pick<Vote, 'instance' | 'ballot'>): void {
+    const place = `${group}/${instance}`;
+    this.votes.set(place, [...(this.votes.get(place) ?? []), { replicaId, ballot: formatBallot(ballot) }]);
+  }
+
+  chosen(group: GroupId, leader: Member, { instance, value }: Delivery): void {
+    const before = this.configurations.get(group);
+    if (before === undefined) return;
+    this.checkMajority(`${group}/${instance}`, voters(before));
+    const after = changeIn<GroupMember>(value);
+    if (after === undefined || after.version <= before.version) return;
+    checkShardDigests(this.world); // The removal of an odd replica would otherwise be reported as a wrong move.
+    this.checkChange(group, before, after);
+    this.configurations.set(group, after);
+    if (voters(after).length > voters(before).length) this.promotions++;
+    if (new Set(after.members.map(({ nodeId }) => nodeId)).size < after.members.length)
+      this.world.probes.sometimes('node-is-a-member-twice');
+    for (const listener of this.listeners) listener({ leader, members: [...before.members, ...after.members] });
+  }
+
+  private checkMajority(place: string, voterIds: readonly number[]): void {
+    const votes = this.votes.get(place) ?? [];
+    const countIn = (ballot: string): number =>
+      voterIds.filter((id) => votes.some((vote) => vote.replicaId === id && vote.ballot === ballot)).length;
+    invariant(
+      votes.some(({ ballot }) => 2 * countIn(ballot) > voterIds.length),
+      'chosen-by-a-majority',
+      () => `${place} has the voters ${voterIds.join()} and the votes ${JSON.stringify(votes)}`,
+    );
+  }
+
+  private checkChange(group: GroupId, before: GroupConfiguration, after: GroupConfiguration): void {
+    const detail = (): string => `${group}: from ${membersText(before)} to ${membersText(after)}`;
+    const voterCount = voters(after).length;
+    const gained = voterCount - voters(before).length;
+    invariant(after.members.length - voterCount <= 1, 'one-move-at-a-time', detail);
+    // A shard may return from two voters to one, because a cluster of two nodes keeps only one replica.
+    invariant(gained >= 0 || voterCount >= this.votersMin || voterCount === 1, 'never-below-wanted-voters', detail);
+    invariant(gained === 0 || after.members.length === before.members.length, 'demoted-before-erased', detail);
+  }
+}
+
+export function membersText({ members }: GroupConfiguration): string {
+  return members
+    .map(({ replicaId, incarnation, learner }) => `${replicaId}:${incarnation}${learner ? ' (learner)' : ''}`)
+    .join();
+}

@@ -1,0 +1,40 @@
+import { type Anomaly, verdictOf } from '@synod/simulation';
+import { type ClientHost, endOfFailure, type Workload, type WorkloadContext } from './workload';
+
+/** Keys of one shard. Each old version costs a disk read, so a read of all keys can outlast a move. */
+const KEYS = Array.from({ length: 200 }, (_, index) => `{slow}/${index}`);
+
+/** Reads many overwritten keys from a held snapshot. Every read must find the old values, even if the replica is erased meanwhile. */
+export class SlowReads implements Workload {
+  readonly name = 'slow reads';
+  readonly clients = 1;
+  private readonly anomalies: Anomaly[] = [];
+  private readTs = 0n;
+
+  constructor(private readonly context: WorkloadContext) {}
+
+  async prepare({ client }: ClientHost): Promise<void> {
+    const fill = (value: string): Promise<{ ts: bigint }> =>
+      client.execute(async (transaction) => KEYS.forEach((key) => transaction.put(key, value)));
+    this.readTs = (await fill('old')).ts;
+    client.holds.hold(this.readTs);
+    await fill('new');
+  }
+
+  async step({ client }: ClientHost): Promise<void> {
+    try {
+      const values = await client.snapshot((snapshot) => snapshot.getMany(KEYS), this.readTs);
+      this.context.tally.acknowledged++;
+      const wrong = KEYS.find((_, index) => values[index]?.toString() !== 'old');
+      if (wrong !== undefined)
+        this.anomalies.push({ name: 'changed snapshot', detail: `${wrong} lost its old value`, operations: [] });
+    } catch (error) {
+      endOfFailure(error);
+      this.context.tally.failed++;
+    }
+  }
+
+  check() {
+    return [{ name: 'no-read-after-removal', verdict: verdictOf(this.anomalies) }];
+  }
+}
