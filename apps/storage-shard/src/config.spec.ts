@@ -17,7 +17,15 @@ it('listens on loopback for clients and peers, and advertises where it listens, 
   });
 });
 
+it('reads the zone and the weight', () => {
+  expect(readConfig({ argv: [...argv, '--zone', 'rack-1', '--weight', '1.5'], env: {} })).toMatchObject({
+    zone: 'rack-1',
+    weight: 1.5,
+  });
+});
+
 it.each([
+  [['--weight', '0'], {}, /--weight "0".*from 0.01 to 100/],
   [['--peer-listen', '0.0.0.0:2600'], {}, /--peer-listen 0\.0\.0\.0:2600 .*--insecure-listen/],
   [['--listen', 'nowhere'], {}, /--listen "nowhere"/],
   [[], { SYNOD_PEER_ADVERTISE: 'x' }, /SYNOD_PEER_ADVERTISE/],

@@ -1,4 +1,5 @@
 import { consensusArea } from './consensus/area';
+import { plannerArea } from './planner/area';
 import { rpcArea } from './rpc/area';
 import { elasticArea } from './store/elastic-area';
 import { secureArea } from './store/secure-area';
@@ -13,6 +14,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows)),
   elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
+  planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
 };
 
 async function main(): Promise<void> {

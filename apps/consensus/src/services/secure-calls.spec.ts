@@ -11,7 +11,11 @@ import {
   oracleKey,
   placementKey,
   prefixRange,
+  reportKey,
   RESERVED_PREFIX,
+  settingsKey,
+  storeNodeKey,
+  targetKey,
 } from '@synod/metadata';
 import { systemRandom } from '@synod/runtime';
 import { JwtTokens } from '../auth/jwt-tokens';
@@ -310,6 +314,28 @@ it('the timestamp stream refuses strangers and workers, and limits each user', a
   await take(STORAGE, 2 ** 23);
   await time.advance(1_000_000);
   await take(ann);
+});
+
+describe('the placement of shards', () => {
+  it('is changed only by operators, whom the audit log names', async () => {
+    const { DrainNode } = serviceDefinition('synod.consensus.v1.StoreAdmin');
+    const bench = await SecureBench.ready();
+    const olga = await bench.addUser('olga', permissionOf({ kind: 'operate' }));
+    const drain = (caller: TestCaller) => bench.outcome(caller, DrainNode, { nodeId: 's1' });
+    expect([await drain(await bench.addUser('ann', JOBS)), await drain(STORAGE)]).toEqual([DENIED, DENIED]);
+    // The operator is admitted, and learns that this cluster has no shards.
+    expect(await drain(olga)).toBe('failed-precondition');
+    expect(bench.audited.at(-1)).toMatchObject({ action: 'DrainNode', by: 'user olga', storageNode: 's1' });
+  });
+
+  it('is reported by storage nodes, which cannot give orders', async () => {
+    const bench = await SecureBench.ready();
+    expect(await bench.outcome(STORAGE, KV.Put, { key: reportKey(0) })).toBe('done');
+    expect(await bench.outcome(WORKER, KV.Put, { key: reportKey(0) })).toBe(DENIED);
+    for (const order of [targetKey(0), settingsKey(), storeNodeKey('s1')]) {
+      expect(await bench.outcome(STORAGE, KV.Put, { key: order })).toBe(DENIED);
+    }
+  });
 });
 
 it('the logs name the authors of changes and of refused calls, and contain no secrets', async () => {

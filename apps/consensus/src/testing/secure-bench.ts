@@ -6,6 +6,7 @@ import { Passwords } from '../auth/passwords';
 import { AuditLog, type Security } from '../auth/security';
 import type { TokenProvider } from '../auth/token-provider';
 import type { ConsensusNode } from '../node';
+import { LocalCoordination } from '../requests/local-coordination';
 import { addEtcdServices } from '../services/etcd-services';
 import { ClusterBench } from './cluster-bench';
 
@@ -39,7 +40,8 @@ export class SecureBench {
     this.cluster = new ClusterBench(['n1', 'n2'], tokens, undefined, this.security);
     const ports = { timers: this.cluster.time, random: systemRandom };
     for (const [name, { host }] of this.cluster.members) {
-      const node = { host, cluster: { clusterId: 'c' }, members: [], ports } as unknown as ConsensusNode;
+      const coordination = new LocalCoordination(host);
+      const node = { host, coordination, cluster: { clusterId: 'c' }, members: [], ports } as unknown as ConsensusNode;
       const addService = (service: string, handlers: object): void => {
         for (const [method, handler] of Object.entries(handlers)) {
           this.handlers.set(`${name}/${service}/${method}`, handler as Handler);

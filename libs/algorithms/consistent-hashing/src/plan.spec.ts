@@ -133,6 +133,20 @@ describe('planPlacement', () => {
     for (const holders of after.replicas) expect(holders.map((id) => id[0]).sort()).toEqual(['a', 'b', 'c']);
   });
 
+  it('uses both of two zones for every shard', () => {
+    const nodes = ['a1', 'a2', 'a3', 'a4', 'a5', 'b1'].map((id) => ({ id, zone: id[0] }));
+    const present = Array.from({ length: 16 }, () => ['a1', 'a2', 'a3']);
+    const plan = planPlacement({ shardCount: 16, replicas: 3, nodes, present });
+    expect([...loads(plan).values()].sort((a, b) => a - b)).toEqual([6, 6, 6, 7, 7, 16]);
+    expect(loads(plan).get('b1')).toBe(16);
+  });
+
+  it('chooses a closed node only if no other node fits', () => {
+    const nodes = [...named(2), { id: 'closed', closed: true }];
+    expect(loads(planPlacement({ shardCount: 8, replicas: 2, nodes })).get('closed')).toBeUndefined();
+    expect(loads(planPlacement({ shardCount: 8, replicas: 3, nodes })).get('closed')).toBe(8);
+  });
+
   it('gives heavier nodes more replicas, at most one of each shard', () => {
     const nodes = [{ id: 'huge', weight: 100 }, { id: 'double', weight: 2 }, { id: 'a' }, { id: 'b' }];
     const plan = planPlacement({ shardCount: 64, replicas: 2, nodes });
@@ -164,6 +178,23 @@ describe('spreadLeaders', () => {
   it('moves leaders along a chain if the busiest and the idlest node share no shard', () => {
     const replicas = [['a'], ['a', 'b'], ['b', 'c'], ['a']];
     expect(spreadLeaders(replicas, ['a', 'a', 'b', 'a'])).toEqual(['a', 'b', 'c', 'a']);
+  });
+
+  it('is as even as the best of all possible choices', () => {
+    const ids = ['a', 'b', 'c', 'd'];
+    const imbalance = (leaders: readonly (string | undefined)[]): number =>
+      ids.reduce((sum, id) => sum + leaders.filter((leader) => leader === id).length ** 2, 0);
+    const shards = fc.array(fc.subarray(ids, { minLength: 1, maxLength: 2 }), { minLength: 4, maxLength: 8 });
+    fc.assert(
+      fc.property(shards, (candidates) => {
+        const choices = candidates.reduce<string[][]>(
+          (all, nodes) => all.flatMap((start) => nodes.map((id) => [...start, id])),
+          [[]],
+        );
+        expect(imbalance(spreadLeaders(candidates, choices[0]))).toBe(Math.min(...choices.map(imbalance)));
+      }),
+      RUNS,
+    );
   });
 
   it('changes nothing if the leaders are balanced', () => {

@@ -164,8 +164,8 @@ function nextMove(
   }
   // A replacement within a zone keeps the zones distinct between two moves of the shard.
   const zone = leaving && roster.node(leaving.nodeId)?.zone;
-  const receivers = missing.filter((node) => roster.canReceive(node));
-  const receiver = receivers.find((node) => node.zone === zone) ?? receivers[0];
+  const neighbours = missing.filter((node) => node.zone === zone);
+  const receiver = (neighbours.length > 0 ? neighbours : missing).find((node) => roster.canReceive(node));
   return receiver && { version, add: { nodeId: receiver.nodeId, incarnation: receiver.incarnation }, remove };
 }
 

@@ -1,0 +1,110 @@
+import { PlannerBench } from '../testing/planner-bench';
+import { DEFAULT_SETTINGS, STORE_VERSION } from './records';
+
+/** Checks that a command fails with the message, and writes nothing. */
+async function expectRefusal(bench: PlannerBench, command: Promise<void>, message: RegExp): Promise<void> {
+  const revision = bench.coordination.currentRevision;
+  await expect(command).rejects.toThrow(message);
+  expect(bench.coordination.currentRevision).toBe(revision);
+}
+
+const stateOfFirst = async (bench: PlannerBench) => (await bench.state()).nodes[0]?.state;
+
+describe('drain', () => {
+  it.each([
+    [0, 's1', /no shards yet/],
+    [1, 's1', /last node.*synod node add/],
+    [3, 's1', /needs 3 nodes, and 2 would remain.*synod settings --replicas 1/],
+    [4, 's9', /no storage node "s9".*synod node list/],
+  ])('is refused with %i nodes for %s', async (nodeCount, nodeId, message) => {
+    const bench = await PlannerBench.founded(nodeCount);
+    await expectRefusal(bench, bench.admin.drain(nodeId), message);
+  });
+
+  it('does not count on a node that is gone', async () => {
+    const bench = await PlannerBench.founded(4);
+    bench.stop('s4');
+    await bench.wait(601);
+    await expectRefusal(bench, bench.admin.drain('s1'), /2 would remain/);
+  });
+
+  it('succeeds for only one of two nodes that count on each other', async () => {
+    const { admin } = await PlannerBench.founded(4);
+    const results = await Promise.allSettled([admin.drain('s1'), admin.drain('s2')]);
+    expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
+  });
+
+  it('can be repeated, outlasts a lost disk, and can be undone', async () => {
+    const bench = await PlannerBench.founded(4);
+    await bench.admin.drain('s1');
+    await bench.admin.drain('s1');
+    bench.start('s1', { incarnation: 'second' });
+    expect(await stateOfFirst(bench)).toBe('draining');
+    await bench.admin.undrain('s1');
+    expect(await stateOfFirst(bench)).toBe('active');
+  });
+});
+
+describe('remove', () => {
+  it.each([
+    [4, [], /is running and holds 6 replicas.*synod node drain s1/],
+    [3, ['s1'], /2 would remain/],
+    [4, ['s1', 's2'], /4 of its shards have no majority.*start s1 or s2/],
+  ])('is refused with %i nodes while %j are down', async (nodeCount, down, message) => {
+    const bench = await PlannerBench.founded(nodeCount);
+    bench.stop(...down);
+    await expectRefusal(bench, bench.admin.remove('s1'), message);
+  });
+
+  it('skips the grace time, and frees the id only for a new data folder', async () => {
+    const bench = await PlannerBench.founded(4);
+    bench.stop('s1');
+    await bench.admin.remove('s1');
+    await bench.wait(1);
+    expect(bench.ordered).toHaveLength(6);
+    bench.start('s1');
+    expect(await stateOfFirst(bench)).toBe('removed');
+    bench.start('s1', { incarnation: 'second' });
+    expect(await stateOfFirst(bench)).toBe('active');
+  });
+});
+
+describe('changeSettings', () => {
+  it('keeps the settings that are not named', async () => {
+    const bench = await PlannerBench.founded(3);
+    await Promise.all([bench.admin.changeSettings({ paused: true }), bench.admin.changeSettings({ graceMs: 5_000 })]);
+    expect((await bench.state()).settings).toEqual({
+      ...DEFAULT_SETTINGS,
+      storeVersion: STORE_VERSION,
+      paused: true,
+      graceMs: 5_000,
+    });
+  });
+
+  it.each([{ replicas: 2 }, { graceMs: 0 }, { retentionMs: 2 ** 64 }, { moveBytesPerSecond: NaN }])(
+    'refuses %p',
+    async (change) => {
+      const bench = await PlannerBench.founded(3);
+      await expectRefusal(bench, bench.admin.changeSettings(change), /must be/);
+    },
+  );
+});
+
+it('finalizeUpgrade waits until every node is upgraded or removed', async () => {
+  const old = { storeVersion: undefined };
+  const bench = await PlannerBench.founded(4, old);
+  const { admin } = bench;
+  bench.start('t1', { service: 'txn-coordinator', ...old });
+  for (const nodeId of ['s2', 's3', 's4']) bench.start(nodeId);
+  await expectRefusal(bench, admin.drain('s1'), /synod upgrade finalize/);
+  await expectRefusal(bench, admin.finalizeUpgrade(), /still runs on s1, t1/);
+  bench.start('t1', { service: 'txn-coordinator' });
+  bench.stop('s1');
+  await expectRefusal(bench, admin.finalizeUpgrade(), /s1 is down.*synod node remove s1/);
+  await admin.remove('s1');
+  await expectRefusal(bench, admin.finalizeUpgrade(['c1']), /c1 is down/);
+  bench.start('c1', { service: 'consensus' });
+  bench.start('s2', { incarnation: 'blank' });
+  await admin.finalizeUpgrade(['c1']);
+  expect((await bench.state()).settings.storeVersion).toBe(STORE_VERSION);
+});
