@@ -25,7 +25,7 @@ export interface PlannerOptions extends RebalancerEvents {
   readonly cluster: ClusterRecord;
   /** Number of storage nodes to wait for before the shards are created. */
   readonly foundingNodes: number;
-  /** Replication factor of each shard. Falls back to 1 if too few storage nodes have registered. */
+  /** Replication factor of each shard. Starts at 1 if too few storage nodes have registered. */
   readonly replicas: number;
   /** Timeout for the remaining storage nodes to register, counted from the first registration. */
   readonly graceUs: number;
