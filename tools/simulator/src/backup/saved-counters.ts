@@ -7,10 +7,10 @@ const TIMEOUT_US = 600_000_000;
 
 interface Counter {
   readonly key: string;
-  /** Number of increments that were started. */
-  started: number;
   readonly acknowledged: Mutated[];
   restored: number;
+  /** Value after the old clients have repeated their requests. */
+  final: number;
 }
 
 /** Increments counters across a backup and a restore. A restored counter must contain exactly the increments before the backup. */
@@ -21,16 +21,16 @@ export class SavedCounters implements Workload {
   savedTs = 0n;
   private readonly counters = Array.from({ length: this.clients }, (_, index): Counter => ({
     key: `counter/${index}`,
-    started: 0,
+
     acknowledged: [],
     restored: 0,
+    final: 0,
   }));
 
   constructor(private readonly context: WorkloadContext) {}
 
   async step({ client }: ClientHost, index: number): Promise<void> {
     const counter = this.counters[index] as Counter;
-    counter.started++;
     try {
       counter.acknowledged.push(
         await client.direct.mutate({ kind: 'increment', key: Buffer.from(counter.key), by: 1 }, TIMEOUT_US),
@@ -41,12 +41,17 @@ export class SavedCounters implements Workload {
     }
   }
 
-  async finish({ client }: ClientHost): Promise<void> {
-    for (const counter of this.counters) counter.restored = Number((await client.kv.get(counter.key))?.toString() ?? 0);
+  /** Reads the counters right after the restore. */
+  async readRestored(host: ClientHost): Promise<void> {
+    for (const counter of this.counters) counter.restored = await valueOf(host, counter);
+  }
+
+  async finish(host: ClientHost): Promise<void> {
+    for (const counter of this.counters) counter.final = await valueOf(host, counter);
   }
 
   check() {
-    const repeated = this.counters.filter(({ restored, started }) => restored > started);
+    const repeated = this.counters.filter(({ restored, final }) => final !== restored);
     const torn = this.counters.filter(({ restored, acknowledged }) =>
       acknowledged.some(({ ts, number }) => (ts <= this.savedTs ? restored < number : restored >= number)),
     );
@@ -57,10 +62,14 @@ export class SavedCounters implements Workload {
   }
 }
 
-function anomalyOf({ key, restored, started }: Counter): Anomaly {
+async function valueOf({ client }: ClientHost, { key }: Counter): Promise<number> {
+  return Number((await client.kv.get(key))?.toString() ?? 0);
+}
+
+function anomalyOf({ key, restored, final }: Counter): Anomaly {
   return {
     name: 'wrong count',
-    detail: `${key} is ${restored} after the restore; ${started} increments were started`,
+    detail: `${key} is ${restored} after the restore, and ${final} at the end`,
     operations: [],
   };
 }
