@@ -6,6 +6,7 @@ import { storageProtocol, type StorageRequest, type StorageResponse } from '@syn
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
 import { BackgroundTasks } from './background-task';
+import { checkTtlAllowed } from './expiry/upgrade-gate';
 import { Admission, otherCluster } from './health/admission';
 import { DigestChecks } from './health/digest-checks';
 import { DiskSpace } from './health/disk-space';
@@ -177,6 +178,7 @@ export class StorageNode {
     if (this.withdrawal.obstacle !== undefined) throw new SynodError('unavailable', this.withdrawal.obstacle);
     if (request.kind === 'digest') return this.digests.answer(request);
     if (request.kind === 'expel') return this.withdrawal.expel(request);
+    checkTtlAllowed(request, this.routing.store);
     const host = this.replicas.hosts.get(request.shard);
     if (host?.leads === true) this.space.check(request);
     if (host !== undefined) return host.handle(request);

@@ -9,7 +9,7 @@ import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { countText, durationText, sizeText } from '../units';
 
 /** Failures after which a restore can continue. */
-const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown'];
+const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space'];
 
 export function backupCommand(): Command {
   const backup = new Command('backup').description('Save the store to a folder, and restore it into a new cluster.');

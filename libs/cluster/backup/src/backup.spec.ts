@@ -150,7 +150,7 @@ describe('a restore', () => {
     );
     await writeManifest(folder, { clusterId: 'old', timestamp: 100n << LOGICAL_BITS, parts: writer.parts });
     target.cluster.nextTs(clockMs << Number(LOGICAL_BITS));
-    const insert = jest.spyOn(target.client.kv, 'insert');
+    const insert = jest.spyOn(target.client.kv, 'insert').mockResolvedValue(true);
     expect(await target.restore(folder)).toMatchObject({ expired: 2 - ttlsMs.length });
     expect(insert.mock.calls.map(([, , ttlMs]) => ttlMs)).toEqual(ttlsMs);
   });

@@ -37,7 +37,7 @@ export class DirectClient {
 
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers'>,
-    routing: Routing,
+    private readonly routing: Routing,
     private readonly router: ShardRouter,
     private readonly timestamps: TimestampClient,
   ) {
@@ -61,10 +61,21 @@ export class DirectClient {
    * @throws {SynodError} `outcome-unknown` if the mutation may have taken effect; with any other kind it had no effect
    */
   async mutate(mutation: Mutation, timeoutUs: number): Promise<Mutated> {
+    if (mutation.ttlMs !== undefined && !this.routing.store.upgraded) await this.checkUpgraded();
     const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), timeoutUs);
     if (result.outcome === 'written' || result.outcome === 'mismatch') return result;
     const name = JSON.stringify(mutation.key.toString());
     throw new SynodError('failed-precondition', `the value of ${name} ${reasonOf(mutation, result)}; it is unchanged`);
+  }
+
+  /** Refuses a time to live during an upgrade. A node of the previous release would ignore the field and keep the key for ever. */
+  private async checkUpgraded(): Promise<void> {
+    await this.routing.ready();
+    if (await this.routing.store.readUpgraded()) return;
+    throw new SynodError(
+      'failed-precondition',
+      'a time to live needs a finished upgrade; run "synod upgrade finalize"',
+    );
   }
 
   private async sendGets({ shard, operations: keys, wait, timeoutUs }: Batch<Buffer>): Promise<readonly NewestValue[]> {

@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from '@synod/metadata';
 import { MemoryCluster } from './testing/memory-cluster';
 import { serveMemoryCoordinator } from './testing/memory-coordinator';
 
@@ -20,6 +21,16 @@ describe('KeyValueClient', () => {
     await cluster.time.until(kv.delete('k'));
     await cluster.time.until(kv.delete('never was'));
     expect(await cluster.time.until(kv.get('k'))).toBeUndefined();
+  });
+
+  it('sends a time to live only after the upgrade is finalized', async () => {
+    const { cluster, client } = bench();
+    const put = (storeVersion: number): Promise<void> => {
+      cluster.coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
+      return cluster.time.until(client.kv.put('k', 'v', 1_000));
+    };
+    await expect(put(STORE_VERSION - 1)).rejects.toThrow('synod upgrade finalize');
+    await expect(put(STORE_VERSION)).resolves.toBeUndefined();
   });
 
   it('scans a prefix over all shards in byte order, page by page from one snapshot', async () => {

@@ -26,6 +26,7 @@ export class StoreView {
   private readonly mirror: RangeMirror;
   private readonly decoded = new WeakMap<CoordinationEntry, unknown>();
   private readonly settingsKey = settingsKey();
+  private upgradeRead: Promise<boolean> | undefined;
 
   constructor(
     private readonly ports: {
@@ -50,6 +51,14 @@ export class StoreView {
   /** Whether nodes may use the features of this program's store version. False until the records have been read. */
   get upgraded(): boolean {
     return this.settings.storeVersion >= STORE_VERSION;
+  }
+
+  /** Reads `upgraded` from the coordination store, for callers that must not act on a lagging cache. Concurrent calls share one read. */
+  readUpgraded(): Promise<boolean> {
+    return (this.upgradeRead ??= this.ports.coordination
+      .range(this.settingsKey)
+      .then(({ entries }) => (this.read(entries[0], settingsCodec) ?? DEFAULT_SETTINGS).storeVersion >= STORE_VERSION)
+      .finally(() => (this.upgradeRead = undefined)));
   }
 
   /** Returns the records of all storage nodes, sorted by node id. */
