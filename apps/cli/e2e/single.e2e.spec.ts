@@ -128,24 +128,27 @@ describe('startCluster', () => {
     const [one, two] = await Promise.all(
       clusters.map(({ endpoints }, index) => connect({ endpoints, tls: tls[index] })),
     );
-    const key = Buffer.from('key');
-    await one?.kv.put(key, Buffer.from('one'));
-    expect((await one?.kv.get(key))?.toString()).toBe('one');
-    expect(await two?.kv.get(key)).toBeUndefined();
+    try {
+      const key = Buffer.from('key');
+      await one?.kv.put(key, Buffer.from('one'));
+      expect((await one?.kv.get(key))?.toString()).toBe('one');
+      expect(await two?.kv.get(key)).toBeUndefined();
 
-    const folder = path.join(place.folder, 'backup');
-    const atOne = ['--endpoints', clusters[0].endpoints.join()];
-    const atTwo = ['--endpoints', clusters[1].endpoints.join(), '--certs-dir', clusters[1].certsDir!];
-    expect((await place.synod(['kv', 'put', 'lasting', 'a day', '--ttl', '1d', ...atOne])).code).toBe(0);
-    expect((await place.synod(['backup', 'save', folder, ...atOne])).out).toMatch(/^Saved 2 keys/);
-    expect((await place.synod(['backup', 'restore', folder, ...atTwo])).out).toBe('Restored 2 keys.\n');
-    expect((await two?.kv.scan())?.rows).toMatchObject([
-      { key, value: Buffer.from('one'), deadline: undefined },
-      { value: Buffer.from('a day'), deadline: expect.any(BigInt) as bigint },
-    ]);
-    one?.close();
-    two?.close();
-    await Promise.all(clusters.map((cluster) => cluster.stop()));
+      const folder = path.join(place.folder, 'backup');
+      const atOne = ['--endpoints', clusters[0].endpoints.join()];
+      const atTwo = ['--endpoints', clusters[1].endpoints.join(), '--certs-dir', clusters[1].certsDir!];
+      expect((await place.synod(['kv', 'put', 'lasting', 'a day', '--ttl', '1d', ...atOne])).code).toBe(0);
+      expect((await place.synod(['backup', 'save', folder, ...atOne])).out.toString()).toMatch(/^Saved 2 keys/);
+      expect((await place.synod(['backup', 'restore', folder, ...atTwo])).out.toString()).toBe('Restored 2 keys.\n');
+      expect((await two?.kv.scan())?.rows).toMatchObject([
+        { key, value: Buffer.from('one'), deadline: undefined },
+        { value: Buffer.from('a day'), deadline: expect.any(BigInt) as bigint },
+      ]);
+    } finally {
+      one?.close();
+      two?.close();
+      await Promise.all(clusters.map((cluster) => cluster.stop()));
+    }
   });
 
   it('reports the reason if the cluster does not start', async () => {

@@ -32,7 +32,7 @@ export async function saveBackup(client: SynodClient, folder: Disk, options: Sav
     throw new SynodError('already-exists', 'the folder is not empty; name a new folder for each backup');
   const { clusterId } = await client.routing.ready();
   const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
-  // A snapshot keeps its versions from being collected, however long the backup takes.
+  // The client holds the snapshot, so the backup may take longer than the retention time.
   const timestamp = await client.snapshot(async (snapshot) => {
     if ((await snapshot.get(MARKER_KEY)) !== undefined)
       throw new SynodError(

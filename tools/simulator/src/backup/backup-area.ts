@@ -1,4 +1,5 @@
 import { type Manifest, restoreBackup, saveBackup } from '@synod/backup';
+import { StoreAdmin } from '@synod/metadata';
 import { type Disk, SynodError } from '@synod/runtime';
 import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
 import { Broken } from '../broken';
@@ -76,6 +77,7 @@ class BackupArea {
     cluster.start();
     await run.until('cluster-bootstrapped', () => cluster.healthy);
     await run.prepare(this.host);
+    if (this.draws.chance(1, 2)) await run.finished('retention-set', () => this.shortenRetention());
     run.startClients(this.oldClients.map(({ host }) => host));
     await this.saveUnderFaults();
     await run.finished('expired-keys-are-deleted', () => this.expiring.finish(this.host));
@@ -105,6 +107,13 @@ class BackupArea {
     const { disk, incarnation } = this.operator;
     if (incarnation === undefined) throw new Broken('crash', 'client-started', 'the operator has no process');
     return disk.port(incarnation);
+  }
+
+  /** Lets garbage collection run during the backup. */
+  private async shortenRetention(): Promise<void> {
+    const member = this.cluster.consensus[0]?.host;
+    if (member === undefined) throw new Error('the consensus member is not running');
+    await new StoreAdmin(member.coordination).changeSettings({ retentionMs: 1_000 });
   }
 
   private async saveUnderFaults(): Promise<void> {
@@ -158,14 +167,14 @@ class BackupArea {
   }
 }
 
-/** Saves a backup with one part for each page. Starts over if the cluster is unavailable. */
+/** Saves a backup with one part for each page. Starts over if the cluster is unavailable or the snapshot has expired. */
 async function saveUntilDone(host: ClientHost, folder: Disk): Promise<Manifest> {
   for (;;) {
     await pause(host, 200_000);
     try {
       return await saveBackup(host.client, folder, { partBytes: 1 });
     } catch (error) {
-      if (!(error instanceof SynodError) || error.kind !== 'unavailable') throw error;
+      if (!(error instanceof SynodError) || !['unavailable', 'expired'].includes(error.kind)) throw error;
       for (const name of await folder.list('')) await folder.remove(name);
     }
   }
