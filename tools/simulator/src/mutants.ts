@@ -851,6 +851,16 @@ export const MUTANTS: readonly Mutant[] = [
     seed: 1,
   },
   {
+    name: 'planner-removes-before-adding',
+    area: 'elastic',
+    breaks: 'A voter leaves its shard only after its replacement has been promoted.',
+    file: 'libs/cluster/metadata/src/store/plan-targets.ts',
+    find: 'const remove = leaving?.replicaId;',
+    replace: 'const remove = leaving?.replicaId;\n  if (leaving) return { version, remove };',
+    killedBy: ['never-below-wanted-voters'],
+    seed: 2,
+  },
+  {
     name: 'two-moves-at-once',
     area: 'elastic',
     breaks: 'A move starts only after the learner of the previous move is promoted or removed.',
