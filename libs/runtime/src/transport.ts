@@ -22,6 +22,8 @@ export interface Protocol<Up, Down> {
   readonly name: string;
   readonly up: Codec<Up>;
   readonly down: Codec<Down>;
+  /** Maximum size of a batch that the server accepts. By default, the limit of the server applies. */
+  readonly upBytesMax?: number;
 }
 
 /** Bytes sent and received on a connection. */

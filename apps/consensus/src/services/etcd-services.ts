@@ -13,7 +13,7 @@ import { withLearnerCheck } from './learning';
 import { lockService } from './lock';
 import { maintenanceService } from './maintenance';
 import { ServedMember } from './member';
-import { secured } from './secure-calls';
+import { identifying, secured } from './secure-calls';
 import { timestampOracleService } from './timestamp-oracle';
 import { undecodable } from './undecodable';
 import { watchService } from './watch';
@@ -22,6 +22,8 @@ import { watchService } from './watch';
 const OVERHEAD_BYTES = 512 * 1024;
 /** Options that lift the deadline cap for blocking lock and election calls. */
 const WAITING = { deadlineMsMax: Infinity };
+/** Options for services whose requests hold at most a credential. */
+const SMALL = { messageBytesMax: 64 * 1024 };
 
 /** Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately. */
 export function addEtcdServices(
@@ -31,7 +33,11 @@ export function addEtcdServices(
 ): void {
   const member = new ServedMember(node);
   const { gatekeeper, limits, security } = node.host;
-  const etcds: ServiceOptions = { messageBytesMax: limits.requestBytesMax + OVERHEAD_BYTES, undecodable };
+  const etcds: ServiceOptions = {
+    messageBytesMax: limits.requestBytesMax + OVERHEAD_BYTES,
+    undecodable,
+    ...(security && { identify: identifying(node.host, security) }),
+  };
   const checked = <Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
     name: Name,
     handlers: Handlers,
@@ -57,10 +63,10 @@ export function addEtcdServices(
   add('v3electionpb.Election', electionService(member), { ...etcds, ...WAITING });
   // This service does not exist in etcd. Every member forwards its requests to the leader.
   const oracle = 'synod.consensus.v1.TimestampOracle';
-  server.addService(oracle, checked(oracle, timestampOracleService(member)));
+  server.addService(oracle, checked(oracle, timestampOracleService(member)), SMALL);
   // This service does not exist in etcd. It carries many requests for keys on one stream. Each request follows the rules of the same
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
   server.addService(stream, checked(stream, kvStreamService(kv)));
-  if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), {});
+  if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), SMALL);
 }

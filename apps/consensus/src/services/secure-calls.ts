@@ -1,14 +1,14 @@
 import { SERVICES, type Service } from '@synod/metadata';
 import type { ServiceTypes } from '@synod/messages';
 import { type CallContext, failureOf, type ServiceHandlers } from '@synod/rpc';
-import type { LogFields } from '@synod/runtime';
+import type { Identify, LogFields } from '@synod/runtime';
 import type { AccessCheck } from '../auth/gatekeeper';
 import { rightsOf } from '../auth/resolve-user';
 import { type AuditEntry, nameOf, type Security } from '../auth/security';
 import { TIMESTAMP_CALLERS } from '../auth/timestamp-guard';
 import type { CoordinationHost } from '../coordination-host';
 import { type Authority, NOBODY } from '../state/auth/authority';
-import { ETCD_ERRORS } from '../state/errors';
+import { ETCD_ERRORS, EtcdError } from '../state/errors';
 import { ACCESS_RULES, type AccessRule, type ServedService } from './access-rules';
 import { auditDetails } from './audited-methods';
 import { callerOf } from './caller-of';
@@ -49,6 +49,20 @@ export function secured<Name extends ServedService, Handlers extends ServiceHand
     return (request, context) =>
       new SecureCall(host, security, { method, audiences, context, audited: auditDetails(name, method, request) });
   });
+}
+
+/** Returns a check that refuses strangers before their requests are decoded. */
+export function identifying({ gatekeeper }: CoordinationHost, { refusals }: Security): Identify {
+  return async ({ token, node, commonName, peer }) => {
+    try {
+      await gatekeeper.authorityOf({ identity: 'client', token, node, certified: () => commonName, peer: () => peer });
+    } catch (error) {
+      if (error instanceof EtcdError && error.status === 'UNAUTHENTICATED') {
+        refusals.note('unauthenticated', { peer, reason: error.message });
+      }
+      throw asStatus(error);
+    }
+  };
 }
 
 /** Returns the callers of a method, or undefined if strangers may call the method too. */

@@ -15,6 +15,8 @@ export function oracleProtocol(): OracleProtocol {
   const down = messageCodec('synod.consensus.v1.ExchangeResponse');
   return {
     name: '/synod.consensus.v1.TimestampOracle/Exchange',
+    // Clients split their batches at this size.
+    upBytesMax: 1024 * 1024,
     up: {
       encode: (batch) => up.encode({ requests: batch.map(({ id, body }) => ({ id, count: body.count })) }),
       decode: (bytes) =>

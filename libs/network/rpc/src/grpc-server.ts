@@ -70,6 +70,8 @@ export interface ServiceOptions {
 const DEADLINE_MS_MAX = 60_000;
 /** Maximum time to wait for clients to disconnect during server shutdown. */
 const FAREWELL_MS = 250;
+/** Options for health checks and reflection. Anybody may call these services, and a request holds only a name. */
+const PROBES: ServiceOptions = { messageBytesMax: 64 * 1024 };
 
 type AnyDefinition = Readonly<Record<string, MethodDefinition<MessageShape, MessageShape>>>;
 type AnyHandler = AnyUnaryHandler & AnyClientStreamHandler & AnyServerStreamHandler & AnyBidiHandler;
@@ -99,16 +101,20 @@ export class GrpcServer {
         ? new GrpcJsEngine(this.limits)
         : new Http2Engine(this.limits, this.services, serveHttp);
     this.listener = new Http2Listener(this.engine, serveHttp);
-    this.addService('grpc.health.v1.Health', this.health.handlers());
+    this.addService('grpc.health.v1.Health', this.health.handlers(), PROBES);
     // Create the reflection service at the first request, because it is rarely used and would make the start slower.
     let reflection: Reflection | undefined;
     for (const name of REFLECTION_SERVICES) {
-      this.addService(name, {
-        ServerReflectionInfo: (questions, answers) => {
-          reflection ??= new Reflection(fileDescriptors(), () => [...this.services]);
-          return reflection.serve(questions, answers);
+      this.addService(
+        name,
+        {
+          ServerReflectionInfo: (questions, answers) => {
+            reflection ??= new Reflection(fileDescriptors(), () => [...this.services]);
+            return reflection.serve(questions, answers);
+          },
         },
-      });
+        PROBES,
+      );
     }
   }
 
@@ -134,13 +140,17 @@ export class GrpcServer {
    * Serves one bidirectional method as a stream of bytes. The call ends when the promise of `serve` settles.
    * @param path `/package.Service/Method`
    */
-  addStream(path: string, serve: (call: IncomingCall, context: CallContext) => Promise<void>): void {
+  addStream(
+    path: string,
+    serve: (call: IncomingCall, context: CallContext) => Promise<void>,
+    messageBytesMax = this.limits.messageBytesMax,
+  ): void {
     this.announce(path.slice(1, path.lastIndexOf('/')));
     const policy: CallPolicy = { method: path, stream: true, exempt: false, deadlineMsMax: Infinity };
     const serveCall: ServeCall = (call) => {
       void this.gate.run(call, policy, (context) => serve(call, context)).then((outcome) => finish(outcome, call));
     };
-    this.register(path, { serve: serveCall, messageBytesMax: this.limits.messageBytesMax });
+    this.register(path, { serve: serveCall, messageBytesMax });
   }
 
   /**

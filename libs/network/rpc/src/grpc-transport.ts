@@ -43,8 +43,10 @@ export function grpcTransport(options: GrpcTransportOptions): Transport {
     serve: (protocol, accept, identify) => {
       if (options.server === undefined)
         throw new Error(`${protocol.name} cannot be served: this transport has no server`);
-      options.server.addStream(protocol.name, (call, context) =>
-        serve(serving, observer, protocol, accept, identify, call, context),
+      options.server.addStream(
+        protocol.name,
+        (call, context) => serve(serving, observer, protocol, accept, identify, call, context),
+        protocol.upBytesMax,
       );
     },
   };
