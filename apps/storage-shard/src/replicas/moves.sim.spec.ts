@@ -145,7 +145,7 @@ describe('a moving shard', () => {
     expect(bench.world.now - startUs).toBeGreaterThan(3_000_000);
     expect(new Set(progress).size).toBeGreaterThan(2);
     expect(progress).toEqual(progress.toSorted((a, b) => a - b));
-    await bench.pass(3);
+    await bench.pass(13);
     await bench.expectOn('s2', 's3', 's4');
     expect(bench.nodes.map(({ name }) => bench.rowCount(name, ARCHIVES))).toEqual([0, 0, 0, 0, 0]);
     expect(installs).toHaveBeenCalledTimes(1);

@@ -11,7 +11,7 @@ import { writeConfiguration } from './stored-configurations';
 /** Maximum number of concurrent fetches. Learners and voters count separately, so that a paused move never delays a voter. */
 const FETCHES_MAX = 2;
 /** Refused catch-up requests that a replica tolerates after a snapshot. The replica asks all members in turn, and only one has an archive. */
-const REFUSALS_MAX = 6;
+const REFUSALS_MAX = { voter: 6, learner: 24 };
 
 export interface SnapshotInstallEvents {
   /** Immediately processes all pending inputs of the replicas, and applies the chosen commands. */
@@ -91,7 +91,7 @@ export class SnapshotInstalls {
     const at = group.state.appliedThrough;
     const count = earlier.at === at ? earlier.count + 1 : 1;
     this.refusals.set(group, { at, count });
-    return count <= REFUSALS_MAX;
+    return count <= (group.isLearner ? REFUSALS_MAX.learner : REFUSALS_MAX.voter);
   }
 
   private fetch(group: HostedGroup<unknown>, address: string): SnapshotFetch {

@@ -1,4 +1,4 @@
-import { type ChosenEntry, DEFAULT_LIMITS, type Instance } from '@synod/paxos';
+import type { ChosenEntry, Instance } from '@synod/paxos';
 import type { Cancel, PointStore, PointTransaction, Timers } from '@synod/runtime';
 import type { GroupId } from '../api';
 import { clearPrefix } from '../clear-range';
@@ -9,7 +9,9 @@ const ARCHIVES = Buffer.of(0x00, 0x01);
 /** Maximum size of one archive. A larger archive is dropped, and the receiver needs another snapshot. */
 const ARCHIVE_BYTES_MAX = 4 * 2 ** 30;
 /** Time for which an archive outlives its snapshot and its last read. */
-const LINGER_US = 5_000_000;
+const LINGER_US = 15_000_000;
+/** Limits of a page. The receiver gets one page per round trip, and catches up only if clients write less than a page in that time. */
+const PAGE_MAX = { bytes: 4 << 20, entries: 1_000 };
 
 interface Archive {
   readonly prefix: Buffer;
@@ -67,7 +69,7 @@ export class LogArchives {
   page(group: GroupId, firstInstance: Instance): ChosenEntry[] {
     const archive = this.archives.get(group);
     const entries: ChosenEntry[] = [];
-    for (let bytes = 0; archive !== undefined && bytes < DEFAULT_LIMITS.pageBytes;) {
+    for (let bytes = 0; archive !== undefined && bytes < PAGE_MAX.bytes && entries.length < PAGE_MAX.entries;) {
       const stored = this.store.get(numbered(archive.prefix, firstInstance + entries.length));
       if (stored === undefined) break;
       const { instance, value } = decodeGroupRecord(group, RECORD_KIND.learned, stored) as ChosenEntry;
