@@ -817,6 +817,16 @@ export const MUTANTS: readonly Mutant[] = [
     seed: 1,
   },
   {
+    name: 'erased-without-demotion',
+    area: 'elastic',
+    breaks: 'A voter becomes a learner before a move removes it.',
+    file: 'apps/storage-shard/src/replicas/next-action.ts',
+    find: 'if (!member.learner) return changeTo(withChanged(configuration, { ...member, learner: true }));',
+    replace: '',
+    killedBy: ['demoted-before-erased'],
+    seed: 1,
+  },
+  {
     name: 'learner-counts-as-voter',
     area: 'elastic',
     breaks: 'The vote of a learner counts in no quorum.',

@@ -6,7 +6,7 @@ import { MemoryCoordination } from '@synod/metadata/testing';
 import { type Coordination, Planner } from '@synod/metadata';
 import { oracleProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { serveRequests } from '@synod/runtime';
-import { type NodePorts, type SimNode, World } from '@synod/simulation';
+import type { NodePorts, SimNode, World } from '@synod/simulation';
 import type { ShardId } from '@synod/two-phase-commit';
 import { StorageNode } from '../node';
 import type { StorageNodeOptions } from '../node-options';
