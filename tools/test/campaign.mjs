@@ -34,6 +34,7 @@ const STAGES = {
   simulation: inSequence(
     seedsOf('cluster'),
     seedsOf('store'),
+    seedsOf('elastic'),
     seedsOf('forgetting'),
     seedsOf('consensus'),
     seedsOf('users'),

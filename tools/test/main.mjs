@@ -10,12 +10,9 @@ import { bin, check, checkNames, inSequence, jest, runLanes, simulator } from '.
 const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e: 'apps' };
 
 /** Number of simulated seeds for each area. */
-const SEEDS = { cluster: 40, store: 40, consensus: 120, users: 40 };
-/**
- * Highest seed that the `simulation` stage runs in every area. Up to this seed, the `mutants` stage can skip its baseline runs on
- * unmodified code.
- */
-const SOUND_THROUGH = Math.min(...Object.values(SEEDS));
+const SEEDS = { cluster: 40, store: 40, elastic: 8, consensus: 120, users: 40 };
+/** Seeds that the `simulation` stage covers. For these seeds, the `mutants` stage can skip its baseline runs on unmodified code. */
+const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
 
 const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEEDS[area])]);
 const lint = (files = []) => check(bin('oxlint'), ['--type-aware', '-c', 'oxlint.config.mjs', ...files]);
@@ -38,7 +35,7 @@ const LANES = [
     typecheck,
     contracts,
     unit: () => jest('unit', ['--config', 'jest.config.cjs']),
-    mutants: () => simulator(['--mutants', '--recorded', '--sound-through', String(SOUND_THROUGH)]),
+    mutants: () => simulator(['--mutants', '--recorded', '--sound-through', ...SOUND_THROUGH]),
   },
 ];
 

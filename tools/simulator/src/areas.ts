@@ -10,7 +10,7 @@ import type { SeedOptions } from './seed-run';
 import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 
-/** Subject of a simulation: the whole cluster, the store under heavy load, only the consensus service, or its users in secure mode. */
+/** Subject of a simulation. The simulator's README describes each area. */
 export type AreaName = 'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup';
 
 interface Area {

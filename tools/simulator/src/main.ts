@@ -20,7 +20,7 @@ interface Options {
   readonly seed?: number;
   readonly mutants?: boolean | readonly string[];
   readonly recorded?: boolean;
-  readonly soundThrough: number;
+  readonly soundThrough: Partial<Record<AreaName, number>>;
   readonly counts?: boolean;
   readonly trace?: boolean;
 }
@@ -31,7 +31,7 @@ async function main(): Promise<void> {
     .addOption(
       new Option(
         '--area <area>',
-        'what to simulate: the whole cluster (default), the store under heavy load, the consensus service alone, or its users in secure mode; with --mutants, only the mutants of that area',
+        'what to simulate, the whole cluster by default (see tools/simulator/README.md); with --mutants, only the mutants of that area',
       ).choices(Object.keys(AREAS)),
     )
     .option('--seeds <count>', 'number of seeds to run', positive, 200)
@@ -40,7 +40,12 @@ async function main(): Promise<void> {
     .option('--trace', 'with --seed: print the full trace')
     .option('--mutants [name...]', 'plant known bugs, all or the named ones, and check that each is caught')
     .option('--recorded', 'with --mutants: run only the seed recorded for each mutant; it must pass without the bug')
-    .option('--sound-through <seed>', 'with --mutants: seeds up to this one are known to pass without a bug', whole, 0)
+    .option(
+      '--sound-through <area=seed...>',
+      'with --mutants: seeds of an area up to this one are known to pass without a bug',
+      withSoundSeed,
+      {},
+    )
     .option('--counts', 'print "N passed, N failed" as the last line')
     // The library Commander exits with 1 if a flag is invalid. Here, 1 means that a run failed, so exit with 2.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
@@ -104,7 +109,11 @@ async function mutants(options: Options): Promise<{ passed: number; failed: numb
     const runSound = sound.runOn(unpatched);
     const builder = new MutantBuilder();
     for (const mutant of queue) {
-      const verdict = await hunt(mutant, runSound, { recordedOnly, soundThrough, builder });
+      const verdict = await hunt(mutant, runSound, {
+        recordedOnly,
+        soundThrough: soundThrough[mutant.area] ?? 0,
+        builder,
+      });
       process.stdout.write(`${verdict.caught ? 'caught' : 'FAILED'}  ${mutant.name.padEnd(36)} ${verdict.how}\n`);
       if (verdict.caught) passed++;
       if (verdict.caught && verdict.by === 'history') byHistory++;
@@ -138,6 +147,13 @@ function whole(text: string): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < 0) throw new InvalidArgumentError('expected a whole number');
   return value;
+}
+
+/** Parses `area=seed`, and adds the pair to the earlier pairs. */
+function withSoundSeed(text: string, earlier: Options['soundThrough']): Options['soundThrough'] {
+  const [area = '', seed] = text.split('=');
+  if (!(area in AREAS) || seed === undefined) throw new InvalidArgumentError('expected a pair such as store=40');
+  return { ...earlier, [area]: whole(seed) };
 }
 
 /** Parses a positive integer. */

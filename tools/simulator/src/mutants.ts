@@ -799,10 +799,12 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'removed-replica-votes',
     area: 'elastic',
-    breaks: 'The vote of a replica no longer counts once the replica has left.',
+    breaks: 'A replica that was removed from the voters counts in no quorum.',
     file: 'libs/algorithms/paxos/src/membership.ts',
     find: 'this.members = this.membersOf(next);',
-    replace: 'if (voters(next).length >= this.members.voterIds.length) this.members = this.membersOf(next);',
+    replace: `const left = this.members.voterIds.filter((id) => !voters(next).includes(id));
+      this.members = this.membersOf(next);
+      for (const id of left) this.members.bits.set(id, 1 << 30);`,
     killedBy: ['chosen-by-a-majority'],
     seed: 1,
   },
@@ -844,7 +846,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'host.retire();',
     replace: '',
     killedBy: ['no-read-after-removal'],
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'applied-index-not-atomic',
@@ -857,8 +859,8 @@ export const MUTANTS: readonly Mutant[] = [
         const appliedThrough = Math.max(group.state.appliedThrough, entries.at(-1).instance);
         store.transaction((early) => writeGroupState(early, group.bootstrap.group, { ...group.state, appliedThrough }));
       }`,
-    killedBy: ['replicas-agree', 'replicas-are-equal'],
-    seed: 1,
+    killedBy: ['replicas-agree', 'replicas-are-equal', 'scan-sees-each-key-once', ...HISTORIES],
+    seed: 3,
   },
   {
     name: 'planner-removes-before-adding',

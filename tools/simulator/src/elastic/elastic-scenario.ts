@@ -34,7 +34,8 @@ export function elasticScenario(seed: number): Scenario {
       shards: draws.pick(countsMoves ? [4, 8, 16] : [2, 4]),
       logLimits: drawLogLimits(seed),
       sessionRetentionMs: draws.pick([500, 600_000]),
-      checkPeriodUs: 2_000_000,
+      // Digests are log entries. Only runs without them show that an idle shard can move.
+      checkPeriodUs: seed % 3 === 2 ? 600_000_000 : 2_000_000,
     },
     workUs: 10_000_000,
     thinkUsMax: 500_000,

@@ -2,7 +2,8 @@ import type { SettingsChange } from '@synod/metadata';
 import { Draws } from '@synod/simulation';
 import { Broken } from '../broken';
 import type { ClientHost, Workload } from '../workload/workload';
-import type { Fleet } from './fleet';
+import { fewestMoves } from './fewest-moves';
+import type { Fleet, Machine } from './fleet';
 import { insist, settled } from './settling';
 
 /** Highest allowed ratio between the completed moves and the fewest possible moves. */
@@ -27,15 +28,24 @@ export class PatientOperator implements Workload {
   }
 
   async step(host: ClientHost): Promise<void> {
-    const { members, present, absent, cluster } = this.fleet;
-    const change = this.draws.pick<'replaceDisk' | 'join' | 'leave'>([
-      'replaceDisk',
+    const { fleet, draws } = this;
+    const { members, present, absent, cluster } = fleet;
+    const change = draws.pick([
+      'lose-disk',
       absent.length > 0 ? 'join' : 'leave',
       present.length > 3 ? 'leave' : 'join',
     ]);
-    const before = members.promotions;
-    const optimum = await this[change](host);
-    const moves = members.promotions - before;
+    const machine = draws.pick(change === 'join' ? absent : present);
+    const before = { promotions: members.promotions, shards: [...members.configurations.values()] };
+    if (change === 'leave') await this.retire(machine, host);
+    else fleet.replaceDisk(machine);
+    await settled(fleet, host);
+    const holders = before.shards.map((shard) =>
+      shard.members.filter((member) => fleet.exists(member)).flatMap(({ nodeId }) => nodeId ?? []),
+    );
+    const nodes = fleet.present.map(({ name }) => name);
+    const optimum = fewestMoves(holders, nodes);
+    const moves = members.promotions - before.promotions;
     if (moves > MOVES_PER_OPTIMUM_MAX * optimum)
       throw new Broken('invariant', 'moves-near-the-optimum', `${change} took ${moves} moves instead of ${optimum}`);
     cluster.world.probes.sometimes('moves-counted');
@@ -49,35 +59,11 @@ export class PatientOperator implements Workload {
     return [];
   }
 
-  /** Adds a node. Returns the node's fair share of the replicas. */
-  private async join(host: ClientHost): Promise<number> {
-    const { fleet } = this;
-    const machine = this.draws.pick(fleet.absent);
-    fleet.replaceDisk(machine);
-    await settled(fleet, host);
-    return Math.floor((3 * fleet.cluster.shape.shards) / fleet.present.length);
-  }
-
-  /** Drains and removes a node. Returns the number of replicas that the node held. */
-  private async leave(host: ClientHost): Promise<number> {
-    const { fleet } = this;
-    const machine = this.draws.pick(fleet.present);
-    const held = fleet.replicasOn(machine);
+  private async retire(machine: Machine, host: ClientHost): Promise<void> {
     const { admin } = this.fleet.cluster;
     await insist(host, () => admin.drain(machine.name));
-    await settled(fleet, host);
+    await settled(this.fleet, host);
     await insist(host, () => admin.remove(machine.name));
-    await fleet.shutDown(machine, host);
-    return held;
-  }
-
-  /** Restarts a node with an empty disk. Returns the number of lost replicas. */
-  private async replaceDisk(host: ClientHost): Promise<number> {
-    const { fleet } = this;
-    const machine = this.draws.pick(fleet.present);
-    const held = fleet.replicasOn(machine);
-    fleet.replaceDisk(machine);
-    await settled(fleet, host);
-    return held;
+    await this.fleet.shutDown(machine, host);
   }
 }
