@@ -23,8 +23,9 @@ it('a node that stays down past the grace time is replaced, and gets replicas ag
 
 it('moves finish after the planner is killed in the middle of a copy', () =>
   operating({}, async (cluster, _load, { kv, coordination }) => {
+    // Each shard needs several chunks, because the rate limit only delays the chunks after the first.
     const values = Array.from({ length: 256 }, () => randomBytes(64 << 10));
-    await Promise.all(values.map((value, index) => kv.put(`ballast/${index}`, value)));
+    for (const [index, value] of values.entries()) await kv.put(`ballast/${index}`, value);
     await cluster.synod('settings', '--move-rate', '100kB');
     await cluster.addStorage();
     await eventually('a learner', async () => {

@@ -14,7 +14,7 @@ const POLL_MS = 250;
 const LINE_MS = 10_000;
 
 export function movesCommand(): Command {
-  const list = viewCommand('list', 'Show the unfinished moves and the time left. This is the default.')
+  const list = viewCommand('list', 'Show the unfinished moves, or follow them with --wait. This is the default.')
     .addOption(new Option('--wait', 'show progress until all moves are done').conflicts('json'))
     .action((options: ViewOptions & { wait?: boolean }) => (options.wait === true ? wait(options) : print(options)));
   const pauseMoves = withEndpoints(new Command('pause'))

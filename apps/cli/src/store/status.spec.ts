@@ -39,7 +39,7 @@ function repairing(sentBytes: number): StoreState {
 
 function statusOf(store: StoreState, leaders: (string | undefined)[] = ['a', 'a']): ClusterStatus {
   return {
-    cluster: { clusterId: 'c1', shardCount: 2, hash: 'murmur3' } as unknown as ClusterStatus['cluster'],
+    cluster: { clusterId: 'c1', shardCount: 2, hash: 'murmur3' },
     nodes: [...store.running, { ...folder('m'), service: 'consensus', address: 'm:2379' }],
     shards: leaders.map((leader, shard) => ({ shard, replicas: [], leader })),
     store,
