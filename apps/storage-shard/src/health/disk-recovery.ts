@@ -61,9 +61,9 @@ async function waitForMajorities(
     throw otherCluster(self.nodeId, folder.clusterId, clusterId);
   await routing.store.waitFor(() => true);
   for (let shard = 0; shard < shardCount; shard++) {
-    const members = routing.membersOf(shard);
+    const members = routing.reportOf(shard)?.members ?? [];
     if (!members.some((member) => isSameFolder(member, self))) continue;
-    if (members.length === 1)
+    if (members.every((member) => member.learner || isSameFolder(member, self)))
       throw new SynodError(
         'failed-precondition',
         `no other node has shard ${shard}; see "The disk of a storage node" in docs/operations.md`,

@@ -1,6 +1,6 @@
 import type { Routing } from '@synod/client';
 import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
-import { keepsQuorum, leaderView, type Standing, withoutMember } from '@synod/membership';
+import { isReady, leaderView, quorumOf, type Standing, withoutMember } from '@synod/membership';
 import type { StorageRequest, StorageResponse } from '@synod/messages';
 import type { Registration } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
@@ -62,15 +62,16 @@ export class Withdrawal implements BackgroundTask, Standing {
     throw new SynodError('unavailable', `${this.node.nodeId} cannot remove replica ${replicaId} of shard ${shard} now`);
   }
 
-  /** Removes another replica, unless the remaining voters would lack a responsive majority. Reports whether the replica is gone. */
+  /** Removes another replica, unless the shard needs the replica for a majority. Reports whether the replica is gone. */
   private async remove(group: ShardGroup, replicaId: number): Promise<boolean> {
     if (!group.configuration.members.some((member) => member.replicaId === replicaId)) return true;
-    // Unlike a move, this removal needs no demotion: the voters that outvoted the replica are a majority before and after.
-    const next = withoutMember(group.configuration, replicaId);
-    return (
-      keepsQuorum(leaderView(group, this.node.replicas.replication), next) &&
-      (await group.change(next)).kind === 'changed'
-    );
+    // Unlike a move, this removal skips the demotion. A crash can make the other voters forget the removal, so they must be a majority
+    // of the present voters too.
+    const view = leaderView(group, this.node.replicas.replication);
+    const voters = votersOf(group);
+    const others = voters.filter((voter) => voter.replicaId !== replicaId && isReady(view, voter));
+    if (others.length < quorumOf(voters.length)) return false;
+    return (await group.change(withoutMember(group.configuration, replicaId))).kind === 'changed';
   }
 
   private async stepDown(group: ShardGroup): Promise<void> {

@@ -1,4 +1,6 @@
 import { nodeKey } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import { recoverDisk } from '../health/disk-recovery';
 import { prefixOf } from '../shard-groups';
 import { MoveBench, VALUE_BYTES } from '../testing/move-bench';
 import { prepareOf, commitOf, handleOf, readOf, scanOf } from '../testing/requests';
@@ -190,6 +192,33 @@ describe('a moving shard', () => {
     await bench.pass(1);
     release();
     await expect(bench.settle(scanned)).rejects.toMatchObject({ kind: 'not-leader' });
+  });
+});
+
+describe('a damaged replica', () => {
+  it('is expelled from three voters, but not from two', async () => {
+    const bench = await filled(30, 1);
+    const { leader, members } = bench.report;
+    const [first, second] = members.filter(({ nodeId }) => nodeId !== leader);
+    const expel = (replicaId: number) =>
+      bench.settle(bench.node(leader).host!.handle({ kind: 'expel', shard: 0, replicaId }));
+    await expect(expel(first!.replicaId)).resolves.toEqual({ kind: 'expelled' });
+    await expect(expel(second!.replicaId)).rejects.toMatchObject({ kind: 'unavailable' });
+  });
+
+  it('is reported as the last copy if the only other member is a learner', async () => {
+    const bench = await filled(31, 1);
+    for (const name of ['s2', 's3']) await bench.move(name);
+    bench.node('s4').kill('process');
+    bench.order('s1', 's4');
+    await bench.until(() => bench.report.members.length === 2);
+    bench.node('s1').kill('process');
+    const recovery = recoverDisk(new SynodError('corrupt', 'bad block'), {
+      self: { nodeId: 's1', incarnation: bench.incarnationOf('s1') },
+      folder: { clusterId: 'c1', checkQuarantineRoom: jest.fn(), quarantine: jest.fn() },
+      ports: { ...bench.ports.get('s5')!, coordination: bench.coordination },
+    });
+    await expect(bench.settle(recovery)).rejects.toThrow('no other node has shard 0');
   });
 });
 
