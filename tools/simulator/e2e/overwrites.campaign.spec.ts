@@ -8,10 +8,14 @@ import { ProcessCluster } from './process-cluster';
 const OVERWRITES = Number(process.env.SYNOD_OVERWRITES ?? 10_000_000);
 const KEYS = Number(process.env.SYNOD_OVERWRITE_KEYS ?? 500_000);
 const VALUE_BYTES = Number(process.env.SYNOD_OVERWRITE_BYTES ?? 100);
+/** Prefix of all keys. A prefix with a hash tag puts the whole load on one shard. */
+const PREFIX = process.env.SYNOD_OVERWRITE_PREFIX ?? 'key/';
+/** Size of the two journals that LevelDB may keep during writes, however small the store is. */
+const JOURNALS_BYTES = 2 * (64 << 20);
 const WRITERS = 2_000;
 const LIMIT_MS = 3_600_000;
 
-const keyOf = (index: number): string => `key/${index % KEYS}`;
+const keyOf = (index: number): string => `${PREFIX}${index % KEYS}`;
 const valueOf = (index: number): string => String(index).padEnd(VALUE_BYTES);
 
 it(
@@ -25,6 +29,7 @@ it(
       await putAll(client, KEYS, KEYS + OVERWRITES).finally(() => clearInterval(sampler));
       await eventually('a store below twice its size', () => storeBytes(cluster) <= 2 * liveBytes || undefined);
       process.stdout.write(`${JSON.stringify({ liveBytes, peakBytes, finalBytes: storeBytes(cluster) })}\n`);
+      expect(peakBytes).toBeLessThan(2 * liveBytes + JOURNALS_BYTES);
       let current = 0;
       for await (const { value } of client.kv.rows()) if (Number(value.toString()) >= OVERWRITES) current++;
       expect(current).toBe(KEYS);

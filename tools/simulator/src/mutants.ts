@@ -970,7 +970,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'later(state.floor, allowed)',
     replace: 'later(state.floor, target.floor)',
     killedBy: ['floor-respects-holds'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'floor-passes-an-intent',
@@ -980,7 +980,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'beginTsOf(lock.txn) ?? floor',
     replace: 'floor',
     killedBy: ['horizon-respects-locks', 'no-orphan-intents'],
-    seed: 1,
+    seed: 5,
   },
   {
     name: 'record-dropped-early',
@@ -1000,7 +1000,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'this.checkRetained(readTs);\n      this.budget.check();',
     replace: 'this.budget.check();',
     killedBy: ['reads-stay-above-the-floor'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'forgotten-outcome-called-aborted',
@@ -1010,7 +1010,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "if (this.isForgotten(txn)) return { kind: 'forgotten' };",
     replace: '',
     killedBy: ['old-and-unknown-is-rejected'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'forgotten-commit-runs-again',
@@ -1020,7 +1020,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: ' ?? tooOld(view, work.attempt)',
     replace: '',
     killedBy: ['old-and-unknown-is-rejected'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'rights-never-expire',

@@ -31,7 +31,7 @@ export interface ClusterShape {
   /** Limits for the log of each node. */
   readonly logLimits: LogLimits;
   readonly sessionRetentionMs: number;
-  /** Number of rows that garbage collection examines for one log entry. */
+  /** Number of rows that garbage collection reads at a time. */
   readonly collectRows?: number;
   /** Pause between two comparisons of the shards' digests. */
   readonly checkPeriodUs?: number;

@@ -1,4 +1,5 @@
 import type { Clock, Probes } from '@synod/runtime';
+import type { VersionId } from '@synod/store';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { Leadership, Term } from '../host/leadership';
 import type { ShardHostOptions } from '../host/options';
@@ -10,6 +11,8 @@ import { later, spanOf } from './timestamps';
 
 /** Size of values that counts as one more write. Overwrites of large values therefore cause a search sooner. */
 const BYTES_PER_WRITE = 512;
+/** Size of keys at which a `collect` command is full. */
+const COMMAND_BYTES = 512 << 10;
 
 /** Finds garbage on a shard's leader, and removes the garbage through the log. All replicas therefore keep exactly the same rows. */
 export class ShardCollector {
@@ -70,23 +73,32 @@ export class ShardCollector {
 
   private async collectVersions(term: Term): Promise<void> {
     const found = { kept: 0, young: 0 };
+    const versions: VersionId[] = [];
     for await (const { garbage, visited, young } of this.state.rows.oldVersions(this.options.collectRows)) {
       this.leadership.assertStill(term);
       found.kept += visited - garbage.length;
       found.young += young;
-      if (garbage.length === 0) continue;
-      await this.remove(term, { versions: garbage });
-      this.ports.probes.sometimes('versions-collected');
+      versions.push(...garbage);
+      // Each command waits for the log. To keep up, a command must remove more versions than a batch of writes can add.
+      if (versions.length > this.options.collectRows || bytesOf(versions) >= COMMAND_BYTES)
+        await this.remove(term, { versions: versions.splice(0) });
     }
+    if (versions.length > 0) await this.remove(term, { versions });
     this.schedule.searched(this.ports.clock.monotonicUs(), this.state.highestTs, found);
   }
 
   private remove(term: Term, { versions = [], txns = [] }: Partial<Garbage>): Promise<void> {
-    const bytes = versions.reduce((sum, { key }) => sum + key.length, 0);
     const propose = async (): Promise<void> => {
       this.leadership.assertStill(term);
       await this.leadership.propose({ kind: 'collect', versions, txns, sessionFloor: this.sessionFloor });
+      if (versions.length > 0) this.ports.probes.sometimes('versions-collected');
     };
-    return new Promise((resolve, reject) => this.flow.schedule(bytes, () => propose().then(resolve, reject)));
+    return new Promise((resolve, reject) =>
+      this.flow.schedule(bytesOf(versions), () => propose().then(resolve, reject)),
+    );
   }
+}
+
+function bytesOf(versions: readonly VersionId[]): number {
+  return versions.reduce((sum, { key }) => sum + key.length, 0);
 }

@@ -14,7 +14,7 @@ export interface ShardHostOptions {
   readonly expireAfterUs: number;
   /** Retention period for idle sessions. Must be much longer than a client's total retry time. */
   readonly sessionRetentionMs: number;
-  /** Number of rows that garbage collection examines for one log entry. */
+  /** Number of rows that garbage collection reads at a time. */
   readonly collectRows: number;
   /** Maximum number of writes in progress. Further writes fail with `overloaded`. */
   readonly writesInflightMax: number;
@@ -32,7 +32,7 @@ export const DEFAULT_SHARD_OPTIONS: ShardHostOptions = {
   sweepAfterUs: 1_000_000,
   expireAfterUs: 5_000_000,
   sessionRetentionMs: 600_000,
-  collectRows: 1_024,
+  collectRows: 4_096,
   writesInflightMax: 1_024,
   waitersMax: 2_048,
   sweepMax: 128,

@@ -30,6 +30,8 @@ const SETTINGS = {
 const CHECKSUM_BYTES = 4;
 /** Amount of data that a range read fetches from LevelDB at a time, in bytes. */
 const READ_AHEAD_BYTES = 64 << 10;
+/** Further read-ahead for each row of a range's limit. A caller that sets a limit reads all of these rows. */
+const READ_AHEAD_ROW_BYTES = 128;
 /** Prefix of the watermark keys. The prefix sorts after every key that a caller can write. */
 const WATERMARKS = Buffer.alloc(STORE_KEY_BYTES_MAX + 1, 0xff);
 const WATERMARK_BYTES = 6;
@@ -84,14 +86,14 @@ export class LevelEngine implements Engine {
     }
   }
 
-  async *range({ start, end }: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry> {
+  async *range({ start, end, limit = 0 }: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry> {
     const lt = WATERMARKS.compare(end) < 0 ? WATERMARKS : end;
     try {
       for await (const [key, row] of this.db.iterator({
         gte: start,
         lt,
         snapshot,
-        highWaterMarkBytes: READ_AHEAD_BYTES,
+        highWaterMarkBytes: READ_AHEAD_BYTES + limit * READ_AHEAD_ROW_BYTES,
       })) {
         yield { key: key as Buffer, value: this.verifiedValue(key, row) };
       }

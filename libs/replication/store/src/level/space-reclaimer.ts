@@ -8,8 +8,11 @@ const REMOVALS_PER_SAMPLE = 17;
 const DEAD_BYTES_MIN = 4 << 20;
 /** Amount of removed data that starts a compaction, as a share of the store or of the free disk space, whichever is smaller. */
 const DEAD_SHARE = 1 / 5;
-/** Size of the key range that one step compacts. Closing the store waits for the current step. */
-const STEP_BYTES = 128 << 20;
+/** Share of the store that one step compacts. A step needs disk space for a copy of its rows. */
+const STEP_SHARE = 1 / 8;
+/** Limits for the size of a step. Closing the store waits for the current step. */
+const STEP_BYTES_MIN = 8 << 20;
+const STEP_BYTES_MAX = 128 << 20;
 /** Number of leading key bytes that determine the bounds of a step. */
 const BOUND_BYTES = 24;
 const LAST_BOUND = (1n << BigInt(8 * BOUND_BYTES)) - 1n;
@@ -29,7 +32,7 @@ export class SpaceReclaimer {
   constructor(
     private readonly db: ClassicLevel<Uint8Array, Buffer>,
     private readonly unusedKey: Uint8Array,
-    private readonly stepBytes = STEP_BYTES,
+    private readonly stepBytesMax = STEP_BYTES_MAX,
   ) {}
 
   /** Estimates the space that a removal frees. Call this method before the removal is written. */
@@ -66,25 +69,27 @@ export class SpaceReclaimer {
 
   private async compact(): Promise<void> {
     this.deadBytes = 0;
-    if ((await this.sizeOf(0n, LAST_BOUND)) === 0) {
+    const storeBytes = await this.sizeOf(0n, LAST_BOUND);
+    if (storeBytes === 0) {
       // LevelDB drops rows only while it merges tables. Write the first table, then a change that overlaps the table.
       await this.db.compactRange(this.unusedKey, this.unusedKey);
       await this.db.del(this.unusedKey, { sync: true });
       return this.db.compactRange(this.unusedKey, this.unusedKey);
     }
+    const stepBytes = Math.min(Math.max(STEP_SHARE * storeBytes, STEP_BYTES_MIN), this.stepBytesMax);
     for (let start = 0n; start < LAST_BOUND && !this.stopped;) {
-      const end = await this.endOfStep(start);
+      const end = await this.endOfStep(start, stepBytes);
       await this.db.compactRange(keyOf(start), keyOf(end));
       start = end;
     }
   }
 
   /** Finds the end of a step by bisecting the key space. */
-  private async endOfStep(start: bigint): Promise<bigint> {
+  private async endOfStep(start: bigint, stepBytes: number): Promise<bigint> {
     let [low, high] = [start, LAST_BOUND];
-    while (high - low > 1n && (await this.sizeOf(start, high)) > 2 * this.stepBytes) {
+    while (high - low > 1n && (await this.sizeOf(start, high)) > 2 * stepBytes) {
       const middle = (low + high) / 2n;
-      if ((await this.sizeOf(start, middle)) < this.stepBytes) low = middle;
+      if ((await this.sizeOf(start, middle)) < stepBytes) low = middle;
       else high = middle;
     }
     return high;
