@@ -15,6 +15,8 @@ const LEASE_MAX_MS = 60_000;
 const LEASE_STEP = spanOf(1_000);
 /** Maximum time for which holds keep a snapshot beyond the retention time: one day. */
 const HOLD_MAX_MS = 86_400_000;
+/** The same limit as a multiple of the retention time. An operator can therefore end old holds by lowering the retention time. */
+const HOLD_RETENTIONS_MAX = 600;
 
 /**
  * Handles `hold` and `raise-floor` on a shard's leader. The answers need no read barrier: applied holds last until their end, and floors
@@ -35,7 +37,8 @@ export class FloorRequests {
       throw new SynodError('invalid-argument', `shard is ${shard}: send holds to shard ${FLOOR_SHARD}`);
     const retentionMs = this.admit();
     const nowTs = await this.timestamps.next(1);
-    if (readTs < nowTs - spanOf(retentionMs + HOLD_MAX_MS)) throw snapshotExpired(readTs);
+    const ageMaxMs = retentionMs + Math.min(HOLD_MAX_MS, HOLD_RETENTIONS_MAX * retentionMs);
+    if (readTs < nowTs - spanOf(ageMaxMs)) throw snapshotExpired(readTs);
     const leaseMs = Math.min(Math.max(retentionMs, LEASE_MIN_MS), LEASE_MAX_MS);
     const hold = { readTs, untilTs: ((nowTs + spanOf(leaseMs)) / LEASE_STEP + 1n) * LEASE_STEP };
     const { limits } = this.state;

@@ -100,7 +100,16 @@ it('a hold keeps a snapshot readable on all shards, survives a restart, and ends
 it('many holds take the space of one, and no hold lasts longer than a day', async () => {
   for (const ts of [5n, 9n, 3n, 7n]) await hold(ts);
   expect(bench.host(0).stateMachine.limits.holds).toMatchObject([{ readTs: 3n }]);
+  bench.retentionMs = 600_000;
   bench.clock += spanOf(25 * 3_600_000);
+  await expect(hold(3n)).rejects.toMatchObject(EXPIRED);
+});
+
+it('a lower retention time ends an old hold', async () => {
+  bench.clock += spanOf(3_600_000);
+  bench.retentionMs = 600_000;
+  await hold(3n);
+  bench.retentionMs = 1_000;
   await expect(hold(3n)).rejects.toMatchObject(EXPIRED);
 });
 

@@ -17,10 +17,13 @@ export class ShortRetention implements Workload {
 
   constructor(private readonly cluster: SimulatedCluster) {}
 
-  async prepare(): Promise<void> {
+  async prepare(host: ClientHost): Promise<void> {
     const member = this.cluster.consensus[0]?.host;
     if (member === undefined) throw new Error('the first consensus member is not running');
     await new StoreAdmin(member.coordination).changeSettings({ retentionMs: RETENTION_MS });
+    // A node with the old setting would grant a lease that outlasts the run.
+    while (this.cluster.storage.some((node) => node.host?.routing.store.settings.retentionMs !== RETENTION_MS))
+      await pause(host, 50_000);
   }
 
   step(): Promise<void> {
