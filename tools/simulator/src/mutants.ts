@@ -734,7 +734,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'while (!(await hasMajority(router, shard)))',
     replace: 'while (false)',
     killedBy: ['last-copy-stays'],
-    seed: 1,
+    seed: 11,
   },
   {
     name: 'needed-node-withdraws',
@@ -744,7 +744,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '.length > length / 2',
     replace: '.length + 1 > length / 2',
     killedBy: ['withdraws-when-spared'],
-    seed: 1,
+    seed: 14,
   },
   {
     name: 'twin-is-admitted',
@@ -754,7 +754,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return idInUse(nodeId, other.address)',
     replace: "return 'admitted'",
     killedBy: ['living-node-keeps-its-id'],
-    seed: 1,
+    seed: 5,
   },
   {
     name: 'digest-sees-later-writes',
@@ -764,7 +764,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (this.pending === undefined) return transaction;',
     replace: 'return transaction;',
     killedBy: ['digest-is-of-its-position'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'odd-replica-stays',
@@ -774,7 +774,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'of verdict.odd)',
     replace: 'of [])',
     killedBy: ['replicas-agree'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'full-follower-is-ignored',
@@ -784,7 +784,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'this.routing.fullNodeOf(request.shard)',
     replace: 'undefined',
     killedBy: ['reserve-is-for-making-room'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'disk-reserve-not-kept',

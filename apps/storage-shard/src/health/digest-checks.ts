@@ -28,6 +28,8 @@ export class DigestChecks implements BackgroundTask {
   /** Number of comparisons so far, by result. */
   readonly counts = { equal: 0, outvoted: 0, 'no-majority': 0 };
   private readonly nodes: FailoverClient<StorageRequest, StorageResponse>;
+  /** Start of the next part of each unfinished shard. An interrupted check continues there. */
+  private readonly cursors = new Map<ShardId, Buffer>();
   private cancel: Cancel | undefined;
   private stopped = false;
 
@@ -72,12 +74,16 @@ export class DigestChecks implements BackgroundTask {
     const { routing, replicas } = this.node;
     for (;;) {
       await this.pause(this.periodUs);
-      if (routing.store.upgraded) for (const shard of replicas.hosts.keys()) await this.checkShard(shard);
+      if (!routing.store.upgraded) continue;
+      // A node that restarts more often than a pass takes must not always check the same shards.
+      const shards = [...replicas.hosts.keys()];
+      const first = this.ports.random.below(shards.length + 1);
+      for (const shard of [...shards.slice(first), ...shards.slice(0, first)]) await this.checkShard(shard);
     }
   }
 
   private async checkShard(shard: ShardId): Promise<void> {
-    let start: Buffer | undefined = Buffer.alloc(0);
+    let start: Buffer | undefined = this.cursors.get(shard) ?? Buffer.alloc(0);
     try {
       while (start !== undefined && this.node.replicas.hosts.get(shard)?.leads === true) {
         start = await this.checkPart(shard, start);
@@ -107,6 +113,8 @@ export class DigestChecks implements BackgroundTask {
       }),
     );
     await this.judge(shard, digests.flat(), voters.length);
+    if (own.next === undefined) this.cursors.delete(shard);
+    else this.cursors.set(shard, own.next);
     return own.next;
   }
 
