@@ -4,14 +4,16 @@ import { prefixEnd, withSnapshot, successor, type PointStore, type Timers } from
 const KEYS_PER_STEP = 1_000;
 
 /**
- * Deletes all keys under `prefix`, one batch per event-loop turn.
+ * Deletes all keys under `prefix`, in batches.
  * @param shouldContinue predicate checked before each batch; false stops the deletion
+ * @param pauseUs pause between two batches
  */
 export async function clearPrefix(
   store: PointStore,
   timers: Timers,
   prefix: Buffer,
   shouldContinue: () => boolean,
+  pauseUs = 0,
 ): Promise<void> {
   const range = { start: prefix, end: prefixEnd(prefix) ?? Buffer.from([0xff]), limit: KEYS_PER_STEP };
   while (shouldContinue()) {
@@ -28,6 +30,6 @@ export async function clearPrefix(
     if (keys.length < KEYS_PER_STEP) return;
     // Continue after the removed keys. LevelDB would otherwise step over all their tombstones again.
     range.start = successor(last);
-    await new Promise<void>((resolve) => timers.after(0, resolve));
+    await new Promise<void>((resolve) => timers.after(pauseUs, resolve));
   }
 }

@@ -4,6 +4,9 @@ import { clearPrefix } from '../clear-range';
 import { removeGroupState, slotPrefix } from '../group-states';
 import { removeConfiguration } from '../stored-configurations';
 
+/** Pause between two batches of deletions. An erasure is not urgent, and at full speed it would slow down the node's clients. */
+const PAUSE_US = 200_000;
+
 /** Deletes the data of removed replicas from the store. After a crash, the host begins every erasure again. */
 export class Erasures {
   private readonly latest = new Map<GroupId, Promise<void>>();
@@ -31,7 +34,7 @@ export class Erasures {
 
   private async erase(group: GroupId, prefix: Buffer): Promise<void> {
     const { store, timers } = this;
-    for (const slot of [0, 1] as const) await clearPrefix(store, timers, slotPrefix(prefix, slot), () => !this.stopped);
+    for (const slot of [0, 1] as const) await clearPrefix(store, timers, slotPrefix(prefix, slot), () => !this.stopped, PAUSE_US);
     if (this.stopped) return;
     store.transaction((transaction) => {
       removeGroupState(transaction, group);
