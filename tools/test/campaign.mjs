@@ -39,6 +39,7 @@ const STAGES = {
     seedsOf('consensus'),
     seedsOf('users'),
     seedsOf('backup'),
+    seedsOf('healing'),
   ),
   mutants: () => simulator(['--mutants'], LIMIT),
   e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),

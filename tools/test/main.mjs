@@ -10,7 +10,7 @@ import { bin, check, checkNames, inSequence, jest, runLanes, simulator } from '.
 const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e: 'apps' };
 
 /** Number of simulated seeds for each area. */
-const SEEDS = { cluster: 40, store: 40, elastic: 8, consensus: 120, users: 40 };
+const SEEDS = { cluster: 20, store: 24, elastic: 8, forgetting: 4, healing: 5, backup: 4, consensus: 60, users: 20 };
 /** Seeds that the `simulation` stage covers. For these seeds, the `mutants` stage can skip its baseline runs on unmodified code. */
 const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
 

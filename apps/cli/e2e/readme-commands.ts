@@ -25,4 +25,3 @@ export async function runCommands(place: Place, cwd: string, commands: string): 
   if (code !== 0) throw new Error(`${here}\nended with ${code}: ${output}`);
   return output;
 }
-

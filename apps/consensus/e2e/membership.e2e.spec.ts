@@ -106,10 +106,11 @@ whereInstalled('etcdctl', 'members that come and go', () => {
     ])
       expect(await etcdctl.refusal('member', ...words)).toContain('etcdserver: member not found');
 
-    const stranger = plan('n5', 1);
+    const [unlisted = 0] = await freePorts(1);
+    const stranger = plan('n5', unlisted);
     stranger.start(EXISTING);
     expect(await stranger.ended()).toBe(1);
-    expect(stranger.log).toContain('has no place at 127.0.0.1:1 for n5: add it first');
+    expect(stranger.log).toContain(`has no place at 127.0.0.1:${unlisted} for n5: add it first`);
     members.delete('n5');
 
     const before = written;

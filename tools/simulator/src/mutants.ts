@@ -202,7 +202,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
     killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 7,
+    seed: 46,
   },
   {
     name: 'read-only-shard-left-out',
@@ -242,7 +242,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'answer.instance, askedUs }',
     replace: 'answer.instance, askedUs: this.ports.clock.monotonicUs() }',
     killedBy: ['age-within-the-bound'],
-    seed: 32,
+    seed: 104,
   },
   {
     name: 'read-index-not-reached',
@@ -272,7 +272,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '0 : answer.ageUs',
     replace: '0 : 0',
     killedBy: ['age-within-the-bound'],
-    seed: 160,
+    seed: 24,
   },
   {
     name: 'get-skips-an-intent',
@@ -322,7 +322,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'this.leadership.assertStill(term);',
     replace: '',
     killedBy: HISTORIES,
-    seed: 20,
+    seed: 34,
   },
   {
     name: 'low-timestamp-accepted',
@@ -332,7 +332,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (firstTs <= this.highest) return false;',
     replace: 'if (firstTs <= this.highest) return true;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 4,
+    seed: 1,
   },
   {
     name: 'put-ignores-a-shared-lock',
@@ -393,7 +393,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "return 'superseded';",
     replace: "return this.remove(known), 'new';",
     killedBy: HISTORIES,
-    seed: 5,
+    seed: 1,
   },
   {
     name: 'refusal-not-stored',
@@ -403,7 +403,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'this.sessions.record(session);',
     replace: "if (session.results.some(({ outcome }) => outcome === 'written')) this.sessions.record(session);",
     killedBy: ['replicas-agree', ...HISTORIES],
-    seed: 9,
+    seed: 13,
   },
   {
     name: 'expired-repeat-sent-again',
@@ -424,7 +424,7 @@ export const MUTANTS: readonly Mutant[] = [
     replace:
       "if (!(error instanceof SynodError)) throw error;\n      if (error.kind === 'outcome-unknown') throw new SynodError('unavailable', error.message);",
     killedBy: HISTORIES,
-    seed: 17,
+    seed: 8,
   },
   {
     name: 'lost-write-sent-again',
@@ -434,7 +434,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return request.idempotent;',
     replace: 'return request.idempotent || true;',
     killedBy: HISTORIES,
-    seed: 33,
+    seed: 18,
   },
   {
     name: 'oracle-starts-at-the-wall-clock',
@@ -774,7 +774,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'of verdict.odd)',
     replace: 'of [])',
     killedBy: ['replicas-agree'],
-    seed: 2,
+    seed: 12,
   },
   {
     name: 'full-follower-is-ignored',
@@ -910,7 +910,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'deadline > ts',
     replace: 'false',
     killedBy: ['keys-live-until-their-deadline'],
-    seed: 1,
+    seed: 6,
   },
   {
     name: 'backup-reads-each-shard-anew',
@@ -920,7 +920,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'shard.id, readTs)',
     replace: 'shard.id, await client.timestamps.next())',
     killedBy: ['backup-shows-one-moment', 'bank-total-constant'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'restore-skips-an-unfinished-part',
@@ -930,7 +930,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'const now = await presentOf(client, manifest);',
     replace: 'const now = await presentOf(client, manifest); await marker.advance(index + 1);',
     killedBy: ['backup-shows-one-moment', 'bank-total-constant'],
-    seed: 1,
+    seed: 13,
   },
   {
     name: 'restore-keeps-old-sessions',
@@ -970,7 +970,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'later(state.floor, allowed)',
     replace: 'later(state.floor, target.floor)',
     killedBy: ['floor-respects-holds'],
-    seed: 2,
+    seed: 4,
   },
   {
     name: 'floor-passes-an-intent',
@@ -980,7 +980,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'beginTsOf(lock.txn) ?? floor',
     replace: 'floor',
     killedBy: ['horizon-respects-locks', 'no-orphan-intents'],
-    seed: 5,
+    seed: 1,
   },
   {
     name: 'record-dropped-early',
@@ -1000,7 +1000,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'this.checkRetained(readTs);\n      this.budget.check();',
     replace: 'this.budget.check();',
     killedBy: ['reads-stay-above-the-floor'],
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'forgotten-outcome-called-aborted',

@@ -40,7 +40,8 @@ export class SteadyLoad {
     await this.stop();
     expect(this.failures).toEqual([]);
     const found: [string, number][] = [];
-    for await (const { key, value } of this.client.kv.rows({ prefix: PREFIX })) found.push([String(key), Number(value)]);
+    for await (const { key, value } of this.client.kv.rows({ prefix: PREFIX }))
+      found.push([String(key), Number(value)]);
     expect(found).toEqual([...this.expected].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 

@@ -28,7 +28,11 @@ export class RawCaller {
   ) {}
 
   /** Sends one message, and waits for the first reaction. A stream of requests stays open until then. */
-  call(port: number, method: { readonly path: string; readonly requestStream: boolean }, message: Buffer): Promise<Reaction> {
+  call(
+    port: number,
+    method: { readonly path: string; readonly requestStream: boolean },
+    message: Buffer,
+  ): Promise<Reaction> {
     const headers = { ':method': 'POST', ':path': method.path, 'content-type': 'application/grpc', te: 'trailers' };
     const stream = this.session(port).request({ ...headers, ...this.credentials.metadata });
     const prefix = Buffer.alloc(PREFIX_BYTES);
@@ -45,7 +49,9 @@ export class RawCaller {
     return new Promise((resolve, reject) => {
       https
         .request({ host: '127.0.0.1', port, path, method, headers, ca: this.ca, cert, key, agent: false })
-        .on('response', (response) => resolve(text(response).then((all) => ({ status: response.statusCode, text: all }))))
+        .on('response', (response) =>
+          resolve(text(response).then((all) => ({ status: response.statusCode, text: all }))),
+        )
         .on('error', reject)
         .end(JSON.stringify(body));
     });

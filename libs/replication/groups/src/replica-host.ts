@@ -471,7 +471,10 @@ export class ReplicaHost {
   }
 
   /** Returns the newest known configuration of a group. */
-  private configurationOf({ bootstrap, joined = this.log.register.joinedWith(bootstrap.group) }: Pick<GroupOptions<unknown>, 'bootstrap' | 'joined'>): {
+  private configurationOf({
+    bootstrap,
+    joined = this.log.register.joinedWith(bootstrap.group),
+  }: Pick<GroupOptions<unknown>, 'bootstrap' | 'joined'>): {
     readonly configuration: GroupConfiguration;
     readonly joining: boolean;
   } {

@@ -34,7 +34,8 @@ export class Erasures {
 
   private async erase(group: GroupId, prefix: Buffer): Promise<void> {
     const { store, timers } = this;
-    for (const slot of [0, 1] as const) await clearPrefix(store, timers, slotPrefix(prefix, slot), () => !this.stopped, PAUSE_US);
+    for (const slot of [0, 1] as const)
+      await clearPrefix(store, timers, slotPrefix(prefix, slot), () => !this.stopped, PAUSE_US);
     if (this.stopped) return;
     store.transaction((transaction) => {
       removeGroupState(transaction, group);
