@@ -2,8 +2,7 @@ import { availableParallelism } from 'node:os';
 import { closedLoop, type Contender, type Figures, figuresOf, inTurns, type Sample, table, whole } from '../measure';
 import { type System, usageOf } from './system';
 
-const ROUNDS = 3;
-const SECONDS = 3;
+const TURNS = { rounds: 3, seconds: 3 };
 
 /** System under test, with the operation to benchmark. */
 export interface Side {
@@ -20,6 +19,7 @@ export class Comparison {
   constructor(
     private readonly say: (text: string) => void,
     private readonly only: RegExp,
+    private readonly turns = TURNS,
   ) {}
 
   /**
@@ -30,7 +30,7 @@ export class Comparison {
     if (!this.only.test(name)) return;
     this.say(name);
     const meters = sides.filter((side) => side !== undefined).map((side) => new Meter(side, inflight));
-    const figures = await inTurns(meters, { rounds: ROUNDS, seconds: SECONDS, say: this.say });
+    const figures = await inTurns(meters, { ...this.turns, say: this.say });
     this.addRows(name, meters, figures, figures[0]);
   }
 

@@ -11,6 +11,8 @@ import { READY_MS, startSynod, type SynodCluster } from './synod-cluster';
 const INFLIGHT = 64;
 const WARM_UP_SECONDS = 15;
 const STEADY_SECONDS = 5;
+/** Time for the old nodes to erase the moved replicas and compact their stores. */
+const CLEANING_SECONDS = 45;
 const POLL_MS = 250;
 
 type Say = (text: string) => void;
@@ -79,11 +81,17 @@ async function measureJoin(cluster: SynodCluster, client: SynodClient, say: Say)
   const moved = until(client, (store) => heldIn(store).length > 0 && remainingMoves(store).length === 0);
   const [during, store] = await Promise.all([closedLoop(INFLIGHT, moved, put), moved]);
   const receivedBytes = await bytesReceivedBy(node);
+  const cleaning = await closedLoop(INFLIGHT, CLEANING_SECONDS, put);
   const after = await closedLoop(INFLIGHT, STEADY_SECONDS, put);
 
   const row = (when: string, sample: Sample) => figuresOf(`put, ${INFLIGHT} in flight, ${when}`, [sample]);
   return [
-    ratioTable([row('3 nodes', before), row('during the moves', during), row('4 nodes', after)]),
+    ratioTable([
+      row('3 nodes', before),
+      row('during the moves', during),
+      row(`next ${CLEANING_SECONDS} s`, cleaning),
+      row('4 nodes', after),
+    ]),
     table([
       ['seconds from start to balance', during.seconds.toFixed(1)],
       ['replicas moved', `${heldIn(store).length} of ${store.shards.length * store.settings.replicas}`],

@@ -4,9 +4,12 @@ import { uniform } from './keys';
 import { KEYS, LARGE_VALUE_BYTES, putter, WARM_UP_SECONDS } from './store-area';
 import { startSynod } from './synod-cluster';
 
+/** Many short turns. Within a few long turns, a compaction or a busy host changes the rate more than TLS does. */
+const TURNS = { rounds: 41, seconds: 0.5 };
+
 /** Compares puts on a plain cluster with puts on a cluster with TLS and users. */
 export async function secureArea(say: (text: string) => void, only: RegExp): Promise<string> {
-  const comparison = new Comparison(say, only);
+  const comparison = new Comparison(say, only, TURNS);
   const clusters = { plain: await startSynod(say), secure: await startSynod(say, 'secure') };
   const puts = (keys: number, size?: number) =>
     Object.entries(clusters).map(([name, system]) => ({
