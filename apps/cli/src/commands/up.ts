@@ -190,7 +190,8 @@ function warnOfIgnoredFlags(folder: string, plan: ClusterPlan, asked: ClusterPla
   process.stderr.write(
     `ignored: ${ignored.join(', ')}: ${path.join(folder, 'cluster.json')} keeps the settings of the first start; use another --data folder to change them\n`,
   );
-  if (ignored.includes('--storage')) process.stderr.write(`to add or remove storage nodes, see "${SYNOD} node --help"\n`);
+  if (ignored.includes('--storage'))
+    process.stderr.write(`to add or remove storage nodes, see "${SYNOD} node --help"\n`);
 }
 
 function countOf(plan: ClusterPlan, wanted: Service): number {

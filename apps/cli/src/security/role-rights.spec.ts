@@ -8,11 +8,22 @@ const both = permissionsIn({ read: ['a/'], write: ['a/'] })[0]!;
 describe('the rights of a role', () => {
   it('options give one permission for each prefix', () => {
     const permissions = permissionsIn({ read: ['', 'a/'], write: ['a/', 'b/'], jobs: true, operate: true });
-    expect(permissions.map(describePermission)).toEqual(['read store prefix ""', 'read and write store prefix "a/"', 'write store prefix "b/"', 'run jobs', 'operate the cluster']);
+    expect(permissions.map(describePermission)).toEqual([
+      'read store prefix ""',
+      'read and write store prefix "a/"',
+      'write store prefix "b/"',
+      'run jobs',
+      'operate the cluster',
+    ]);
   });
 
   it('a grant keeps the other use of the prefix', () => {
-    expect([granting([], read), granting([read], read), granting([read], write), granting([both], read)]).toEqual([read, read, both, both]);
+    expect([granting([], read), granting([read], read), granting([read], write), granting([both], read)]).toEqual([
+      read,
+      read,
+      both,
+      both,
+    ]);
   });
 
   it('a revocation removes only the named use', () => {
@@ -28,7 +39,10 @@ describe('the rights of a role', () => {
 
   it('coordination prefixes grant nothing in the store', () => {
     const permissions = permissionsIn({ read: ['', 'synod'], coordination: true });
-    expect(permissions.map(describePermission)).toEqual(['read coordination prefix ""', 'read coordination prefix "synod"']);
+    expect(permissions.map(describePermission)).toEqual([
+      'read coordination prefix ""',
+      'read coordination prefix "synod"',
+    ]);
     expect(Rights.fromPermissions(permissions).allowsSome('read')).toBe(false);
     expect(() => permissionsIn({ read: ['synod:store/'], coordination: true })).toThrow('reserved');
   });

@@ -14,7 +14,7 @@ export class Collection implements BackgroundTask {
   private diskFull = false;
 
   constructor(
-private readonly log: Log,
+    private readonly log: Log,
     private readonly hosts: ReadonlyMap<ShardId, ShardHost>,
     private readonly routing: Pick<Routing, 'nodes'>,
   ) {}

@@ -31,7 +31,11 @@ export class FloorDriver implements BackgroundTask {
   private running = false;
   private waitingSinceUs: number | undefined;
 
-  constructor(private readonly ports: { readonly clock: Clock; readonly log: Log }, private readonly node: DrivingNode, private readonly router: ShardRouter) {}
+  constructor(
+    private readonly ports: { readonly clock: Clock; readonly log: Log },
+    private readonly node: DrivingNode,
+    private readonly router: ShardRouter,
+  ) {}
 
   tick(): void {
     const { replicas, routing } = this.node;

@@ -230,17 +230,13 @@ export class Supervisor {
     const { process: plan } = supervised;
     const { options } = this;
     const program = path.join(options.programs, plan.service, 'main.js');
-    const child = spawn(
-      process.execPath,
-      [...NODE_FLAGS, program, ...flagsOf(this.plan, plan, this.folderOf(plan))],
-      {
-        stdio: ['ignore', 'pipe', 'pipe'],
-        // Detach the process from the terminal, so that Ctrl-C and the end of the terminal reach only the supervisor. The supervisor then
-        // stops the processes in order.
-        detached: true,
-        env: { ...nodeEnvironment(), ...options.environment, SYNOD_PARENT_PID: String(process.pid) },
-      },
-    );
+    const child = spawn(process.execPath, [...NODE_FLAGS, program, ...flagsOf(this.plan, plan, this.folderOf(plan))], {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      // Detach the process from the terminal, so that Ctrl-C and the end of the terminal reach only the supervisor. The supervisor then
+      // stops the processes in order.
+      detached: true,
+      env: { ...nodeEnvironment(), ...options.environment, SYNOD_PARENT_PID: String(process.pid) },
+    });
     supervised.child = child;
     supervised.lastOutput = '';
     supervised.startedAtMs = Date.now();

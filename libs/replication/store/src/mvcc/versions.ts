@@ -190,7 +190,7 @@ export class Versions {
   /** Removes a version that `garbage` has found. Does nothing if the version is already gone. */
   remove(transaction: PointTransaction, { key, version, plain }: VersionId): void {
     const row = plain ? undefined : transaction.get(this.keys.history(key, version).lend());
-const tag = row && tagOf(row);
+    const tag = row && tagOf(row);
     transaction.remove(this.keys.history(key, version).lend());
     if (tag === TAG.separate) transaction.remove(this.keys.value(key, version).lend());
     // The key may have been written again since the search.
