@@ -1,0 +1,90 @@
+import { HISTORIES, type Mutant } from './mutant';
+
+export const ELASTIC_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'removed-replica-votes',
+    area: 'elastic',
+    breaks: 'A replica that was removed from the voters counts in no quorum.',
+    file: 'libs/algorithms/paxos/src/membership.ts',
+    find: 'this.members = this.membersOf(next);',
+    replace: `const left = this.members.voterIds.filter((id) => !voters(next).includes(id));
+      this.members = this.membersOf(next);
+      for (const id of left) this.members.bits.set(id, 1 << 30);`,
+    killedBy: ['chosen-by-a-majority'],
+    seed: 1,
+  },
+  {
+    name: 'removed-replica-returns',
+    area: 'elastic',
+    breaks: 'An erased replica never starts again under its old id.',
+    file: 'libs/replication/groups/src/replica-host.ts',
+    find: 'return this.log.register.hasTombstone(group, replicaId);',
+    replace: 'return false;',
+    killedBy: ['acked-is-durable'],
+    seed: 1,
+  },
+  {
+    name: 'erased-without-demotion',
+    area: 'elastic',
+    breaks: 'A voter becomes a learner before a move removes it.',
+    file: 'apps/storage-shard/src/replicas/next-action.ts',
+    find: 'if (!member.learner) return changeTo(withChanged(configuration, { ...member, learner: true }));',
+    replace: '',
+    killedBy: ['demoted-before-erased'],
+    seed: 1,
+  },
+  {
+    name: 'learner-counts-as-voter',
+    area: 'elastic',
+    breaks: 'The vote of a learner counts in no quorum.',
+    file: 'libs/algorithms/paxos/src/members.ts',
+    find: 'return answers | (this.bits.get(id) ?? NO_ANSWERS);',
+    replace: 'return answers | (this.bits.get(id) ?? (this.learners.includes(id) ? 1 << 30 : NO_ANSWERS));',
+    killedBy: ['chosen-by-a-majority'],
+    seed: 1,
+  },
+  {
+    name: 'read-after-removal',
+    area: 'elastic',
+    breaks: 'A removed replica answers no read.',
+    file: 'apps/storage-shard/src/replicas/shard-replicas.ts',
+    find: 'host.retire();',
+    replace: '',
+    killedBy: ['no-read-after-removal'],
+    seed: 9,
+  },
+  {
+    name: 'applied-index-not-atomic',
+    area: 'elastic',
+    breaks: 'One store transaction writes the state of a shard and its applied index.',
+    file: 'libs/replication/groups/src/replica-host.ts',
+    find: 'const { store, observer } = this.options;',
+    replace: `const { store, observer, moves } = this.options;
+      for (const { group, entries } of moves ? applying : []) {
+        const appliedThrough = Math.max(group.state.appliedThrough, entries.at(-1).instance);
+        store.transaction((early) => writeGroupState(early, group.bootstrap.group, { ...group.state, appliedThrough }));
+      }`,
+    killedBy: ['replicas-agree', 'replicas-are-equal', 'scan-sees-each-key-once', ...HISTORIES],
+    seed: 3,
+  },
+  {
+    name: 'planner-removes-before-adding',
+    area: 'elastic',
+    breaks: 'A voter leaves its shard only after its replacement has been promoted.',
+    file: 'libs/cluster/metadata/src/store/plan-targets.ts',
+    find: 'const remove = leaving?.replicaId;',
+    replace: 'const remove = leaving?.replicaId;\n  if (leaving) return { version, remove };',
+    killedBy: ['never-below-wanted-voters'],
+    seed: 2,
+  },
+  {
+    name: 'two-moves-at-once',
+    area: 'elastic',
+    breaks: 'A move starts only after the learner of the previous move is promoted or removed.',
+    file: 'libs/cluster/metadata/src/store/plan-targets.ts',
+    find: 'return learner && { version: report.version, remove: learner.replicaId };',
+    replace: 'return undefined;',
+    killedBy: ['one-move-at-a-time'],
+    seed: 1,
+  },
+];

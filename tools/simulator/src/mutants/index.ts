@@ -1,0 +1,23 @@
+import { BACKUP_MUTANTS } from './backup';
+import { CLUSTER_MUTANTS } from './cluster';
+import { CONSENSUS_MUTANTS } from './consensus';
+import { ELASTIC_MUTANTS } from './elastic';
+import { FORGETTING_MUTANTS } from './forgetting';
+import { HEALING_MUTANTS } from './healing';
+import type { Mutant } from './mutant';
+import { STORE_MUTANTS } from './store';
+import { USERS_MUTANTS } from './users';
+
+export type { Mutant };
+
+/** All mutants. Each area of the simulation has one file in this folder. */
+export const MUTANTS: readonly Mutant[] = [
+  ...CONSENSUS_MUTANTS,
+  ...CLUSTER_MUTANTS,
+  ...STORE_MUTANTS,
+  ...USERS_MUTANTS,
+  ...HEALING_MUTANTS,
+  ...ELASTIC_MUTANTS,
+  ...BACKUP_MUTANTS,
+  ...FORGETTING_MUTANTS,
+];
