@@ -100,7 +100,7 @@ const RECOMMENDED = [
     ...['no-unsafe-function-type', 'no-unsafe-member-access', 'no-unsafe-return'],
   ].map((name) => `typescript/${name}`),
 ];
-/** Rules of the category `correctness` that report intended code here, such as a sort of strings without a comparator. */
+/** Lint rules of the `correctness` category that are disabled because they flag valid code, such as sorting strings without a comparator. */
 const UNWANTED = [
   ...['no-control-regex', 'no-unsafe-optional-chaining', 'no-unused-private-class-members'],
   ...['typescript/no-meaningless-void-operator', 'typescript/no-misused-spread'],

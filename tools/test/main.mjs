@@ -11,7 +11,7 @@ const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e
 
 /** Number of simulated seeds for each area. */
 const SEEDS = { cluster: 20, store: 24, elastic: 8, forgetting: 4, healing: 5, backup: 4, consensus: 60, users: 20 };
-/** Seeds that the `simulation` stage covers. For these seeds, the `mutants` stage can skip its baseline runs on unmodified code. */
+/** Number of seeds per area that the `simulation` stage runs on unmodified code. The `mutants` stage need not repeat these runs. */
 const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
 
 const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEEDS[area])]);

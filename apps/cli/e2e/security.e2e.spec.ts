@@ -29,7 +29,7 @@ import { Place } from './test-cluster';
 
 type Method = MethodDefinition<MessageShape, MessageShape>;
 
-/** Every service in protos/. A new service or method fails this test until `probeTable` says who may call it. */
+/** Names of all services in protos/. This test fails if `probeTable` lacks the allowed callers of a new service or method. */
 const ALL_SERVICES = fileDescriptors().flatMap(({ services }) => services as ServiceName[]);
 const CLIENT_SERVICES = ALL_SERVICES.filter((name) => !PEER_SERVICES.some((peer) => peer === name));
 const methodsOf = (name: ServiceName) => Object.entries<Method>(serviceDefinition(name));
@@ -57,7 +57,7 @@ async function attempt(caller: RawCaller, port: number, method: Method, request:
   return judged;
 }
 
-/** Sends a probe as each caller. Returns a line for each caller that was treated wrongly. */
+/** Sends the same test request under each caller's identity. Returns one line of text for each unexpected result. */
 async function violations(node: Service, method: Method, { admits, request }: Probe): Promise<string[]> {
   const found: string[] = [];
   for (const name of SUSPECTS) {

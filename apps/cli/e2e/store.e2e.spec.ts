@@ -205,7 +205,7 @@ it('a shard answers a repeated batch again, and rejects its sequence number with
   }
 });
 
-/** Returns the number of gets with an age limit that a storage node has answered, from its Prometheus metrics. */
+/** Returns the number of bounded-staleness reads that a storage node has answered, according to its Prometheus metrics. */
 async function answeredBy(node: number): Promise<number> {
   const { http } = fixedPorts(place.portBase)('storage-shard', node);
   const text = await (await fetch(`http://127.0.0.1:${http}/metrics`)).text();

@@ -41,8 +41,8 @@ export async function runInForeground(
 }
 
 /**
- * Grace period after a SIGHUP, to support `nohup`. Closing the terminal kills npm even under `nohup`, so the cluster ignores an npm exit
- * during this period.
+ * Time after a SIGHUP during which the cluster keeps running if its parent, npm, exits. Needed because closing the terminal kills npm even
+ * under `nohup`.
  */
 const HANGUP_MS = 2_000;
 

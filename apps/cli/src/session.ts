@@ -58,7 +58,7 @@ export function withEndpoints(command: Command): Command {
 }
 
 /**
- * Finds the cluster, and chooses the identity. May ask for a password.
+ * Finds the cluster's addresses and selects the credentials to use. May prompt for a password.
  * @throws {SynodError} `unavailable` if no member accepts a connection
  */
 export async function targetOf(options: EndpointOptions): Promise<Target> {

@@ -184,7 +184,7 @@ export class CoordinationHost {
     if (security) tasks.add(new AuthBootstrap({ ...ports, ...security }, machine.authSpace, store, commands));
   }
 
-  /** Logs of a secure cluster; undefined in other clusters. */
+  /** Logs for audit entries and rejected calls; undefined unless the cluster is secure. */
   get security(): Security | undefined {
     return this.options.security;
   }

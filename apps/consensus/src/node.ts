@@ -213,7 +213,7 @@ export class ConsensusNode {
     this.registration.start();
   }
 
-  /** Makes a change of members that no operator has requested. */
+  /** Makes an automatic membership change, without a request from an operator. */
   private changeMembers(action: string, operation: MemberOperation): Promise<GroupConfiguration> {
     const changed = this.host.changeMembers(operation);
     const audit = this.options.security?.audit;

@@ -37,7 +37,7 @@ function start(node: ProcessPlan, extra: readonly string[] = [], name = node.id)
   return started;
 }
 
-/** Changes one stored value in each file of a folder that has the given ending. */
+/** Corrupts one stored value in each file whose name ends with `ending`. */
 function rot(folder: string, ending: string): void {
   for (const name of readdirSync(folder).filter((file) => file.endsWith(ending)))
     writeFileSync(
@@ -47,7 +47,7 @@ function rot(folder: string, ending: string): void {
     );
 }
 
-/** Does some damage, then waits until the node has a new replica of shard 0 and all shards are complete. */
+/** Calls `damage`, then waits until the node has a new replica of shard 0 and all shards are fully replicated. */
 async function expectRebuilt({ id }: ProcessPlan, damage: () => unknown): Promise<void> {
   const highestId = client.routing.reportOf(0)?.highestId ?? Infinity;
   await damage();

@@ -1,7 +1,7 @@
 import { type Audience, ownerIdOf, type Permit } from '@synod/access';
 import type { Mutation, StorageRequest } from '@synod/messages';
 
-/** Callers that may send each kind of request. Storage nodes forward unary calls and recover transactions. */
+/** Allowed callers for each kind of request. Storage nodes are listed too, because they forward unary calls and recover transactions. */
 export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audience[]>> = {
   identify: ['user', 'job'],
   get: ['store-user', 'storage-shard'],
@@ -68,8 +68,8 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
 }
 
 /**
- * Checks the keys of mutations. Only puts and deletions are blind. The result of any other mutation reveals something about the old value,
- * so the caller must be allowed to read the key too.
+ * Checks the caller's permissions for mutations. Puts and deletions need only write permission. Other mutations also need read permission,
+ * because their results depend on the old value.
  * @throws {SynodError} `permission-denied`
  */
 export function authorizeMutations(mutations: readonly Mutation[], permit: Permit): void {

@@ -108,7 +108,10 @@ export class Commits {
     return driver;
   }
 
-  /** Refuses writes that a shard has no space for. The shard would vote no, and the client would retry until its time limit. */
+  /**
+   * Rejects writes that add data to a shard with a full disk. Without this check, the shard would vote no, and the client would retry until
+   * it times out.
+   */
   private checkSpace(shard: ShardId, writes: readonly Write[]): void {
     const fullNode = this.ports.routing.fullNodeOf(shard);
     if (fullNode !== undefined && writes.some(addsData)) throw noSpace(shard, fullNode);

@@ -1,7 +1,7 @@
 import { ManualTime } from '@synod/metadata/testing';
 import { Lockstep } from './lockstep';
 
-/** Sends requests with the given latencies in one turn, and returns the times at which their answers are delivered. */
+/** Sends requests with the given latencies, all in one event-loop turn. Returns the delivery time of each answer. */
 function deliveryTimes(latenciesUs: readonly number[]): Promise<number[]> {
   const time = new ManualTime();
   const lockstep = new Lockstep({ clock: time, timers: time });

@@ -14,15 +14,15 @@ interface Round {
 }
 
 /**
- * Keeps concurrent commits in step. Requests that leave together get their answers together, so the next requests share messages and disk
- * syncs too. Waiting at most doubles the latency of a request, so a blocked request cannot stall the others.
+ * Synchronizes concurrent commits, so that they share messages and disk syncs. Requests that are sent together wait for each other's
+ * answers. The wait has a time limit, and at most doubles a request's latency.
  */
 export class Lockstep {
   private round: Round | undefined;
 
   constructor(private readonly ports: { readonly clock: Clock; readonly timers: Timers }) {}
 
-  /** Returns the result of a request, once the other requests of this event-loop turn have their results too. */
+  /** Returns a request's result, but first waits for the other requests that began in the same event-loop turn. */
   async join<T>(request: Promise<T>): Promise<T> {
     const round = (this.round ??= this.startRound());
     round.unanswered++;

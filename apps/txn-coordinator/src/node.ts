@@ -51,7 +51,7 @@ export interface CoordinatorParts {
  */
 export class CoordinatorNode {
   readonly thin: ThinTransactions;
-  /** Client that runs the one-shot transactions of thin clients. */
+  /** Client with which the coordinator runs one-shot (single-request) transactions for its callers. */
   readonly transactions: TransactionClient;
   readonly routing: Routing;
   private readonly router: ShardRouter;

@@ -5,7 +5,7 @@ import type { TxnHandle } from '@synod/two-phase-commit';
 
 // Shards trust a coordinator with all keys. So the coordinator checks the user's rights itself (invariant `access-needs-a-right`).
 
-/** Callers that may send each kind of request. No node calls a coordinator. */
+/** Allowed callers for each kind of request to a transaction coordinator. Other nodes are never allowed. */
 export const AUDIENCES: Readonly<Record<CoordinatorRequest['kind'], readonly Audience[]>> = {
   begin: ['store-user'],
   commit: ['store-user'],
@@ -13,7 +13,8 @@ export const AUDIENCES: Readonly<Record<CoordinatorRequest['kind'], readonly Aud
 };
 
 /**
- * Checks that the caller is the transaction's owner or an operator, because the question aborts an undecided transaction.
+ * Checks that the caller may query a transaction's outcome. Only the owner or an operator may, because the query aborts an undecided
+ * transaction.
  * @throws {SynodError} `permission-denied`
  */
 export function authorizeOutcome(txn: TxnHandle, permit: Permit): void {
@@ -21,7 +22,8 @@ export function authorizeOutcome(txn: TxnHandle, permit: Permit): void {
 }
 
 /**
- * Checks the keys of a one-shot transaction. Both branches count, so a refusal never depends on stored data.
+ * Checks the caller's permissions for the keys of a one-shot transaction. Checks both branches, so that a denial reveals nothing about
+ * stored data.
  * @throws {SynodError} `permission-denied`
  */
 export function authorizeOneShot({ conditions, then, else: otherwise }: Required<OneShot>, permit: Permit): void {

@@ -32,7 +32,10 @@ interface Session {
   readonly transaction: BufferedTransaction;
   readonly hold: SnapshotHold;
   usedUs: number;
-  /** Reads and writes at the first commit request. Every repeat must commit the same, even if a read was still running. */
+  /**
+   * Read and write sets, frozen at the first commit request. Retries of the commit reuse these sets, even if another read has finished
+   * since.
+   */
   sealed: Footprint | undefined;
   /** Promise of the commit's result. Repeated commit requests receive the same result. */
   commit: Promise<ThinCommit> | undefined;
@@ -197,13 +200,13 @@ export class ThinTransactions {
     return session;
   }
 
-  /** Returns the caller's session. The session of another user looks like a session that does not exist. */
+  /** Returns the caller's session. Treats another user's session as nonexistent. */
   private ownSession({ user }: Permit, name: string): Session | undefined {
     const session = this.sessions.get(this.parse(name).id);
     return session?.owner === user?.name ? session : undefined;
   }
 
-  /** Checks the number of open transactions. One user may take half of the places, so that the others can still begin. */
+  /** Throws if too many transactions are open. A single user may use only half of the limit, which leaves room for other users. */
   private checkRoom(owner: string | undefined): void {
     const { sessionsMax } = this.options;
     if (this.sessions.size >= sessionsMax) {

@@ -9,7 +9,7 @@ export interface Caller {
   readonly token?: string | undefined;
 }
 
-/** Reports whether a node claims another id than its certificate names. Invariant `peer-is-certified`: such a node is refused. */
+/** Reports whether a node's claimed id differs from the id in its certificate. Such a node is rejected (invariant `peer-is-certified`). */
 export function posesAs(caller: Caller | undefined, claimedId: string): boolean {
   return caller?.node !== undefined && caller.node.nodeId !== claimedId;
 }

@@ -4,7 +4,7 @@ import type { Log, LogFields } from './log';
 /** Maximum number of lines for one kind of refusal in one period. */
 const LINES_MAX = 10;
 const PERIOD_US = 10_000_000;
-/** Maximum length of a logged text. Texts such as user names come from the refused caller. */
+/** Maximum length of a logged string. The limit is needed because untrusted callers supply some strings, such as user names. */
 const TEXT_LENGTH_MAX = 200;
 
 interface Tally {

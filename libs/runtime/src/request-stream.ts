@@ -285,9 +285,9 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
 }
 
 /**
- * Invariant `requests-stay-in-their-cluster`. A restored cluster has the data of the old cluster, but not its sessions and decision
- * records. A repeated write of an old client would therefore take effect twice.
- * @throws {SynodError} `unavailable`, so that a client with one outdated address tries its other addresses
+ * Rejects a request that is meant for another cluster (invariant `requests-stay-in-their-cluster`). A cluster restored from a backup lacks
+ * the records that detect retries. Without this check, it could apply an old client's write a second time.
+ * @throws {SynodError} `unavailable`, so that the client tries its other addresses
  */
 function checkCluster(wanted: string | undefined, own: string | undefined): void {
   if (wanted === undefined || wanted === own) return;

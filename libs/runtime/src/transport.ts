@@ -42,7 +42,10 @@ export interface Connection<Out> {
   send(message: Out): boolean;
   /** Bytes sent and received so far; undefined if the transport does not count them. */
   readonly traffic?: Traffic;
-  /** Credentials of the dialling end. Set only at the accepting end; a secure service treats undefined as a stranger. */
+  /**
+   * Credentials of the node or client that opened the connection. Set only on the server side. A secure service treats undefined as
+   * unauthenticated.
+   */
   readonly caller?: Caller | undefined;
   /** Closes the connection. Only the other node's `closed` callback is called. Repeated calls do nothing. */
   close(): void;
@@ -75,7 +78,7 @@ export interface Transport {
   /**
    * Accepts connections for one protocol.
    * @param accept called for each new connection; returns its callbacks
-   * @param identify lets the transport reject strangers cheaply; the handler must still authorize each message
+   * @param identify early check that rejects unauthenticated callers; the handler must still authorize each message
    */
   serve<Up, Down>(
     protocol: Protocol<Up, Down>,

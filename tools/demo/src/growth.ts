@@ -46,7 +46,7 @@ export async function showGrowth(
   return { ...seconds, writes: notes.length, slowestMs };
 }
 
-/** Starts a fourth storage node. Returns the seconds until the node holds its share. */
+/** Starts a fourth storage node. Returns the seconds until the node has received its share of the replicas. */
 async function join(report: Report, { supervisor }: DemoCluster, client: SynodClient): Promise<number> {
   const usedIds = supervisor.plan.processes.map(({ id }) => id);
   const node = planStorageNode(usedIds, listedPorts(await freePorts(3)));
@@ -80,7 +80,7 @@ async function loseDisk(report: Report, { supervisor, folder }: DemoCluster, cli
   return seconds;
 }
 
-/** Shows the progress of the moves until `hasChanged` holds and no move is left. */
+/** Shows the progress of the replica moves until all are finished and `hasChanged` returns true. */
 function settle(
   report: Report,
   client: SynodClient,

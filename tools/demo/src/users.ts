@@ -20,7 +20,7 @@ export async function addUser(root: EtcdCoordination, name: string, prefix: stri
   return { user: name, password };
 }
 
-/** Shows that a secure cluster refuses a stranger, a key outside a user's prefix, and a removed user. */
+/** Shows that a secure cluster denies access to unauthenticated callers, to removed users, and to users who go outside their key prefix. */
 export async function showUsers(
   report: Report,
   cluster: DemoCluster,

@@ -27,7 +27,7 @@ function codeIn(text: string): string[] {
   );
 }
 
-/** Writes a program in TypeScript, and returns the name of the file. */
+/** Writes TypeScript source code to a file, and returns the file name. */
 function program(name: string, source: string): string {
   writeFileSync(path.join(folder, name), source);
   return name;

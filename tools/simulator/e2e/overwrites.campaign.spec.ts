@@ -10,7 +10,7 @@ const KEYS = Number(process.env.SYNOD_OVERWRITE_KEYS ?? 500_000);
 const VALUE_BYTES = Number(process.env.SYNOD_OVERWRITE_BYTES ?? 100);
 /** Prefix of all keys. A prefix with a hash tag puts the whole load on one shard. */
 const PREFIX = process.env.SYNOD_OVERWRITE_PREFIX ?? 'key/';
-/** Size of the two journals that LevelDB may keep during writes, however small the store is. */
+/** Disk space for the two journal files that LevelDB may keep during writes. It does not depend on the store's size. */
 const JOURNALS_BYTES = 2 * (64 << 20);
 const WRITERS = 2_000;
 const LIMIT_MS = 3_600_000;
@@ -76,7 +76,7 @@ async function withShortRetention(
   }
 }
 
-/** Makes the puts with the numbers in `[start, end)`. Each key has one writer, so the puts of a key keep their order. */
+/** Runs the puts numbered from `start` to `end - 1`. Each key has one writer, so puts to the same key stay in order. */
 async function putAll({ kv }: SynodClient, start: number, end: number): Promise<void> {
   const writer = async (offset: number): Promise<void> => {
     for (let index = start + offset; index < end; index += WRITERS) await kv.put(keyOf(index), valueOf(index));

@@ -64,7 +64,10 @@ export class ProcessCluster {
     return this.supervisor.running().filter(({ service }) => service === role);
   }
 
-  /** Returns a process that clients depend on: a leader, or each coordinator in turn. */
+  /**
+   * Chooses the process for the next injected fault: a leader with the given role. Coordinators have no leader, so they are chosen
+   * round-robin.
+   */
   victim(role: Role): Promise<RunningProcess> {
     const all = this.all(role);
     return eventually(`a leader among ${role}`, async () => {

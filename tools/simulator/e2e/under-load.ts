@@ -9,7 +9,7 @@ import { type ClientHost, pause, type Workload } from '../src/workload/workload'
 import { ProcessCluster } from './process-cluster';
 
 const THINK_US_MAX = 40_000;
-/** Number of acknowledged operations that each workload needs to show progress. */
+/** Number of acknowledged operations that each workload must reach to pass the progress check. */
 const PROGRESS = 3;
 const REAL_TIME = {
   get now() {

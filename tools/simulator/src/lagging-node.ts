@@ -3,12 +3,16 @@ import { storageProtocol } from '@synod/messages';
 import type { ConnectionHandler, Transport } from '@synod/runtime';
 import type { NodePorts } from '@synod/simulation';
 
-/** Maximum delays. The log lags more than answers do, so a read index often arrives before its log entries. */
+/**
+ * Maximum delays for log messages and for responses. Log messages are delayed longer, so that a replica often receives a read index that it
+ * has not reached.
+ */
 const LOG_LAG_US = 600_000;
 const ANSWER_LAG_US = 100_000;
 
 /**
- * Wraps a storage node's transport to delay messages from other storage nodes. Clients still reach the node quickly, and meet outdated replicas.
+ * Wraps a storage node's transport to delay messages from other storage nodes, so that its replicas fall behind. Client messages are not
+ * delayed.
  * @param active reports whether the node should currently lag
  */
 export function withLag({ transport, random, timers }: NodePorts, active: () => boolean): Transport {

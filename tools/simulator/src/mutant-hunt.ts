@@ -25,7 +25,7 @@ export interface HuntOptions {
 }
 
 /**
- * Plants a bug, and searches for a seed that fails an expected check. The same seed must pass without the bug.
+ * Plants a bug, and searches for a seed with which one of the expected checks detects the bug. The same seed must pass without the bug.
  * @param sound runs a control simulation without the bug
  */
 export async function hunt(

@@ -6,9 +6,9 @@ import type { NodePorts } from '@synod/simulation';
 const FAULT_ONE_IN = 10;
 /** Choices for the maximum injected delay. The largest is long enough to expire a session. */
 const DELAYS_US = [2_000, 2_000, 20_000, 20_000, 100_000, 1_000_000];
-/** Maximum delay of a timestamp. Other replicas can take over a shard and hand it back within this time. */
+/** Maximum injected delay of a timestamp request. It is long enough for a shard's leader to lose and regain leadership. */
 const TIMESTAMP_DELAY_US = 200_000;
-/** On average, one request in this many also reaches a second coordinator, after a delay of up to `COPY_DELAY_US`. */
+/** Duplication rate: about 1 in N requests is also sent to a second coordinator, up to `COPY_DELAY_US` later. */
 const COPY_ONE_IN = 4;
 const COPY_DELAY_US = 10_000;
 const TIMED_OUT = { kind: 'error', error: { kind: 'outcome-unknown', message: 'simulated timeout' } };
@@ -58,8 +58,9 @@ export function withRequestFaults({ transport, random, timers, probes }: NodePor
 }
 
 /**
- * Wraps a storage node's transport to delay some answers of the oracle. A write then holds an old timestamp while others overtake it.
- * @param active reports whether faults are currently wanted
+ * Wraps a storage node's transport to delay some answers of the timestamp oracle. Writes with newer timestamps can then overtake the
+ * delayed write.
+ * @param active reports whether to inject faults now
  */
 export function withLateTimestamps({ transport, random, timers }: NodePorts, active: () => boolean): Transport {
   const { name } = oracleProtocol();

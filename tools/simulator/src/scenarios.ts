@@ -22,7 +22,7 @@ export interface Scenario {
   readonly patienceUs?: number;
   /** Whether to delay single requests, lose their answers, and transfer the leadership of shards. */
   readonly turbulent: boolean;
-  /** Whether one storage node stays behind the others while clients still reach it. */
+  /** Whether one storage node lags in replication while clients can still reach it. */
   readonly lagging?: boolean;
   /** Whether the run includes a MapReduce job. */
   readonly runsJob: boolean;
@@ -63,7 +63,7 @@ export function storeScenario(seed: number): Scenario {
   return seed % 8 === 0 ? laggingScenario(seed) : racingScenario(seed);
 }
 
-/** Returns a run of a secure cluster with hostile users and expiring tokens. The run outlasts the age limit of cached rights. */
+/** Returns a scenario for a secure cluster with hostile users and expiring tokens. It runs long enough for cached rights to expire. */
 function hostileScenario(seed: number): Scenario {
   const racing = racingScenario(seed);
   return {
@@ -76,7 +76,7 @@ function hostileScenario(seed: number): Scenario {
   };
 }
 
-/** Returns a run with quick writes and a lagging replica, to test the age limit of gets. */
+/** Returns a scenario with frequent writes and a lagging replica, to test bounded-staleness reads. */
 function laggingScenario(seed: number): Scenario {
   return {
     ...racingScenario(seed),
@@ -112,7 +112,10 @@ function racingScenario(seed: number): Scenario {
   };
 }
 
-/** Returns a run with many blind writes. Transactions and new leaders then overtake puts that still wait for their timestamps. */
+/**
+ * Returns a scenario with many blind writes. It tests races in which a transaction or a new leader overtakes a put that is waiting for its
+ * timestamp.
+ */
 function overtakingScenario(seed: number): Scenario {
   return { ...racingScenario(seed), workloads: (context) => [new KeyValueRegisters(context, 8, 'two-keys')] };
 }

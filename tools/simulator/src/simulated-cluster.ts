@@ -22,7 +22,7 @@ import type { ClientHost } from './workload/workload';
 export interface ClusterShape {
   readonly consensus: number;
   readonly storage: number;
-  /** Number of further storage machines, which are absent at first. */
+  /** Number of spare storage machines, which are not part of the cluster at the start. */
   readonly spares?: number;
   readonly coordinators: number;
   readonly clients: number;
@@ -64,13 +64,13 @@ export class SimulatedCluster {
   readonly clients: readonly SimNode<ClientHost>[];
   /** Whether faults are injected: delayed requests, lost answers and leadership transfers in shards. */
   turbulent = false;
-  /** While true, one storage node that leads no shard hears late from the other storage nodes. */
+  /** Whether to simulate a lagging follower: one storage node that leads no shard receives its peers' messages late. */
   lagging = false;
   /** Runs before each start of a storage node, and returns the options to start with. */
   prepareStorage = (options: StorageNodeOptions): Promise<StorageNodeOptions> => Promise.resolve(options);
   /** Names of the storage machines that are out of service. Even if started, such a machine runs no node. */
   readonly absent = new Set<string>();
-  /** Commands of operators, sent from the first client machine. Available once that machine has started. */
+  /** Client for administrative commands. Available once the first client machine has started. */
   admin!: StoreAdmin;
   private readonly users: SimulatedUsers | undefined;
   private readonly consensusAddresses: readonly string[];

@@ -3,27 +3,24 @@ import { storageProtocol, type StorageRequest } from '@synod/messages';
 import { type Caller, type Numbered, SynodError, type TokenSource, type Transport } from '@synod/runtime';
 import type { NodePorts, World } from '@synod/simulation';
 
-/** Only prefix of the store that the users other than root may read and write. */
+/** Key prefix to which all users except root are restricted. */
 export const GUEST_PREFIX = 'guest/';
 const GUEST_RIGHTS = new Rights([{ kind: 'store', prefix: Buffer.from(GUEST_PREFIX), use: 'read-write' }]);
-/** Lifetime of root's tokens. It is short, so that tokens expire under requests in progress. */
+/** Lifetime of the root user's tokens. It is short, so that tokens expire while requests are in progress. */
 const ROOT_TOKEN_US = 1_500_000;
 const LOOKUP_US_MAX = 5_000;
 const ROLES: Readonly<Record<string, string>> = { storage: 'storage-shard', coordinator: 'txn-coordinator' };
 
-/**
- * Model of the users of a secure cluster. Guards, checks and clients are production code. This class replaces only TLS and the user table of
- * the coordination service.
- */
+/** Simulated users of a secure cluster. Replaces only TLS and the user table; the access checks and clients are production code. */
 export class SimulatedUsers {
-  /** Latest request of each kind that root has sent to a shard. An intruder takes ids from these requests. */
+  /** Latest shard request of each kind from the user root. The simulated attacker steals ids from these requests. */
   readonly overheard = new Map<StorageRequest['kind'], StorageRequest>();
   /** Users whose lookups fail, as if the coordination service were unreachable. */
   readonly unverifiable = new Set<string>();
 
   constructor(private readonly world: Pick<World, 'now'>) {}
 
-  /** Returns the guard of a node. The name of the calling machine stands for its certificate. */
+  /** Returns the access guard of a simulated node. The guard identifies calling machines by name instead of by certificate. */
   guard({ clock, timers, random }: NodePorts): Guard {
     const guard = new SecureGuard({
       clock,

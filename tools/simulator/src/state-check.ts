@@ -9,7 +9,10 @@ export function checkStates(hosts: readonly Pick<CoordinationHost, 'alarms'>[]):
   throw new Broken('invariant', 'replicas-are-equal', `the state of member ${corrupt.member} differs from the others'`);
 }
 
-/** Checks the invariant `replicas-are-equal` for shards. The store rebuilds an odd replica, so a comparison at the end would find nothing. */
+/**
+ * Checks that no shard leader saw a digest mismatch during the run (invariant `replicas-are-equal`). Comparing only the final states is not
+ * enough, because the store repairs diverged replicas.
+ */
 export function checkShardDigests({ probes }: World): void {
   const counts = probes.counts();
   if (counts.has('digests-outvoted') || counts.has('digests-no-majority'))

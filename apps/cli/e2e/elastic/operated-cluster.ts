@@ -57,7 +57,7 @@ export async function operating(
 export class OperatedCluster {
   readonly supervisor: Supervisor;
   readonly crashes: SupervisorEvent[] = [];
-  /** Folder of the programs. The folder is inside the workspace, where the previous release finds its packages. */
+  /** Folder of the service programs. It must be inside the workspace, so that the previous release's programs can find their npm packages. */
   private readonly programs = mkdtempSync(path.join(WORKSPACE, 'dist/releases-'));
 
   constructor(

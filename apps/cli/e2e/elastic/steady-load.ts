@@ -4,15 +4,15 @@ import { eventually } from '@synod/harness';
 
 const PREFIX = 'load/';
 const WRITERS = 3;
-/** Number of counters of each writer. Enough to reach nearly every shard. */
+/** Number of counters per writer. With this many keys, each writer uses nearly every shard. */
 const COUNTERS = 32;
 const THINK_MS = 40;
-/** Number of rounds that each writer needs to show progress. */
+/** Number of rounds that each writer must complete to pass the progress check. */
 const PROGRESS_ROUNDS = 3;
 
 /**
- * Writers that keep using the store. Each key has a single writer, so every answer is predictable. A wrong answer or a failed request fails
- * the test. Only the client's own retries hide faults.
+ * Background writers for a test. Each key has a single writer, so every answer is predictable. The test fails on a wrong answer, or on an
+ * error that remains after the client's own retries.
  */
 export class SteadyLoad {
   private readonly expected = new Map<string, number>();
@@ -25,7 +25,7 @@ export class SteadyLoad {
     this.writers = this.rounds.map((_, writer) => this.write(writer).catch((error) => this.failures.push(error)));
   }
 
-  /** Waits until every writer has completed further rounds. */
+  /** Waits until every writer has completed `PROGRESS_ROUNDS` more rounds of operations. */
   async progress(): Promise<void> {
     const before = [...this.rounds];
     await eventually('every writer to go on', () => {

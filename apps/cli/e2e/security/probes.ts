@@ -11,7 +11,7 @@ import {
 } from '@synod/metadata';
 import { type Suspect, type Fixtures, LEASE, SECRET_KEY, STOLEN_WORKER, SUSPECTS } from './secure-cluster';
 
-/** One well-formed request. Every caller in `admits` must get past the access check. Every other suspect must be refused. */
+/** Valid request for testing an access check. The check must accept the callers in `admits` and reject all other test callers. */
 export interface Probe<Request = unknown> {
   readonly admits: readonly Suspect[];
   readonly request: Request;
@@ -19,7 +19,7 @@ export interface Probe<Request = unknown> {
 
 type ProbesOf<Method> = Method extends MethodShape ? readonly Probe<Method['request']['input']>[] : never;
 
-/** Services that only peer ports serve. A peer port refuses a caller before the caller can name a method. */
+/** Services that are available only on peer ports. These ports reject an unauthorized connection before any method is called. */
 export const PEER_SERVICES = ['synod.peer.v1.Peer', 'synod.consensus.v1.Forward'] as const;
 
 type ProbeTable = {
@@ -38,7 +38,7 @@ const only = <const Request>(admits: readonly Suspect[], ...requests: Request[])
   requests.map((request) => ({ admits, request }));
 const root = <const Request>(...requests: Request[]) => only(['root'], ...requests);
 const anybody = <const Request>(request: Request) => only(SUSPECTS, request);
-/** Wraps a request in the batch of a stream. */
+/** Wraps a single request in a batch message, for sending on a stream. */
 const batch = <const Body>(body: Body) => ({ requests: [{ id: 1, ...body }] });
 
 const key = Buffer.from(SECRET_KEY);
@@ -46,8 +46,8 @@ const value = Buffer.from('changed');
 const absent = 'absent';
 
 /**
- * Returns probes for every method of every service. Destructive requests name things that do not exist. Such a request also shows that
- * the access check comes before the lookup.
+ * Returns the access-test requests for every method of every service. Destructive requests target nonexistent objects, which also tests
+ * that access is checked before existence.
  */
 export function probeTable(fixtures: Fixtures): ProbeTable {
   const reflection = { at: 'every node', methods: { ServerReflectionInfo: anybody({ listServices: '' }) } } as const;

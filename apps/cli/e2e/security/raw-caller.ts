@@ -2,14 +2,14 @@ import http2 from 'node:http2';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
 
-/** Everything that a caller presents. Certificates and keys are in PEM format. */
+/** Credentials that a caller sends to a server. The certificate and the key are in PEM format. */
 export interface Credentials {
   readonly cert?: string;
   readonly key?: string;
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
-/** First thing that a server did with a call. */
+/** Server's first response to a call: a message, a status or a disconnect. */
 export type Reaction =
   | { readonly kind: 'message'; readonly bytes: Buffer }
   | { readonly kind: 'status'; readonly code: number; readonly details: string }
@@ -27,7 +27,10 @@ export class RawCaller {
     private readonly credentials: Credentials,
   ) {}
 
-  /** Sends one message, and waits for the first reaction. A stream of requests stays open until then. */
+  /**
+   * Sends one message, and waits for the server's first response or error. For a streaming method, the request stream stays open during the
+   * wait.
+   */
   call(
     port: number,
     method: { readonly path: string; readonly requestStream: boolean },

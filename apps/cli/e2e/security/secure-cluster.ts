@@ -12,7 +12,7 @@ import type { CalledMethod } from '@synod/runtime';
 import type { Place, Up } from '../test-cluster';
 import { type Credentials, RawCaller } from './raw-caller';
 
-/** Callers that try every request. Root comes last, because root's requests change things. */
+/** Callers with which the test sends every request. Root is last, because its requests succeed and change the cluster's state. */
 export const SUSPECTS = [
   'stranger',
   'strangerPosingAsNode',
@@ -38,11 +38,11 @@ type CallerName = Suspect | 'consensus';
 export const SECRET_KEY = 'vault/key';
 export const SECRET_VALUE = 'value-in-the-vault';
 export const PASSWORD = 'correct-horse-battery';
-/** Id of the first of two leases that hold keys of root. */
+/** Id of the first of the two leases for the root user's keys. */
 export const LEASE = 4_001;
 export const STOLEN_WORKER = 'stolen-worker';
 
-/** Things in the cluster that probes refer to. */
+/** Existing objects, such as a transaction and a job, that the access tests use in their requests. */
 export interface Fixtures {
   /** Shard of `SECRET_KEY`. */
   readonly shard: number;
@@ -64,7 +64,7 @@ export const JOBS = serviceDefinition('synod.mapreduce.v1.MapReduce');
 export class SecureCluster {
   /** Passwords, tokens, private keys and values that must not appear in any log. */
   readonly secrets = [PASSWORD, SECRET_VALUE];
-  /** Texts of all errors that `ask` and the probes have received. */
+  /** Error messages that the test's requests have received. */
   readonly errorTexts: string[] = [];
   readonly callers = {} as Record<CallerName, RawCaller>;
   private readonly opened: RawCaller[] = [];
@@ -219,7 +219,7 @@ export class SecureCluster {
     }
   }
 
-  /** Starts a job that writes its own token to a file, as hostile code could. The reduce task waits for `releaseJob`. */
+  /** Starts a job that leaks its access token to a file, as malicious code could. The job keeps running until `releaseJob` is called. */
   private async startHeldJob(): Promise<Omit<Fixtures, 'shard' | 'readTs' | 'transaction'>> {
     const tokenFile = this.file('token');
     const bundle = Buffer.from(`

@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import type { Reaction } from './raw-caller';
 
-/** Meaning of a reaction. `admitted` includes errors that arise behind the access check, such as "not found". */
+/** Classification of a server's response to a test request. `admitted` means that the access check passed, even if the request then failed. */
 export type Verdict = 'refused' | 'admitted' | 'unimplemented' | 'disconnected' | 'broken';
 
 /** Fields in which streams report the failure of a single request. */
@@ -11,7 +11,7 @@ interface StreamResponse {
   readonly missing?: boolean;
 }
 
-/** Refusals in etcd's words. Some of them come with the status INVALID_ARGUMENT. */
+/** Pattern for etcd's access-denied messages. The status code alone is not enough, because some denials use INVALID_ARGUMENT. */
 const ETCD_REFUSAL = /etcdserver: (permission denied|user name is empty|invalid auth token|authentication failed)/;
 const BY_STATUS: Partial<Record<number, Verdict>> = {
   // The server has closed a stream without a response.
@@ -23,7 +23,7 @@ const BY_STATUS: Partial<Record<number, Verdict>> = {
   [status.UNAVAILABLE]: 'broken',
 };
 
-/** Classifies a reaction, and returns its error text. */
+/** Classifies a server's response to a call, for example as admitted or refused. Also returns the error text. */
 export function judge(reaction: Reaction, decode: (bytes: Buffer) => unknown): { verdict: Verdict; text: string } {
   switch (reaction.kind) {
     case 'disconnected':

@@ -107,7 +107,7 @@ async function up(options: UpOptions, command: Command): Promise<void> {
   }
 }
 
-/** Applies `--secure`, and saves the choice. A secure cluster stays secure, so that a forgotten flag does not open the cluster. */
+/** Applies the `--secure` flag and saves it. Later starts stay secure even if the flag is omitted. */
 async function withSecurity(plan: ClusterPlan, folder: string, options: UpOptions): Promise<ClusterPlan> {
   if (options.secure !== true && plan.security === undefined) return plan;
   const jobFolders = options.jobFolders ?? plan.security?.jobFolders ?? [process.cwd(), tmpdir()];

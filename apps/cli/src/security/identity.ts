@@ -4,7 +4,10 @@ import { type EtcdCredentials, readCredentials } from '@synod/metadata';
 import { clientTlsFiles, type TlsFiles } from '@synod/rpc';
 import { UsageError } from '../failure';
 
-/** Command-line options that choose certificates and the user. No option takes a secret, because process lists show arguments. */
+/**
+ * Command-line options that select the certificates and the user. No option accepts a secret, because arguments are visible in process
+ * lists.
+ */
 export interface IdentityOptions {
   readonly certsDir?: string;
   readonly user?: string;
@@ -14,7 +17,7 @@ export interface IdentityOptions {
   readonly key?: string;
 }
 
-/** Sources of an identity other than the options. */
+/** Sources of the user's credentials, in addition to the command-line options. */
 export interface IdentitySources {
   readonly env: NodeJS.ProcessEnv;
   /** Certificate folder of the local cluster, if the command addresses that cluster and the cluster is secure. */
@@ -34,7 +37,8 @@ export interface Identity {
 }
 
 /**
- * Chooses the identity of a command. Options take precedence over variables. If neither names a user, the certificate of root is used.
+ * Chooses the user as whom a command runs. Options take precedence over environment variables. The default is root, identified by its
+ * certificate.
  * @throws {UsageError} if the settings are incomplete
  */
 export async function identityOf(options: IdentityOptions, sources: IdentitySources): Promise<Identity> {

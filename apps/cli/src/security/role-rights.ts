@@ -8,13 +8,13 @@ import { SYNOD } from '../terminal';
 export interface RightOptions {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
-  /** Whether the prefixes name coordination keys instead of keys of the sharded store. */
+  /** Whether the prefixes refer to the coordination store instead of the sharded store. */
   readonly coordination?: boolean;
   readonly jobs?: boolean;
   readonly operate?: boolean;
 }
 
-/** New state of one key range in a role. Without a `permType`, the role loses the range. */
+/** Change to a role's permission on one key range. If `permType` is absent, the permission is revoked. */
 export type PermissionChange = EtcdPermission | Omit<EtcdPermission, 'permType'>;
 
 const USES = { READ: 'read', WRITE: 'write', READWRITE: 'read and write' };
@@ -34,14 +34,17 @@ export function permissionsIn({ read = [], write = [], coordination, jobs, opera
   return permissions;
 }
 
-/** Returns the change that adds a permission. A role has one permission for each range, so granting writes must preserve reads. */
+/**
+ * Returns the change that grants a permission. A role has only one permission per key range, so the new access is merged with any existing
+ * access.
+ */
 export function granting(held: readonly EtcdPermission[], added: EtcdPermission): PermissionChange {
   const before = typeOfRange(held, added);
   return before === undefined || before === added.permType ? added : { ...added, permType: 'READWRITE' };
 }
 
 /**
- * Returns the change that removes a permission. Revoking writes preserves reads, and the other way round.
+ * Returns the change that revokes a permission. Read access and write access are revoked independently.
  * @throws {SynodError} `not-found` if the role has no such permission for exactly the same range
  */
 export function revoking(held: readonly EtcdPermission[], removed: EtcdPermission): PermissionChange {

@@ -60,7 +60,7 @@ async function remove(role: string, options: EndpointOptions): Promise<void> {
   await administer(options, (auth) => auth.write(AUTH.RoleDelete, { role }));
 }
 
-/** Grants or revokes rights. Computes all changes first, so that a mistyped prefix changes nothing. */
+/** Grants or revokes rights. Validates all changes before applying any, so that a mistyped prefix causes no partial update. */
 async function change(role: string, options: RoleOptions, changeOf: typeof granting): Promise<void> {
   const named = permissionsIn(options);
   if (named.length === 0) throw new UsageError('name a right: --read, --write, --jobs or --operate');

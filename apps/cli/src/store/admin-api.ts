@@ -8,7 +8,10 @@ import { type EndpointOptions, withClient, withEndpoints } from '../session';
 /** Methods that change the nodes and settings of the store. */
 export const ADMIN = serviceDefinition('synod.consensus.v1.StoreAdmin');
 
-/** Calls a method of `ADMIN`. The error for a refusal omits the member's address, because every member would refuse. */
+/**
+ * Calls a method of the admin service. If the request is rejected, the error omits the member's address, because any member would give the
+ * same answer.
+ */
 export async function order<Request extends MessageShape, Response extends MessageShape>(
   coordination: EtcdCoordination,
   method: MethodDefinition<Request, Response>,

@@ -20,7 +20,7 @@ import { lineOf } from '../failure';
 export const PLAN_LOCK = 'plan.lock';
 const POLL_MS = 500;
 
-/** Keeps the supervisor's processes equal to the saved plan. Never resolves, and does not keep the process running. */
+/** Polls the saved cluster plan, and starts or stops processes to match it. Never resolves, and does not keep this process alive. */
 export async function followPlan(folder: string, supervisor: Supervisor): Promise<never> {
   let reported = '';
   for (;;) {
@@ -35,7 +35,7 @@ export async function followPlan(folder: string, supervisor: Supervisor): Promis
   }
 }
 
-/** Returns the plan in `folder` if one of the `endpoints` belongs to the folder's cluster; otherwise undefined. */
+/** Loads the plan of the local cluster in `folder`. Returns undefined if none of the `endpoints` belongs to that cluster. */
 export async function localPlan(folder: string, endpoints: readonly string[]): Promise<ClusterPlan | undefined> {
   // An unreadable local folder must not stop a command that addresses another cluster.
   const plan = await loadPlan(folder).catch(() => undefined);

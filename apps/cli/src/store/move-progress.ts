@@ -11,7 +11,7 @@ export interface MoveSummary extends RemainingMove {
   readonly sentBytes: number;
 }
 
-/** Cost of a move's member changes, expressed in copied bytes. The cost lets moves of empty shards show progress too. */
+/** Fixed number of bytes added to each replica move in progress estimates, so that moving an empty shard also shows progress. */
 const MOVE_COST_BYTES = 1 << 20;
 
 export function summarizeMoves(store: StoreState): MoveSummary[] {
@@ -32,12 +32,12 @@ export function summarizeMoves(store: StoreState): MoveSummary[] {
   });
 }
 
-/** Estimates the progress of the moves from successive states of the store. */
+/** Estimates the progress of replica moves by comparing successive states of the store. */
 export class MoveProgress {
   /** Start of the speed measurement. */
   private start = { atMs: 0, work: 0 };
 
-  /** Returns the finished share from 0 to 1, and a line with the remaining moves, bytes and time. */
+  /** Returns the progress as a fraction from 0 to 1, and a status line with the remaining replica moves, bytes and time. */
   observe(store: StoreState, nowMs: number): { share: number; text: string } {
     const moves = summarizeMoves(store);
     if (moves.length === 0) return { share: 1, text: 'no moves left' };
@@ -55,20 +55,20 @@ export class MoveProgress {
   }
 }
 
-/** Returns the reason why no replica may move, with the command that helps; undefined if replicas may move. */
+/** Returns a message that says why replica moves are stopped and how to resume them; undefined if moves are allowed. */
 export function haltOf({ settings }: StoreState): string | undefined {
   if (settings.storeVersion < STORE_VERSION) return `halted until "${SYNOD} upgrade finalize"`;
   return settings.paused ? `paused until "${SYNOD} moves resume"` : undefined;
 }
 
-/** Names the nodes that may hold up moves. */
+/** Describes the nodes that may delay replica moves because they are down or full. */
 function obstaclesOf(store: StoreState): string[] {
   return summarizeNodes(store)
     .filter(({ state, health }) => state === 'active' && (health === 'down' || health === 'full'))
     .map(({ node, health }) => `${node} is ${health}`);
 }
 
-/** Returns the time that the busiest receiver needs at the highest allowed rate. */
+/** Returns the time that the busiest node needs to receive its new replicas at the maximum copy rate. */
 function throttledMs(moves: readonly MoveSummary[], bytesPerSecond: number): number {
   const receivers = [...new Set(moves.map(({ to }) => to))];
   const loads = receivers.map((receiver) => unsentBytes(moves.filter(({ to }) => to === receiver)));

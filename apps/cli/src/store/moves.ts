@@ -36,7 +36,10 @@ export function movesCommand(): Command {
     .addCommand(resumeMoves);
 }
 
-/** Shows the progress of the moves until `isDone` holds; by default, until no move is left. Returns the last state of the store. */
+/**
+ * Shows the progress of the replica moves until `isDone` returns true. By default, waits for all moves. Returns the last state of the
+ * store.
+ */
 export async function followMoves(
   coordination: Coordination,
   isDone = (store: StoreState): boolean => remainingMoves(store).length === 0,

@@ -6,11 +6,14 @@ export interface NodeSummary {
   /** Address for clients; null if the node is not running. */
   readonly address: string | null;
   readonly state: 'active' | 'draining' | 'drained' | 'removed';
-  /** A node is `gone` after being `down` for the grace time. A `full` node runs, but has no disk space left. */
+  /**
+   * Health of a node. `gone` means that the node has been down for the whole grace period. `full` means that it runs but has no disk space
+   * left.
+   */
   readonly health: 'up' | 'full' | 'down' | 'gone';
   readonly zone: string | null;
   readonly weight: number;
-  /** Number of replicas, including unfinished copies. Excludes the replicas of a replaced disk. */
+  /** Number of replicas on the node's current disk, including those still being copied. */
   readonly replicas: number;
   readonly leaders: number;
   readonly bytes: number;

@@ -12,8 +12,8 @@ interface Waiter extends Source {
 }
 
 /**
- * Bounded queue for expensive work that strangers can ask for. A flood fills only the room that other callers leave free: a full queue
- * drops a request of the busiest host, and there of the busiest connection.
+ * Bounded queue for expensive requests from unauthenticated callers. When full, the queue drops a request from the busiest connection of
+ * the busiest host. A flood from one caller therefore cannot lock out other callers.
  * Source: McKenney, "Stochastic Fairness Queueing", INFOCOM 1990, on buffer stealing.
  */
 export class FairQueue {
@@ -23,7 +23,7 @@ export class FairQueue {
   constructor(private readonly limits: { readonly runningMax: number; readonly waitingMax: number }) {}
 
   /**
-   * Waits for a turn, then runs `work`.
+   * Runs `work`, after waiting in the queue if too many requests are running.
    * @param peer address of the caller, as `host:port`
    * @throws {EtcdError} `too-many-requests` if the request was dropped
    */
@@ -45,7 +45,7 @@ export class FairQueue {
     this.remove(dropped).reject(new EtcdError('too-many-requests'));
   }
 
-  /** Starts the oldest waiter of another source, so that nobody waits behind a whole flood. */
+  /** Starts the next waiting task. Prefers a caller other than `from`, so that one busy caller cannot starve the rest. */
   private passTurn(from: Source): void {
     const { waiting } = this;
     const next =
@@ -60,7 +60,10 @@ export class FairQueue {
   }
 }
 
-/** Returns the waiters of the busiest source, oldest first. In a tie, the source with the newest waiter counts as the busiest. */
+/**
+ * Groups the waiting requests by host or by connection, and returns the largest group, oldest request first. In a tie, returns the group
+ * with the newest request.
+ */
 function largestGroup(waiters: readonly Waiter[], by: keyof Source): Waiter[] {
   const groups = new Map<string, Waiter[]>();
   let largest: Waiter[] = [];

@@ -20,15 +20,15 @@ export type AccessCheck<Result = EtcdErrorName | undefined> = (
 /**
  * Way in which a member identifies its callers:
  * - `tokens`: by token, once authentication is enabled
- * - `certificates`: also by the name in a certificate (etcd's `--client-cert-auth`)
- * - `secure`: also nodes and jobs; always, and strangers are refused (`--certs-dir`)
+ * - `certificates`: by token or by certificate name (etcd's `--client-cert-auth`)
+ * - `secure`: like `certificates`, but always required, and also identifies nodes and jobs (`--certs-dir`)
  */
 export type Identification = 'tokens' | 'certificates' | 'secure';
 
 /** User or job behind a credential. */
 type Holder = Extract<Authority, { readonly kind: 'user' | 'job' }>;
 
-/** Limits on the reads for unidentified callers. The sum is far below the server's limit on concurrent calls. */
+/** Limits on running and waiting reads of unidentified callers. Together they are far below the server's limit on concurrent calls. */
 const STRANGER_READS = { runningMax: 192, waitingMax: 64 };
 
 /** Identifies the callers of one member and checks their permissions. While authentication is disabled, a check only reads one flag. */
@@ -49,7 +49,10 @@ export class Gatekeeper implements BackgroundTask {
     return this.identification === 'secure';
   }
 
-  /** Whether this member checks its callers. Outside a secure cluster, the answer follows this member's state, which may lag. */
+  /**
+   * Whether this member checks its callers. Always true in a secure cluster. Otherwise the value comes from the local state, which may be
+   * stale.
+   */
   get enabled(): boolean {
     return this.secure || this.meta.enabled;
   }
@@ -96,7 +99,8 @@ export class Gatekeeper implements BackgroundTask {
   }
 
   /**
-   * Runs a permission check in a secure cluster. Catches up before a refusal, because the permission may just have been granted.
+   * Runs a permission check in a secure cluster. If the check fails, catches up with the leader and checks again, in case the permission
+   * was just granted.
    * @throws {EtcdError} if the caller lacks the permission
    */
   async confirm(authority: Authority, accessCheck: AccessCheck): Promise<void> {
@@ -117,8 +121,8 @@ export class Gatekeeper implements BackgroundTask {
   }
 
   /**
-   * Runs a linearizable read for an unidentified caller. A secure member bounds such reads, because each waiting read occupies one of the
-   * server's concurrent calls.
+   * Runs a linearizable read for an unidentified caller. A secure cluster limits these reads, so that they cannot use up the server's
+   * capacity for concurrent calls.
    * @throws {EtcdError} `too-many-requests`
    */
   readForStranger<T>(peer: string, read: () => Promise<T>): Promise<T> {

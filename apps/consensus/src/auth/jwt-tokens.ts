@@ -43,7 +43,10 @@ export class JwtTokens implements TokenProvider {
   constructor(
     private readonly options: JwtOptions,
     private readonly clock: Clock,
-    /** Cluster id that tokens must name (RFC 7519, §4.1.3). Without an id, clusters that share a key accept each other's tokens, as in etcd. */
+    /**
+     * Cluster id that a token must contain as its audience (RFC 7519, §4.1.3). If absent, clusters with the same signing key accept each
+     * other's tokens, as in etcd.
+     */
     private readonly audience?: string,
   ) {}
 

@@ -2,9 +2,9 @@ import type { Clock } from '@synod/runtime';
 
 const PERIOD_US = 1_000_000;
 
-/** Limits the amount of a resource that each caller takes per second. */
+/** Limits how much of a resource each caller may use per second. */
 export class RateLimit {
-  /** Amount that each caller has taken in the current period. */
+  /** Amount of the rate limit that each caller has used in the current period. */
   private readonly taken = new Map<string, number>();
   private periodEndUs = 0;
 
@@ -13,7 +13,7 @@ export class RateLimit {
     private readonly perSecondMax: number,
   ) {}
 
-  /** Charges an amount to a caller. Returns false, and charges nothing, if the caller would exceed the limit. */
+  /** Adds `amount` to a caller's usage. Returns false, and adds nothing, if the usage would exceed the limit. */
   take(caller: string, amount: number): boolean {
     const nowUs = this.clock.monotonicUs();
     if (nowUs >= this.periodEndUs) {

@@ -4,10 +4,10 @@ import { encodePermission } from '../state/auth/auth-space';
 import type { Authorities } from '../state/auth/authority';
 import type { StoreReader } from '@synod/runtime';
 
-/** User behind a credential, with the rights that count outside the coordination service. */
+/** Authenticated user, with the user's rights in all services except the coordination service. */
 export interface ResolvedUser {
   readonly name: string;
-  /** Whether the credential has all rights, whatever `rights` lists. */
+  /** Whether the credential has all rights. If true, `rights` is ignored. */
   readonly root: boolean;
   readonly rights: readonly Right[];
   /** Id of the job, if the credential is a job's token. */
@@ -17,7 +17,7 @@ export interface ResolvedUser {
 const WHOLE_STORE: Right = { kind: 'store', prefix: Buffer.alloc(0), use: 'read-write' };
 
 /**
- * Looks up the user behind a credential. A job gets only its submitter's rights for the store.
+ * Looks up the user that a credential belongs to. A job inherits its submitter's rights to the store, but no other rights.
  * Property `resolved-rights-are-current`: the answer reflects every change that was acknowledged before the call.
  * @returns undefined if the credential is invalid
  */

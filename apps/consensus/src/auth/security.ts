@@ -1,7 +1,7 @@
 import type { Log, LogFields } from '@synod/runtime';
 import type { Authority } from '../state/auth/authority';
 
-/** Logs of a member of a secure cluster. */
+/** Security logs of a member: audit entries and rejected calls. */
 export interface Security {
   readonly audit: AuditLog;
   /** Rate-limited log of refused calls. */
@@ -13,7 +13,7 @@ export interface AuditEntry {
   readonly action: string;
   /** Author of the change, such as `user root`. */
   readonly by: string;
-  /** A `requested` entry without a later entry means the same as `unknown`: the change may have taken effect. */
+  /** Outcome of the change. If the last audit entry says `requested` or `unknown`, the change may or may not have taken effect. */
   readonly outcome: 'requested' | 'done' | 'failed' | 'unknown';
 }
 
@@ -24,12 +24,15 @@ export class AuditLog {
     private readonly nodeId: string,
   ) {}
 
-  /** @param details objects of the change; never passwords, hashes or tokens */
+  /**
+   * Writes an entry to the audit log.
+   * @param details fields that describe the change; never passwords, hashes or tokens
+   */
   record(entry: AuditEntry, details: LogFields): void {
     this.log.info('audit', { ...entry, ...details });
   }
 
-  /** Records a change that this member has made without a caller. */
+  /** Writes an audit entry for a change that this member made on its own initiative. */
   recordOwn(action: string, details: LogFields): void {
     this.record({ action, by: `consensus node ${this.nodeId}`, outcome: 'done' }, details);
   }

@@ -6,7 +6,7 @@ import { RateLimit } from './rate-limit';
 import { resolveUser } from './resolve-user';
 import type { Security } from './security';
 
-/** Callers that may take timestamps. A worker is missing, because its jobs use their own tokens. */
+/** Callers that may request timestamps. MapReduce workers are not listed, because their jobs call with job tokens. */
 export const TIMESTAMP_CALLERS = [
   'user',
   'job',
@@ -17,13 +17,13 @@ export const TIMESTAMP_CALLERS = [
 ] as const satisfies readonly Audience[];
 
 /**
- * Maximum number of timestamps for one user in one second. Every 2^18 timestamps use up one millisecond. Without a limit, a user could push
- * the cluster's time far ahead of the clocks, and so expire everybody's snapshots and sessions.
+ * Maximum number of timestamps per user per second. Issuing 2^18 timestamps advances the cluster's time by one millisecond. Without a
+ * limit, one user could advance the time far enough to expire all snapshots and sessions.
  */
 const USER_TIMESTAMPS_MAX = 2 ** 22;
 const METHOD = 'synod.consensus.v1.TimestampOracle/Exchange';
 
-/** Admits the requests on the timestamp streams of a secure cluster. */
+/** Checks the callers of timestamp requests in a secure cluster. */
 export class TimestampGuard {
   readonly identify: Identify;
   private readonly guard: SecureGuard;
@@ -43,7 +43,10 @@ export class TimestampGuard {
     this.identify = identifyWith(this.guard, METHOD);
   }
 
-  /** @throws {SynodError} the errors of `Guard.admit`; `overloaded` if the user has taken too many timestamps */
+  /**
+   * Checks that the caller may request `count` timestamps.
+   * @throws {SynodError} the errors of `Guard.admit`; `overloaded` if the user exceeds the rate limit
+   */
   async admit(caller: Caller | undefined, count: number): Promise<void> {
     const { user } = await this.guard.admit(caller, METHOD, TIMESTAMP_CALLERS);
     if (user !== undefined && !this.rate.take(user.name, count)) {

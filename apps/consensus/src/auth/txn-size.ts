@@ -6,14 +6,17 @@ import type { RemoteCaller } from './caller';
 
 /** Maximum number of comparisons and operations in a transaction, as a multiple of `--max-txn-ops`. */
 const TOTAL_FACTOR = 8;
-/** Maximum number of comparisons and operations in a transaction of a node. */
+/** Maximum number of comparisons and operations in a transaction sent by a Synod node. */
 const NODE_TOTAL_MAX = 1_024;
-/** Maximum number of uses of the cluster's own keys in a transaction of a user or a worker. Reading these keys needs no right. */
+/**
+ * Maximum number of accesses to Synod's internal keys in one transaction of a user or a worker. Prevents abuse, because reading these keys
+ * needs no permission.
+ */
 const RESERVED_USES_MAX = 8;
 
 /**
- * Bounds a transaction in a secure cluster, nested transactions included. The limit of etcd applies to each path of nesting, and so allows
- * millions of operations.
+ * Checks the total number of operations in a transaction of a secure cluster, including nested transactions. etcd's own limit is not
+ * enough: with nesting, it allows millions of operations.
  * @throws {EtcdError} `too-many-operations`
  */
 export function checkTxnSize(request: TxnRequest, caller: RemoteCaller, limits: RequestLimits): void {

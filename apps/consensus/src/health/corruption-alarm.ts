@@ -3,7 +3,7 @@ import type { BackgroundTask } from '../background-task';
 import type { Alarm } from '../state/requests';
 import type { Alarms } from './alarms';
 
-/** Interval at which this member checks whether a corruption alarm names it. Checks are cheap, because alarms are cached. */
+/** Interval at which this member checks for a corruption alarm about itself. */
 const CHECK_US = 1_000_000;
 
 export interface CorruptionAlarmOptions {

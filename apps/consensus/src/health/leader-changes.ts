@@ -10,7 +10,10 @@ export class LeaderChanges implements BackgroundTask {
   private known: string | undefined;
   private cancel: Cancel = () => undefined;
 
-  /** @param leader returns the id of the present leader; undefined if there is none */
+  /**
+   * Starts counting leader changes.
+   * @param leader returns the id of the current leader; undefined if there is none
+   */
   constructor(
     private readonly timers: Timers,
     private readonly leader: () => string | undefined,

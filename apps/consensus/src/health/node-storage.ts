@@ -47,7 +47,7 @@ export class NodeStorage {
     return new SynodError('corrupt', `store: ${this.storeFolder} ${text}`);
   }
 
-  /** Returns the free disk space in bytes. The log may be on a file system of its own. */
+  /** Returns the free bytes on the disk of the data folder or on the disk of the log, whichever has less space. */
   freeBytes(): Promise<number> {
     return freeBytesOf([this.data.folder, path.join(this.data.folder, WAL_FOLDER)]);
   }

@@ -7,7 +7,7 @@ import type { AuthSpace } from '../state/auth/auth-space';
 
 const CHECK_US = 1_000_000;
 
-/** Each step is harmless if repeated, so a new leader starts again with the first step. */
+/** Commands that create `root` and enable authentication. Each is safe to repeat, so a new leader can start again from the first. */
 const STEPS: readonly AuthCommand[] = [
   { kind: 'user-add', user: ROOT, passwordHash: undefined },
   { kind: 'role-add', role: ROOT },

@@ -33,8 +33,8 @@ interface Held {
   expiresAtUs: number;
   checkpointAtUs: number;
   /**
-   * Whether the lease's remaining TTL may be checkpointed in the log. If so, the next renewal must be logged too, or a new leader would
-   * expire the lease early. Invariant `renewal-outlives-its-leader`.
+   * Whether the log may contain a checkpoint of the lease's remaining TTL. If so, the next renewal must be logged too. Otherwise a new
+   * leader would use the old checkpoint and expire the lease early. Invariant `renewal-outlives-its-leader`.
    */
   checkpointed: boolean;
   /** Number of renewals still being written to the log. The lease must not expire until they finish. */

@@ -59,7 +59,7 @@ export class Bootstrap {
   private readonly connections = new Set<Connection<BootstrapReport>>();
   /** Cluster id of each peer from a different cluster, kept so that each mismatch is logged only once. */
   private readonly foreignClusters = new Map<NodeId, string>();
-  /** Certified ids of the peers that claimed another id, kept so that each peer is logged only once. */
+  /** Peers that claimed a different id than the id in their certificate. Used to log each peer only once. */
   private readonly impostors = new Set<NodeId | undefined>();
   private record: BootstrapRecord | undefined;
   /** Whether the bootstrap record is being written to disk. Meanwhile, the node ignores incoming bootstrap records. */

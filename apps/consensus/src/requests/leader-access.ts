@@ -14,7 +14,10 @@ export function requestTimeoutUs(electionTimeoutUs: number): number {
 
 const RETRY_MIN_US = 10_000;
 const RETRY_SPREAD_US = 20_000;
-/** Interval between leader-change checks while a request is pending. It gives an outgoing leader time to answer after a leadership transfer. */
+/**
+ * Interval between checks for a new leader while a request is pending. After a leader change, the old leader gets one more interval to
+ * answer.
+ */
 const LOOK_US = 200_000;
 
 type ResponseTo<R extends LeaderRequest> = Extract<

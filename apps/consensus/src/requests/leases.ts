@@ -10,7 +10,10 @@ import { EtcdError } from '../state/errors';
 import type { KeySpaces } from '../state/key-spaces';
 import type { LeaseId, Revision } from '../state/requests';
 
-/** Maximum number of leases that a member grants to one worker per second. The leases of nodes are exempt from the storage quota. */
+/**
+ * Maximum number of leases that a member grants to one worker per second. The limit is needed because the storage quota does not apply to
+ * these leases.
+ */
 const WORKER_LEASES_MAX = 4;
 
 /** State of a lease, as `timeToLive` returns it. */

@@ -13,7 +13,7 @@ import { EtcdError } from '../state/errors';
 import type { RequestLimits } from '../state/request-check';
 import type { ApplyResult } from '../state/results';
 
-/** Maximum number of times that a command is proposed while users and roles keep changing. */
+/** Maximum number of attempts to propose a command, if concurrent changes to users or roles force retries. */
 const ATTEMPTS_MAX = 8;
 
 /** Dependencies of `Proposals`. */
@@ -64,7 +64,10 @@ export class Proposals {
     return unnamed && caller === 'service' ? this.proposeAs(MEMBER, command) : result;
   }
 
-  /** Invariant `secure-is-never-open`: a remote caller's command enters the log with an identity that is always checked. */
+  /**
+   * Proposes a remote caller's command together with the caller's identity. Invariant `secure-is-never-open`: the caller's permissions are
+   * always checked when the command is applied.
+   */
   private async proposeSecurely(command: Command, caller: Caller): Promise<ApplyResult> {
     const { gatekeeper, gate } = this.proposer;
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {

@@ -39,7 +39,7 @@ export interface TimestampServiceOptions {
 export class TimestampService implements BackgroundTask {
   private readonly protocol = oracleProtocol();
   private readonly oracle: TimestampOracle;
-  /** The oracle's record at one log position. The record cannot change until this member applies another entry. */
+  /** Cached record of the timestamp oracle. The cache is valid until this member applies another log entry. */
   private cached: { readonly applied: number; readonly record: CoordinationEntry | undefined } | undefined;
   /** Connection for forwarding requests to the leader. It may still point to a former leader. */
   private forwarding: RequestStream<TimestampRequest, TimestampResponse> | undefined;

@@ -12,7 +12,7 @@ type Table = {
   };
 };
 
-/** Methods that leave entries in the audit log. Each function picks the logged fields by name, so no secret is logged by accident. */
+/** Methods that are recorded in the audit log. Each method lists the fields to log, so no secret is logged by accident. */
 const AUDITED: Table = {
   'etcdserverpb.Auth': {
     AuthEnable: () => ({}),

@@ -2,8 +2,8 @@ import type { CallContext } from '@synod/rpc';
 import type { RemoteCaller } from '../auth/caller';
 
 /**
- * Returns the caller of a gRPC method. A node that sends a token acts for the token's user, and so counts as a client. A caller without a
- * node certificate can claim to be a service; a secure cluster refuses that claim.
+ * Returns the caller of a gRPC method, classified as a service or a client. A node that sends a user's token is treated as a client. Other
+ * callers can claim to be a service in the call's metadata, but a secure cluster requires a node certificate.
  */
 export function callerOf(context: CallContext): RemoteCaller {
   const { node, token } = context;

@@ -23,7 +23,7 @@ import { watchService } from './watch';
 const OVERHEAD_BYTES = 512 * 1024;
 /** Options that lift the deadline cap for blocking lock and election calls. */
 const WAITING = { deadlineMsMax: Infinity };
-/** Options for services whose requests hold at most a credential. */
+/** Options for services with small requests, which contain nothing larger than a credential. */
 const SMALL = { messageBytesMax: 64 * 1024 };
 
 /** Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately. */

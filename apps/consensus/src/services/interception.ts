@@ -1,12 +1,12 @@
 import { serviceDefinition, type ServiceName } from '@synod/messages';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 
-/** Steps that surround the handler of one call. */
+/** Hooks that run before and after a call's handler. */
 export interface Interception {
-  /** Runs before the handler, and rejects to refuse the call. */
+  /** Runs before the handler. If the returned promise rejects, the call is refused. */
   before(): Promise<void>;
   succeeded?(): void;
-  /** Receives the error of `before` or of the handler. */
+  /** Receives any error thrown by the `before` hook or by the call's handler. */
   failed?(error: unknown): void;
 }
 

@@ -21,7 +21,10 @@ type Audience = Service | 'job' | 'user' | 'operator' | 'administrator';
 const WRITERS = ['user', ...SERVICES] as const;
 const READERS = ['job', ...WRITERS] as const;
 
-/** Callers of each method in a secure cluster. A method that is not listed follows `ACCESS_RULES`, and admits neither nodes nor jobs. */
+/**
+ * Kinds of caller that may use each method in a secure cluster. Unlisted methods are closed to nodes and jobs, and `ACCESS_RULES` decides
+ * for users.
+ */
 const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof ServiceTypes[Name]]?: readonly Audience[] } } =
   {
     'etcdserverpb.KV': { Range: READERS, Put: WRITERS, DeleteRange: WRITERS, Txn: WRITERS },
@@ -42,8 +45,8 @@ const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof Service
   };
 
 /**
- * Wraps the handlers of a service for a secure cluster. Each call is admitted before its handler runs, and refusals and changes are logged.
- * The handlers still check the permissions for keys and leases.
+ * Wraps a service's handlers for a secure cluster. The wrapper checks that the caller may use the method, and logs denied calls and
+ * changes. The handlers still check the permissions for keys and leases.
  */
 export function secured<Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
   name: Name,
@@ -58,7 +61,7 @@ export function secured<Name extends ServedService, Handlers extends ServiceHand
   });
 }
 
-/** Returns a check that refuses strangers before their requests are decoded. */
+/** Returns a check that rejects unauthenticated callers before their requests are decoded. */
 export function identifying({ gatekeeper }: CoordinationHost, { refusals }: Security): Identify {
   return async ({ token, node, commonName, peer }) => {
     try {
@@ -72,7 +75,7 @@ export function identifying({ gatekeeper }: CoordinationHost, { refusals }: Secu
   };
 }
 
-/** Returns the callers of a method, or undefined if strangers may call the method too. */
+/** Returns the kinds of caller that may use a method; undefined if the method needs no authentication. */
 function audiencesOf(service: ServedService, method: string): readonly Audience[] | undefined {
   const listed: Readonly<Record<string, readonly Audience[]>> = AUDIENCES[service] ?? {};
   const rules: Readonly<Record<string, AccessRule>> = ACCESS_RULES[service];
@@ -80,7 +83,7 @@ function audiencesOf(service: ServedService, method: string): readonly Audience[
   return listed[method] ?? [rules[method] === 'administrator' ? 'administrator' : 'user'];
 }
 
-/** Returns a check that passes if the caller belongs to one of the audiences. */
+/** Returns a check that passes if the caller belongs to one of the given classes of callers. */
 function belongsTo(audiences: readonly string[]): AccessCheck {
   return (authorities, store, authority) => {
     if (audiences.includes(authority.kind === 'node' ? authority.role : authority.kind)) return undefined;

@@ -6,13 +6,16 @@ import { isReservedRange } from '../state/reserved';
 import { callerOf } from './caller-of';
 import { asStatus, type ServedMember } from './member';
 
-/** A stream with this many watches gets no further watch of the cluster's own keys. */
+/** Number of watches on a stream at which new watches on Synod's internal keys are rejected. */
 const WATCHES_MAX = 16;
 const KEY_BYTES_MAX = 512;
-/** Interval between checks that a watching job still runs. */
+/** Interval at which a watch opened by a job checks that the job is still running. */
 const JOB_CHECK_US = 5_000_000;
 
-/** Returns an error if a watch of the cluster's own keys exceeds a limit. Such watches need no right. */
+/**
+ * Returns an error if a watch on Synod's internal keys exceeds a size or count limit. The limits prevent abuse, because these watches need
+ * no permission.
+ */
 export function refuseExcess(
   range: Pick<RangeRequest, 'key' | 'rangeEnd'>,
   openWatches: number,
@@ -23,7 +26,7 @@ export function refuseExcess(
 }
 
 /**
- * Ends a stream when its user is removed, its token is revoked or its job ends. As in etcd, a stream outlives the expiry of its token.
+ * Ends a stream when its user is removed, its token is revoked or its job ends. As in etcd, an expired token does not end the stream.
  * @returns a function that stops the checks
  */
 export async function endWithCredential({ host, node }: ServedMember, context: CallContext): Promise<Cancel> {

@@ -63,8 +63,9 @@ const NEW_STORE: Meta = {
 };
 const NO_ALARMS: readonly Alarm[] = [];
 /**
- * Sentinel alarm count in the `Meta` record. It indicates that Synod's internal keys have their own key space. The sentinel is followed by
- * `SEPARATED_ALARM`, a deliberately invalid alarm. That alarm makes older releases stop and ask for an upgrade.
+ * Special value of the alarm count in the `Meta` record. It marks a store that keeps Synod's internal keys in a separate key space.
+ * A deliberately invalid alarm, `SEPARATED_ALARM`, comes next in the record. Older releases cannot read it, so they stop and ask for an
+ * upgrade.
  */
 const SEPARATED = 1_000;
 const SEPARATED_ALARM = Buffer.alloc(9, 0xff);

@@ -20,8 +20,8 @@ export class RevisionWriter {
     readonly keySpace: KeySpace,
     readonly transaction: StoreTransaction,
     /**
-     * Counterpart of this writer's key space (client or internal); see `KeySpaces`. Attaching a key to one of its leases moves that lease
-     * into the writer's space.
+     * The other of the two key spaces (client and internal); see `KeySpaces`. A lease moves from there to this writer's key space when the
+     * writer attaches a key to the lease.
      */
     private readonly other: KeySpace,
   ) {

@@ -89,8 +89,8 @@ export class SecureBench {
   }
 
   /**
-   * Watches keys on one stream at `n1`. The result follows the stream.
-   * @param reads false for a client that takes no responses
+   * Watches keys on one stream to member `n1`. The returned object collects the responses as they arrive.
+   * @param reads false to simulate a client that does not read its responses
    */
   async watch(caller: TestCaller, keys: readonly Buffer[], reads = true): Promise<TestWatch> {
     const { Watch } = serviceDefinition('etcdserverpb.Watch');

@@ -12,7 +12,7 @@ const timers: Timers = { after: (_, run) => systemTimers.after(1_000, run) };
 let folder = '';
 let firstIncarnation = '';
 
-/** Starts the disk of a node whose peers can replace all its data. */
+/** Opens a test node's storage, and pretends that peers can replace all its data. */
 async function start() {
   const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log });
   let found: string | undefined;

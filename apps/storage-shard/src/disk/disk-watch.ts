@@ -14,7 +14,7 @@ export interface DiskWatchOptions {
   readonly withdrawal: Standing & { begin(corruption: SynodError): void };
   /** Pause between two scrubs of the store. */
   readonly periodUs: number;
-  /** Ends the service. `RestartRequested` starts the service again. */
+  /** Stops the service with an error. If the error is `RestartRequested`, the service then restarts. */
   readonly end: (error: unknown) => void;
   readonly ports: { readonly timers: Timers; readonly log: Log };
 }

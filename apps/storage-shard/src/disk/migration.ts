@@ -42,7 +42,7 @@ async function copyRows(source: StoreReader, target: PointStore, log: Log): Prom
   }
 }
 
-/** Converts the row of a version to the current layout. Copies any other row unchanged. */
+/** Copies a row. If the row stores an MVCC version in the old layout, converts it to the current layout. */
 function copyRow(transaction: PointTransaction, { key, value }: Entry): void {
   const inGroup = groupKeyOf(key);
   if (inGroup[0] !== SHARD_ROWS || inGroup[SHARD_PREFIX_BYTES] !== ROWS.formerVersions)

@@ -7,7 +7,7 @@ import { RowKeys } from '../state/shard-rows';
 import { NodeStorage } from './node-storage';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
-/** Rows as format 1 wrote them. Shard 8 is in the second slot. */
+/** Sample rows in disk format 1. Shard 8 uses the key prefix of the second storage slot. */
 const FORMER_ROWS = {
   '00 73686172642d37': '000000000009',
   '020007 01 6100000000000000f8 fffffffffffffffa': '01 6f6c64',

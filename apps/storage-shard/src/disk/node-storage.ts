@@ -53,7 +53,7 @@ export class NodeStorage {
     });
   }
 
-  /** Raises the folder to the current format. Until then, the previous release can still open an upgraded folder. */
+  /** Marks the data folder as having the current format. After this call, the previous release can no longer open the folder. */
   async finalizeFormat(): Promise<void> {
     if (this.data.version.format < FORMAT) await this.data.recordFormat(FORMAT);
   }

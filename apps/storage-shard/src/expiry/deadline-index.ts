@@ -11,25 +11,25 @@ const DEADLINE_BYTES = 8;
 const EMPTY = Buffer.alloc(0);
 
 /**
- * Keys with a time to live, ordered by deadline. Each key has at most one entry. A write without a deadline reads nothing, so the key's
- * former entry stays until that entry is due.
+ * Index of the keys that have a time to live, ordered by deadline. Each key has at most one entry.
+ * An entry may be stale: a write that makes a key permanent does not update the index. The stale entry is removed at its deadline.
  */
 export class DeadlineIndex {
   private lowerBound: Timestamp = 0n;
 
   constructor(
-    /** Prefix of the rows `deadline, key → nothing`. */
+    /** Prefix of the index that is sorted by deadline. Each row has the key `(deadline, key)` and an empty value. */
     private readonly byDeadline: Buffer,
     /** Prefix of the rows `key → deadline`. */
     private readonly byKey: Buffer,
   ) {}
 
-  /** Lower bound of all deadlines. The bound saves reads, and is not part of the replicated state. */
+  /** Lower bound on the expiry deadlines of all keys. It is cached to avoid disk reads, and is not replicated. */
   get earliest(): Timestamp {
     return this.lowerBound;
   }
 
-  /** Adds the entry of a key, and removes the key's former entry. */
+  /** Sets a key's deadline in the index, replacing any earlier deadline. */
   set(transaction: PointTransaction, key: Uint8Array, deadline: Timestamp): void {
     this.remove(transaction, key);
     transaction.put(this.entryKey(deadline, key), EMPTY);

@@ -4,9 +4,9 @@ import type { LockTable } from '../state/lock-table';
 import type { ShardRowsWriter } from '../state/shard-rows';
 
 /**
- * Applies an `expire` command. Invariant `keys-live-until-their-deadline`: a key is deleted only if its newest version has a deadline at or
- * below `ts`. A write may have renewed the key after the leader chose the key.
- * @returns the expired keys that stay for now, because a transaction has locked them
+ * Applies an `expire` command. Checks each deadline again, because a write may have renewed the key after the leader proposed the command.
+ * Invariant `keys-live-until-their-deadline`: a key is deleted only if its newest version has a deadline at or below `ts`.
+ * @returns the expired keys that were not deleted because a transaction has locked them
  */
 export function expire(rows: ShardRowsWriter, locks: LockTable, keys: readonly Buffer[], ts: Timestamp): Buffer[] {
   const locked: Buffer[] = [];

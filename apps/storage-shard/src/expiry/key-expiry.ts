@@ -8,7 +8,7 @@ import { keyText } from '../state/key-text';
 import type { ShardStateMachine } from '../state/shard-state-machine';
 import { NEVER } from './deadline-index';
 
-/** Finds expired keys on a shard's leader, and proposes their deletion. A shard without due keys reads nothing and sends nothing. */
+/** Finds expired keys on a shard's leader, and proposes their deletion. Does no I/O until a key is due to expire. */
 export class KeyExpiry {
   private running = false;
   /** Recent timestamp of the oracle, and the local time at which this node saw the timestamp. */
@@ -37,7 +37,10 @@ export class KeyExpiry {
     }
   }
 
-  /** Estimates without a message whether the oracle has reached the earliest deadline. A wrong estimate never deletes a key. */
+  /**
+   * Estimates from the local clock whether any key has expired, without asking the timestamp oracle. The estimate alone never causes a
+   * deletion.
+   */
   private mayBeDue(): boolean {
     const { rows, highestTs } = this.state;
     if (rows.earliestDeadline === NEVER) return false;
@@ -60,7 +63,7 @@ export class KeyExpiry {
     }
   }
 
-  /** Proposes the deletion of keys, and returns the keys that were locked. */
+  /** Proposes to delete expired keys. Returns the keys that were not deleted because they are locked. */
   private async propose(keys: readonly Buffer[]): Promise<readonly Buffer[]> {
     const result = await this.sequencer.submit({
       keys: keys.map(keyText),

@@ -3,8 +3,8 @@ import type { StoreView } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 
 /**
- * Keeps deadlines out of the log while a node may still run the previous release.
- * @throws {SynodError} `unavailable`, because this node may only be late in learning of the finished upgrade
+ * Rejects writes with a time to live until the upgrade is finished, because the previous release cannot read them from the log.
+ * @throws {SynodError} `unavailable`, so that the client retries: the upgrade may have finished without this node knowing yet
  */
 export function checkTtlAllowed(request: StorageRequest, store: StoreView): void {
   if (request.kind !== 'mutate' || request.mutations.every(({ ttlMs }) => ttlMs === undefined) || store.upgraded)

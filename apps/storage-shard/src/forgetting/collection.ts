@@ -4,7 +4,7 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { ShardHost } from '../host/shard-host';
 
-/** Maximum number of shards that a node collects at the same time. */
+/** Maximum number of shards that a node garbage-collects at the same time. */
 const RUNNING_MAX = 8;
 
 /** Runs the garbage collectors of the shards that a node leads. The shards take turns. */

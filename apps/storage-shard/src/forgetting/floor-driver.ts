@@ -8,7 +8,7 @@ import { earlier, later, spanOf } from './timestamps';
 
 const ROUNDS_PER_RETENTION = 4;
 const ROUND_INTERVAL_MAX_MS = 30_000;
-/** Maximum number of shards that the driver asks at the same time. */
+/** Maximum number of concurrent requests to shards. */
 const REQUESTS_INFLIGHT_MAX = 256;
 
 /** Parts of a storage node that the driver uses. */
@@ -19,14 +19,20 @@ interface DrivingNode {
 }
 
 /**
- * Raises the floors of all shards in rounds. Runs on the leader of `FLOOR_SHARD`. The driver only passes on facts from the shards' logs, so
- * it stores nothing, and two drivers do no harm.
+ * Periodically raises the garbage-collection floor of every shard. Runs on the leader of `FLOOR_SHARD`.
+ * All durable state is in the shards' logs. The driver only relays that state, so it is safe for two drivers to run at once.
  */
 export class FloorDriver implements BackgroundTask {
   private horizon: Timestamp = 0n;
-  /** Time of the previous round. Holds expire by this time, so that clients can renew them after an outage. */
+  /**
+   * Timestamp of the previous round, used as the clock for expiring snapshot holds. Lagging by one round gives clients time to renew their
+   * holds after an outage.
+   */
   private clockTs: Timestamp = 0n;
-  /** Whether all shards were idle in the previous round. An idle store keeps its floor, and logs nothing. */
+  /**
+   * Whether all shards were idle in the previous round. While they are idle, the garbage-collection floor is not raised, which avoids log
+   * writes.
+   */
   private idle = false;
   private running = false;
   private waitingSinceUs: number | undefined;

@@ -8,19 +8,25 @@ import type { ShardStateMachine } from '../state/shard-state-machine';
 import { isHeld, raised, settledTs } from './floor';
 import { spanOf } from './timestamps';
 
-/** Limits for the lease of a hold. Between the limits, a lease lasts as long as the retention time. */
+/** Minimum and maximum duration of a lease that keeps a snapshot readable. Within these limits, the duration equals the retention time. */
 const LEASE_MIN_MS = 3_000;
 const LEASE_MAX_MS = 60_000;
-/** Precision of the end of a lease. Holds with the same end merge, so any number of clients needs only a few holds. */
+/**
+ * Rounding step for the expiry times of snapshot leases (holds). Leases with equal expiry times are merged, so their number stays small
+ * even with many clients.
+ */
 const LEASE_STEP = spanOf(1_000);
-/** Maximum time for which holds keep a snapshot beyond the retention time: one day. */
+/** Maximum time for which a client can keep a snapshot readable beyond the retention time: one day. */
 const HOLD_MAX_MS = 86_400_000;
-/** The same limit as a multiple of the retention time. An operator can therefore end old holds by lowering the retention time. */
+/**
+ * Maximum time for which a client can extend a snapshot's life, as a multiple of the retention time. Lowering the retention time thus also
+ * releases old snapshots.
+ */
 const HOLD_RETENTIONS_MAX = 600;
 
 /**
- * Handles `hold` and `raise-floor` on a shard's leader. The answers need no read barrier: applied holds last until their end, and floors
- * only rise.
+ * Handles the garbage-collection requests `hold` and `raise-floor` on a shard's leader. No read barrier is needed, because a stale answer
+ * is still safe: a snapshot hold is never removed before it expires, and the floor never decreases.
  */
 export class FloorRequests {
   constructor(
@@ -30,7 +36,10 @@ export class FloorRequests {
     private readonly retentionMs: () => number | undefined,
   ) {}
 
-  /** @throws {SynodError} `expired` if the snapshot is too old */
+  /**
+   * Protects the snapshot at `readTs` from garbage collection for a limited time.
+   * @throws {SynodError} `expired` if the snapshot is too old
+   */
   async hold({ shard, readTs }: StorageRequest & { kind: 'hold' }): Promise<StorageResponse> {
     checkTimestamp(readTs, 'readTs');
     if (shard !== FLOOR_SHARD)
@@ -63,7 +72,7 @@ export class FloorRequests {
     };
   }
 
-  /** Checks that this replica may log holds and floors. Returns the retention time in milliseconds. */
+  /** Checks that this replica is the leader and that garbage collection is enabled. Returns the retention time in milliseconds. */
   private admit(): number {
     this.leadership.current();
     const retentionMs = this.retentionMs();

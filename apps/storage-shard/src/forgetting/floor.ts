@@ -3,41 +3,50 @@ import { ByteReader, ByteWriter } from '@synod/runtime';
 import { beginTsOf, type Lock, type Timestamp } from '@synod/two-phase-commit';
 import { earlier, later } from './timestamps';
 
-/** Promise that the floor stays at or below `readTs` until the oracle reaches `untilTs`. */
+/** Lease that protects the snapshot at `readTs` from garbage collection. It expires when the oracle's time reaches `untilTs`. */
 export interface Hold {
   readonly readTs: Timestamp;
   readonly untilTs: Timestamp;
 }
 
-/** Replicated limits of what a shard remembers. `FloorTarget` explains the two timestamps. Neither timestamp ever decreases. */
+/** Replicated garbage-collection limits of a shard. `floor` and `horizon` never decrease; see `FloorTarget` for their meaning. */
 export interface FloorState {
   readonly floor: Timestamp;
   readonly horizon: Timestamp;
-  /** Holds of all clients; empty except at `FLOOR_SHARD`. No hold covers another, so there is at most one hold for each end time. */
+  /**
+   * Holds (leases that protect clients' snapshots from garbage collection); empty except at `FLOOR_SHARD`. Redundant holds are dropped, so
+   * at most one remains for each expiry time.
+   */
   readonly holds: readonly Hold[];
 }
 
 export const NO_FLOOR: FloorState = { floor: 0n, horizon: 0n, holds: [] };
 
-/** Reports whether an existing hold already protects the same snapshot for as long. */
+/** Reports whether the snapshot in `wanted` is already protected from garbage collection for at least the requested time. */
 export function isHeld({ holds }: FloorState, wanted: Hold): boolean {
   return holds.some((hold) => covers(hold, wanted));
 }
 
-/** Adds a hold, unless the floor has passed its snapshot. */
+/**
+ * Adds a hold, which protects a snapshot from garbage collection. Does nothing if the snapshot is already older than the garbage-collection
+ * floor.
+ */
 export function withHold(state: FloorState, wanted: Hold): FloorState {
   if (wanted.readTs < state.floor || isHeld(state, wanted)) return state;
   return { ...state, holds: [...state.holds.filter((hold) => !covers(wanted, hold)), wanted] };
 }
 
-/** Raises the floor and the horizon. Invariant `floor-respects-holds`: the floor stops at the oldest hold. */
+/**
+ * Raises the garbage-collection limits, `floor` and `horizon`. The floor never passes a snapshot that a client holds (invariant
+ * `floor-respects-holds`).
+ */
 export function raised(state: FloorState, target: FloorTarget): FloorState {
   const holds = state.holds.filter(({ untilTs }) => untilTs >= target.clockTs);
   const allowed = holds.map(({ readTs }) => readTs).reduce(earlier, target.floor);
   return { floor: later(state.floor, allowed), horizon: later(state.horizon, target.horizon), holds };
 }
 
-/** Returns the timestamp below which no transaction holds a lock at a shard, or can take a lock there. */
+/** Returns a shard's settled timestamp. Transactions that began earlier hold no locks at the shard, and cannot acquire any. */
 export function settledTs({ floor }: FloorState, prepared: Iterable<{ readonly lock: Lock }>): Timestamp {
   return [...prepared].map(({ lock }) => beginTsOf(lock.txn) ?? floor).reduce(earlier, floor);
 }

@@ -37,7 +37,7 @@ beforeEach(() => {
   });
 });
 
-/** Lets seconds pass, each with one round of the driver and one garbage collection. */
+/** Advances the simulated time. After each second, the driver has ticked once and each shard leader has collected garbage. */
 async function pass(seconds: number): Promise<void> {
   for (let second = 0; second < seconds; second++) {
     bench.clock += spanOf(1_000);

@@ -1,27 +1,37 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 
-/** Number of versions that a search may examine for each write. Garbage therefore stays near a quarter of the history. */
+/**
+ * Garbage-collection budget: the number of versions that may be scanned per write. With 4, a scan starts when about a quarter of the
+ * history is garbage.
+ */
 const VISITS_PER_WRITE = 4;
-/** Number of versions that a search may examine for each second of waiting, so that a few writes are collected in the end too. */
+/**
+ * Rate at which the budget for garbage searches grows, in versions per second. Ensures that even a rarely written shard is eventually
+ * searched.
+ */
 const VISITS_PER_SECOND = 200;
-/** Maximum length of the queue of writes. Further writes are added at a later call. */
+/** Maximum number of entries in the `young` queue. While the queue is full, new writes are left for a later entry to count. */
 const YOUNG_MAX = 4_096;
 
 /**
- * Decides when a search of a shard's history is worth its cost. A write can create garbage only once the floor has passed the write.
+ * Decides when a shard may have enough obsolete versions to make a search for them worthwhile. Counts only writes older than the
+ * garbage-collection floor, because newer writes have not made any version obsolete yet.
  * Source: the threshold of PostgreSQL's autovacuum.
  */
 export class SearchSchedule {
-  /** Groups of writes above the floor, oldest first, each with its highest timestamp. */
+  /**
+   * Counts of the writes that are newer than the garbage-collection floor, oldest first. `ts` is the highest timestamp among an entry's
+   * writes.
+   */
   private readonly young: { readonly ts: Timestamp; readonly writes: number }[] = [];
   private counted = 0;
-  /** Number of writes that the floor has passed since the last search. */
+  /** Number of writes that have become older than the garbage-collection floor since the last search for garbage. */
   private ripe = 0;
   private last: { readonly kept: number; readonly atUs: number } | undefined;
 
   /**
-   * Notes a new floor.
-   * @param written number of all writes so far
+   * Updates the count of writes that the garbage-collection floor has passed.
+   * @param written total number of writes so far
    */
   advance(floor: Timestamp, highestTs: Timestamp, written: number): void {
     if (written > this.counted && this.young.length < YOUNG_MAX) {
@@ -32,7 +42,10 @@ export class SearchSchedule {
     for (const { writes } of this.young.splice(0, passed)) this.ripe += writes;
   }
 
-  /** @param urgent whether any garbage justifies a search */
+  /**
+   * Reports whether it is time to search for garbage again.
+   * @param urgent whether to search even for a small amount of garbage
+   */
   isDue(nowUs: number, urgent: boolean): boolean {
     if (this.last === undefined) return true;
     const affordable = this.ripe * VISITS_PER_WRITE + ((nowUs - this.last.atUs) / 1e6) * VISITS_PER_SECOND;
@@ -40,8 +53,8 @@ export class SearchSchedule {
   }
 
   /**
-   * Notes the end of a search.
-   * @param found number of versions that remain, and how many of them lie above the floor
+   * Records the end of a search for obsolete versions.
+   * @param found number of remaining versions (`kept`), and how many of them are newer than the garbage-collection floor (`young`)
    */
   searched(atUs: number, highestTs: Timestamp, found: { readonly kept: number; readonly young: number }): void {
     // Nobody has counted the writes from before the first search.

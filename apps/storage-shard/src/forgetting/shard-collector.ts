@@ -9,18 +9,18 @@ import type { ShardStateMachine } from '../state/shard-state-machine';
 import { SearchSchedule } from './search-schedule';
 import { later, spanOf } from './timestamps';
 
-/** Size of values that counts as one more write. Overwrites of large values therefore cause a search sooner. */
+/** Number of value bytes that the garbage collector counts as one extra write, so that large writes trigger a collection sooner. */
 const BYTES_PER_WRITE = 512;
-/** Size of keys at which a `collect` command is full. */
+/** Limit on the total size of the keys in one `collect` command. */
 const COMMAND_BYTES = 512 << 10;
 
-/** Finds garbage on a shard's leader, and removes the garbage through the log. All replicas therefore keep exactly the same rows. */
+/** Garbage collector that runs on a shard's leader. Deletions go through the replicated log, so all replicas keep exactly the same rows. */
 export class ShardCollector {
   private schedule = new SearchSchedule();
-  /** Identity of the rows that the schedule describes. An installed snapshot replaces the rows. */
+  /** Rows object for which `schedule` was created. Used to detect that an installed snapshot has replaced the rows. */
   private scheduledRows: object | undefined;
   private scheduledFloor: Timestamp = 0n;
-  /** Timestamp below which the records of all transactions are gone. */
+  /** Timestamp below which all transaction records have been garbage-collected. */
   private collectedTs: Timestamp = 0n;
   private sessionFloor: Timestamp = 0n;
 
@@ -32,7 +32,7 @@ export class ShardCollector {
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {}
 
-  /** Notes the oracle's time, by which idle sessions expire. */
+  /** Records the timestamp oracle's current time, which is used to expire idle sessions. */
   setClock(clockTs: Timestamp): void {
     this.sessionFloor = later(this.sessionFloor, clockTs - spanOf(this.options.sessionRetentionMs));
   }

@@ -18,8 +18,8 @@ const RETRY_US = 100_000;
 type Pong = StorageResponse & { kind: 'pong' };
 
 /**
- * Checks that a starting node may register. The cluster takes a known node id with another data folder for a lost disk, and discards the
- * node's replicas. An operator's mistake must not have that effect (invariant `living-node-keeps-its-id`).
+ * Stops a node from registering under the id of a running node (invariant `living-node-keeps-its-id`). Without this check, the cluster
+ * would assume that the running node had lost its disk, and would discard its replicas.
  */
 export class Admission {
   /** Answer of this process to a ping. */
@@ -98,7 +98,7 @@ export class Admission {
   }
 }
 
-/** Returns the error for a data folder that belongs to another cluster than the coordination service. */
+/** Returns the error for a mismatch between the cluster ids of the data folder and the coordination service. */
 export function otherCluster(nodeId: string, ofFolder: string, ofService: string): SynodError {
   return new SynodError(
     'failed-precondition',

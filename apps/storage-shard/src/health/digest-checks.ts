@@ -11,9 +11,9 @@ import { nodeAt } from './node-target';
 
 /** Default pause between two checks of all shards that a node leads. */
 export const CHECK_PERIOD_US = 600_000_000;
-/** Pause between two digests. Limits a node's checks to 8 MiB or 8,000 rows a second. */
+/** Pause between two digest computations. Limits a node's corruption checks to 8 MiB or 8,000 rows per second. */
 const STEP_PAUSE_US = 250_000;
-/** Patience with a follower that has not applied the digest command yet. A slower follower is left out of the comparison. */
+/** Limit on waiting for a follower to apply the digest command. A slower follower is left out of the comparison. */
 const ASK = { timeoutUs: 2_000_000, tryTimeoutUs: 2_000_000, idempotent: true };
 
 interface MemberDigest extends GroupMember {
@@ -28,7 +28,7 @@ export class DigestChecks implements BackgroundTask {
   /** Number of comparisons so far, by result. */
   readonly counts = { equal: 0, outvoted: 0, 'no-majority': 0 };
   private readonly nodes: FailoverClient<StorageRequest, StorageResponse>;
-  /** Start of the next part of each unfinished shard. An interrupted check continues there. */
+  /** Key at which each shard's digest check resumes after an interruption. */
   private readonly cursors = new Map<ShardId, Buffer>();
   private cancel: Cancel | undefined;
   private stopped = false;
@@ -95,7 +95,10 @@ export class DigestChecks implements BackgroundTask {
     }
   }
 
-  /** Compares the rows from `start` on. Returns the start of the next part; undefined if the check of the shard is over. */
+  /**
+   * Compares one range of a shard's rows across replicas, beginning at `start`. Returns the start of the next range; undefined if the
+   * shard's check has ended.
+   */
   private async checkPart(shard: ShardId, start: Buffer): Promise<Buffer | undefined> {
     const { groups, hosts } = this.node.replicas;
     const group = groups.get(shard);

@@ -11,10 +11,11 @@ export function digestCommand(start: Buffer): Buffer {
 }
 
 /**
- * State machine that adds the digest command to a shard's state machine. Invariant `digest-is-of-its-position`.
+ * Wrapper that adds the `digest` command to a shard's state machine. A digest hashes the rows as of the command's log position (invariant
+ * `digest-is-of-its-position`).
  *
- * A range can be read only after the store transaction has ended, and later commands may share that transaction. So this class remembers
- * the values that the later commands replace.
+ * Hashing can start only after the store transaction ends. Later commands in that transaction may overwrite rows, so this class saves the
+ * old values.
  */
 export class DigestingMachine implements StateMachine<ShardResult> {
   private prefix!: Buffer;
@@ -25,7 +26,7 @@ export class DigestingMachine implements StateMachine<ShardResult> {
 
   constructor(private readonly inner: StateMachine<ShardResult>) {}
 
-  /** Returns the digest for a log instance; undefined unless the instance holds the latest digest command applied here. */
+  /** Returns the digest computed at a log instance. Only the latest digest is kept, so any other instance gives undefined. */
   digestAt(instance: number): Promise<RowsDigest> | undefined {
     return this.latest?.instance === instance ? this.latest.digest : undefined;
   }

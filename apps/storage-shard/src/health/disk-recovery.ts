@@ -25,9 +25,9 @@ export async function checkLog(disk: Disk): Promise<void> {
 }
 
 /**
- * Moves the contents of a corrupt data folder to quarantine. The node then starts like a node with a blank disk.
+ * Moves the contents of a corrupt data folder to quarantine. The node then starts as if its disk were blank.
  *
- * Invariant `last-copy-stays`: all files stay in place until each of the node's shards has confirmed a majority without the node.
+ * Invariant `last-copy-stays`: no file is moved until each of the node's shards confirms that its other replicas form a majority.
  * @throws {SynodError} `corrupt` if the other nodes cannot replace the data
  */
 export async function recoverDisk(corruption: SynodError, options: DiskRecoveryOptions): Promise<void> {
@@ -78,7 +78,10 @@ async function waitForMajorities(
   }
 }
 
-/** Reports whether a majority of a shard's voters confirms a leader. The corrupt node runs no replica, so its vote cannot count. */
+/**
+ * Reports whether a shard has a working majority without this corrupt node. Checks this with a read-index request while this node's
+ * replicas are stopped.
+ */
 function hasMajority(router: ShardRouter, shard: number): Promise<boolean> {
   return router.request(shard, { kind: 'read-index', shard }).then(
     () => true,

@@ -6,8 +6,9 @@ import type { BackgroundTask } from '../background-task';
 import type { StorageNodeOptions } from '../node-options';
 
 /**
- * Task that keeps new data away from full disks (invariant `reserve-is-for-making-room`). A follower cannot refuse a log entry. So a full
- * node marks its registration, and the leaders of the node's shards refuse in its place.
+ * Task that stops new writes when a disk is full (invariant `reserve-is-for-making-room`).
+ * Followers cannot reject log entries, so the leaders must reject the writes. A node tells the leaders that its disk is full through a flag
+ * in its registration.
  */
 export class DiskSpace implements BackgroundTask {
   private readonly reserve: DiskReserve | undefined;

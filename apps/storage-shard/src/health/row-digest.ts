@@ -2,7 +2,10 @@ import { hashRecord, SetHash } from '@synod/membership';
 import { type Entry, type ForwardRange, type PointSnapshot, prefixEnd } from '@synod/runtime';
 import { keyBytes, keyText } from '../state/key-text';
 
-/** Amount of data in one digest, in bytes. All replicas must agree on this value and on `ROW_BYTES`, so a change needs a new command. */
+/**
+ * Number of bytes of row data that one digest covers. All replicas must use the same value, so changing it or `ROW_BYTES` requires a new
+ * kind of log command.
+ */
 const DIGEST_BYTES = 2 << 20;
 /** Fixed cost of hashing a row, expressed in bytes. */
 const ROW_BYTES = 1 << 10;
@@ -14,10 +17,13 @@ export interface RowsDigest {
   readonly next: Buffer | undefined;
 }
 
-/** Values that rows had before they changed, by `keyText`. Undefined stands for a row that did not exist. */
+/** Previous values of the changed rows, indexed by `keyText`. Undefined means that the row did not exist. */
 export type EarlierValues = Map<string, Buffer | undefined>;
 
-/** Hashes the first rows from `start` on, with their earlier values. The hash ignores `prefix`, which differs between replicas. */
+/**
+ * Hashes a limited number of rows, beginning at `start`. Uses the value in `earlier` for a row that has changed. The hash ignores `prefix`,
+ * which differs between replicas.
+ */
 export async function digestRows(
   snapshot: PointSnapshot,
   earlier: EarlierValues,
@@ -36,7 +42,7 @@ export async function digestRows(
   return { hash: hash.value, next: undefined };
 }
 
-/** Yields the rows of a range in order, as they were before the changes. */
+/** Yields the rows of a range in key order. For keys that have changed, uses the old values saved in `earlier`. */
 async function* earlierRows(
   snapshot: PointSnapshot,
   earlier: EarlierValues,

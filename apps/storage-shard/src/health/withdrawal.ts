@@ -10,7 +10,10 @@ import type { ShardReplicas } from '../replicas/shard-replicas';
 
 type ShardGroup = ReconfigurableGroup<unknown>;
 
-/** Task that takes damaged replicas out of service without costing a shard its majority (invariant `withdraws-when-spared`). */
+/**
+ * Task that takes corrupt replicas out of service, but only when their shard keeps a majority without them (invariant
+ * `withdraws-when-spared`).
+ */
 export class Withdrawal implements BackgroundTask, Standing {
   private reason: string | undefined;
 
@@ -19,12 +22,12 @@ export class Withdrawal implements BackgroundTask, Standing {
     private readonly registration: Registration,
   ) {}
 
-  /** Reason why this node serves no requests; undefined while the node's store is trusted. */
+  /** Reason why this node has stopped serving requests; undefined unless its store was found to be corrupt. */
   get obstacle(): string | undefined {
     return this.reason;
   }
 
-  /** Whether no shard needs this node's vote. A shard with a single replica has no majority to protect. */
+  /** Whether every shard has a responsive majority without this node. Shards with a single voter are ignored. */
   get canBeSpared(): boolean {
     return [...this.node.replicas.groups.values()].every((group) => {
       const { length } = votersOf(group);

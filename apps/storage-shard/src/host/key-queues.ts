@@ -1,20 +1,24 @@
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 
-/** Place of a blocked write in the queues of its keys. */
+/** Queue entry of a write that waits for locked keys. */
 export interface Place {
-  /** Age of the write. A lower timestamp is served first. */
+  /** Priority of the write. Older writes have lower timestamps and are served first. */
   readonly priority: Timestamp;
   readonly keys: readonly Key[];
 }
 
 /**
- * Queues of the writes that wait for contended keys, ordered by age. A write keeps its place until it is answered, so a younger transaction
- * cannot lock a key that has just become free. The queues exist only on the leader and provide fairness; safety does not depend on them.
+ * Per-key queues of blocked writes, oldest first. A write stays queued until it is answered, so that younger transactions cannot overtake
+ * it.
+ * The queues exist only on the leader. They provide fairness; safety does not depend on them.
  */
 export class KeyQueues {
   private readonly queues = new Map<Key, Place[]>();
 
-  /** @param left called after a write has left the queues */
+  /**
+   * Creates empty queues.
+   * @param left called after a write has left the queues
+   */
   constructor(private readonly left: (place: Place) => void) {}
 
   /** Adds a write to the queues of its keys, unless the write is already queued. */
@@ -42,7 +46,7 @@ export class KeyQueues {
     return [...this.queues.keys()];
   }
 
-  /** Returns an older write that is directly ahead in one of the queues, if there is one. */
+  /** Returns an older write that is queued for one of the same keys, directly ahead of the given write; undefined if there is none. */
   ahead({ keys, priority }: Place): { readonly key: Key; readonly place: Place } | undefined {
     for (const key of keys) {
       const place = this.queues.get(key)?.findLast((other) => other.priority < priority);

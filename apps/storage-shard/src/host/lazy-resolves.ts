@@ -8,7 +8,10 @@ interface Pending {
   readonly outcome: Decision;
 }
 
-/** Delays phase 2 of transactions until the shard writes a log entry anyway. The clients of these transactions already have their answers. */
+/**
+ * Delays phase 2 of transactions, so that it can share a log entry with the shard's next write. The committing clients already have their
+ * answers and do not wait.
+ */
 export class LazyResolves {
   /** Outcomes that have arrived and are not applied yet. */
   private readonly pending = new Set<Pending>();
@@ -34,14 +37,14 @@ export class LazyResolves {
     }
   }
 
-  /** Reports whether the outcome that releases a lock has already arrived. */
+  /** Reports whether a lock will soon be released, because the outcome of its transaction has already arrived. */
   releases(lock: Lock): boolean {
     return [...this.pending].some(
       ({ txn, outcome }) => sameTxn(txn, lock.txn) && outcomeOf(lock.attempt, outcome) !== 'undecided',
     );
   }
 
-  /** Proposes the delayed outcomes in this event-loop turn, behind the commands that the caller is proposing. */
+  /** Proposes the delayed transaction outcomes now, so that they can share a log entry with the caller's commands. */
   flush(): void {
     if (this.cancelTimer === undefined) return;
     this.cancelTimer();

@@ -41,7 +41,7 @@ export class LockWaits {
   }
 
   /**
-   * Waits until `wake` is called for the obstacle, or until a short pause has passed.
+   * Waits until `wake` is called for `obstacle` (a lock or a queued write), or until a short timeout.
    * @throws {SynodError} `overloaded` if too many requests are waiting; `not-leader`
    */
   async sleep(obstacle: Lock | Place): Promise<void> {

@@ -49,7 +49,7 @@ export class ShardMutations {
     return request.wait ? this.afterLocks(keys, () => this.run(request, keys)) : this.run(request, keys);
   }
 
-  /** Queues for locked keys. Runs `write` when the keys are free, or after the time limit. */
+  /** Waits until the keys are unlocked or the time limit passes, then runs `write`. */
   async afterLocks<T>(keys: readonly Key[], write: () => Promise<T>): Promise<T> {
     // Transactions that begin from now on are younger than this batch, and cannot lock its keys first.
     const place = { keys, priority: this.state.highestTs };

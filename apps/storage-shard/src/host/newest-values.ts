@@ -2,7 +2,7 @@ import type { NewestValue } from '@synod/messages';
 import type { ShardRows } from '../state/shard-rows';
 import type { ReadBudget } from './read-budget';
 
-/** Size at which the response to a get ends, in bytes. The client asks again for the remaining keys. */
+/** Size limit for a `get` response, in bytes. The client requests any remaining keys separately. */
 const GET_BYTES_MAX = 1 << 20;
 
 export const NEVER_WRITTEN = { value: undefined, version: 0n } as const;

@@ -62,7 +62,7 @@ export class ShardPrepares {
     }
   }
 
-  /** Returns a conflict if a range of a prepared attempt has changed since it was read. */
+  /** Returns a conflict if a key range has changed since the prepared transaction scanned it. */
   private async rangeConflict(
     request: Prepare,
     term: ReturnType<Leadership['current']>,
@@ -77,7 +77,10 @@ export class ShardPrepares {
     return undefined;
   }
 
-  /** Releases the locks of a failed one-phase commit, because its sender may never do so. A committed attempt stays committed. */
+  /**
+   * Aborts a failed one-phase commit to release its locks, because the sender may never request the abort. A committed attempt stays
+   * committed.
+   */
   private async abort({ attempt: { txn, attempt } }: Prepare): Promise<void> {
     try {
       await this.leadership.propose({ kind: 'decide', txn, proposal: { state: 'aborted', attempt }, participants: [] });
@@ -87,7 +90,10 @@ export class ShardPrepares {
     }
   }
 
-  /** Calls `propose` as soon as neither a lock nor an older write blocks the attempt. Votes no if the attempt may not wait. */
+  /**
+   * Waits for conflicting locks and older writes, then calls `propose`. Votes no if the transaction attempt is blocked and is not allowed
+   * to wait.
+   */
   private async inTurn(
     request: Prepare,
     work: Work<Value>,
@@ -125,7 +131,10 @@ export class ShardPrepares {
     return { priority: attempt.priority, keys: keys.concat(scanned) };
   }
 
-  /** Logs the locks of an attempt. Needs neither a timestamp nor a latch, because the commit timestamp is requested after the vote. */
+  /**
+   * Writes the locks of a transaction attempt to the log. This step needs no timestamp and no latch against reads, because the commit
+   * timestamp is chosen only after this shard has voted.
+   */
   private async lock(work: Work<Value>): Promise<PrepareOutcome> {
     const result = await new Promise<ShardResult>((resolve, reject) => {
       this.flow.schedule(bytesOf(work), () => this.leadership.propose({ kind: 'prepare', work }).then(resolve, reject));
@@ -149,8 +158,9 @@ export class ShardPrepares {
   }
 
   /**
-   * Tries to remove the cause of a refusal. An attempt with locks at other shards never waits for an older, undecided one (wait-die).
-   * @returns whether the attempt should be tried again
+   * Tries to remove the conflict that made this shard refuse a prepare. To prevent deadlocks, a multi-shard attempt never waits for an
+   * older transaction that is still undecided (wait-die).
+   * @returns whether to retry the prepare
    */
   private async overcome(refusal: Refusal, { attempt, alone }: Prepare, place: Place): Promise<boolean> {
     if (refusal.kind !== 'locked' && refusal.kind !== 'earlier-attempt') return false;

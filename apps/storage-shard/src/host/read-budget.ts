@@ -2,10 +2,10 @@ import { SynodError, type Timers } from '@synod/runtime';
 
 /** Size of the values that a node may read in one event-loop turn, in bytes. */
 const TURN_BYTES_MAX = 64 << 20;
-/** Number of bytes that may carry over into the next turn, so that small reads rarely need a timer. */
+/** Number of bytes read before a timer is set to reset the read budget. Saves setting a timer for every small read. */
 const CARRY_BYTES_MAX = 1 << 20;
 
-/** Limits the responses that all shards of a node build in one event-loop turn. One small message can ask for gigabytes. */
+/** Limits the bytes that a node reads for its responses in one event-loop turn. Without a limit, one small request could load gigabytes. */
 export class ReadBudget {
   private spentBytes = 0;
 
@@ -13,7 +13,7 @@ export class ReadBudget {
 
   /**
    * Checks that the node may read another value.
-   * @throws {SynodError} `overloaded` if the budget of this turn is spent
+   * @throws {SynodError} `overloaded` if the node has read too many bytes in this event-loop turn
    */
   check(): void {
     if (this.spentBytes < TURN_BYTES_MAX) return;

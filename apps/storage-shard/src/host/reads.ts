@@ -102,7 +102,10 @@ export class ShardReads {
     }
   }
 
-  /** Rejects a snapshot below the floor (invariant `reads-stay-above-the-floor`). Call this method after reading, because the floor can rise meanwhile. */
+  /**
+   * Rejects a snapshot older than the garbage-collection floor (invariant `reads-stay-above-the-floor`). Call this method after reading,
+   * because the floor can rise during the read.
+   */
   private checkRetained(readTs: Timestamp): void {
     if (readTs >= this.state.limits.floor) return;
     this.ports.probes.sometimes('read-below-floor');
@@ -135,7 +138,10 @@ export class ShardReads {
     }
   }
 
-  /** Returns the highest prepare timestamp among the intents on these keys, or 0. Intents after the next commit have higher timestamps. */
+  /**
+   * Returns the highest prepare timestamp of the write intents on these keys; 0 if there are none. Intents created after the next commit
+   * will have higher timestamps.
+   */
   private newestIntentTs(keys: readonly Key[]): Timestamp {
     let newest = 0n;
     for (const key of keys) {

@@ -8,23 +8,26 @@ import { newestValues } from './newest-values';
 import type { ShardRouter } from './ports';
 import type { ReadBudget } from './read-budget';
 
-/** Log position that covers every write finished before `askedUs`, a time on this replica's clock. */
+/**
+ * Log position that includes every write completed before `askedUs`. `askedUs` is the local time at which this replica asked the leader for
+ * the position.
+ */
 interface ReadIndex {
   readonly instance: number;
   readonly askedUs: number;
 }
 
 /**
- * Serves gets that accept a slightly old value, on any replica. The replica asks the leader for a read index from time to time, and
- * measures the age of its state from the moment of asking. Invariant `age-within-the-bound`.
+ * Serves bounded-staleness reads on any replica (invariant `age-within-the-bound`). From time to time, the replica requests a read index
+ * from the leader. Staleness is measured from the time of that request.
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.4. Differs from the thesis: later reads reuse a read index.
  */
 export class ReplicaReads {
-  /** Numbers of keys that this replica has answered, and has redirected to the leader. */
+  /** Number of key reads that this replica answered itself, and number that it redirected to the leader. */
   readonly counts = { answered: 0, redirected: 0 };
   /** This replica has applied every write that finished before this time. */
   private currentAtUs = -Infinity;
-  /** Read index that this replica is requesting, or has not reached yet. */
+  /** Next read index that this replica must catch up to; `requested` while waiting for the leader to send it. */
   private next: ReadIndex | 'requested' | undefined;
 
   constructor(
@@ -37,7 +40,7 @@ export class ReplicaReads {
   ) {}
 
   /**
-   * Reads keys from the local state. A follower never waits, so the client quickly moves on from a partitioned follower.
+   * Reads keys from the local state. A follower fails instead of waiting to catch up, so that the client can quickly try another replica.
    * @throws {SynodError} `not-leader` if the state of a follower may be too old
    */
   async get({ keys, maxAgeUs }: StorageRequest & { kind: 'get-recent' }): Promise<StorageResponse> {

@@ -38,7 +38,10 @@ import { ReplicaReads } from './replica-reads';
 import { Sequencer } from './sequencer';
 import type { WriteFlow } from './write-flow';
 
-/** Distance above the shard's highest timestamp within which a commit timestamp is accepted without asking the oracle: one second. */
+/**
+ * Tolerance for commit timestamps: one second above the shard's highest timestamp. The shard checks any higher commit timestamp with the
+ * oracle.
+ */
 const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
 
 export interface ShardHostParts {
@@ -49,7 +52,7 @@ export interface ShardHostParts {
   readonly flow: WriteFlow;
   readonly readBudget: ReadBudget;
   readonly router: ShardRouter;
-  /** Returns the retention time; undefined while an unfinished upgrade forbids garbage collection. */
+  /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
   readonly retentionMs: () => number | undefined;
   /** Reports whether a key belongs to this shard. */
   readonly owns: (key: Buffer) => boolean;
@@ -58,7 +61,7 @@ export interface ShardHostParts {
   readonly options?: Partial<ShardHostOptions>;
 }
 
-/** Replica of one shard on this node. A follower handles only gets that accept an older value. */
+/** Replica of one shard on this node. As a follower, it serves only reads that allow stale values. */
 export class ShardHost {
   readonly stateMachine: ShardStateMachine;
   /** Wrapper around `stateMachine` that the shard's Paxos group must use. */
@@ -220,7 +223,10 @@ export class ShardHost {
     }
   }
 
-  /** Invariant `no-read-after-removal`: a read that has waited for the disk may have seen a partly erased shard, and must fail. */
+  /**
+   * Throws if this replica was removed. Its data may have been partly erased while a read waited for the disk (invariant
+   * `no-read-after-removal`).
+   */
   private checkNotRetired(): void {
     if (this.retired) throw new SynodError('not-leader', `shard ${this.parts.shard} has left this node; try again`);
   }
@@ -282,7 +288,10 @@ export class ShardHost {
     );
   }
 
-  /** Rejects a commit timestamp from the future. After such a commit, the shard would refuse all writes until the oracle caught up. */
+  /**
+   * Rejects a commit timestamp that the oracle has not reached yet. A shard's timestamps must increase, so such a commit would block all
+   * writes until the oracle caught up.
+   */
   private async checkIssued(commitTs: Timestamp): Promise<void> {
     const now = await this.parts.timestamps.next(1);
     if (commitTs > now)

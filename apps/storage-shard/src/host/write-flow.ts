@@ -3,25 +3,25 @@ import { SynodError } from '@synod/runtime';
 /** Maximum size of all writes in progress on a node, in bytes. Further writes fail with `overloaded`. */
 const ADMITTED_BYTES_MAX = 64 << 20;
 /**
- * Size of the batches in flight at which further batches wait, in bytes. Heartbeats and votes queue behind these bytes, on the network and
- * on the disk. A larger window would therefore cause elections on slow disks.
+ * Flow-control window: new write batches wait once this many bytes are in flight. Heartbeats and votes queue behind the batches, so a
+ * larger window would cause election timeouts on slow disks.
  */
 const WINDOW_BYTES = 2 << 20;
 
-/** Node's log and store, as seen by a writer. */
+/** Interface through which writers wait for the node's disk to catch up. */
 export interface DiskBacklog {
   /** Returns a promise if writers must wait for the disk; otherwise undefined. The promise never rejects. */
   congestion(): Promise<void> | undefined;
 }
 
 /**
- * Flow control for the writes of all shards that a node leads. Invariant `backlog-is-bounded`: a slow disk makes writes wait, and the
- * waiting writes take a limited number of bytes.
+ * Flow control for the writes of all shards that a node leads. Writes wait while the disk is slow.
+ * Invariant `backlog-is-bounded`: the total size of the waiting writes is limited.
  */
 export class WriteFlow {
   private admittedBytes = 0;
   private inflightBytes = 0;
-  /** Batches that wait for the window, oldest first. */
+  /** Batches that have not started yet because of flow control, oldest first. */
   private readonly waiting: { readonly bytes: number; readonly start: () => void }[] = [];
   private awaitsDisk = false;
 
@@ -47,7 +47,7 @@ export class WriteFlow {
   }
 
   /**
-   * Starts a batch as soon as the window and the disk have room. Batches start in the order of these calls.
+   * Queues a batch until the limit on in-flight bytes and the disk allow it to start. Batches start in call order.
    * @param run proposes the batch and resolves when the batch has ended; must not reject
    */
   schedule(bytes: number, run: () => Promise<void>): void {

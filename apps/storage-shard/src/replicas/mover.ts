@@ -13,16 +13,22 @@ type Group = ReconfigurableGroup<unknown>;
 
 /** Interval between two checks of a learner's progress. */
 const POLL_US = 100_000;
-/** Minimum time between winning an election and yielding to the wanted leader. The wanted leader may be shutting down. */
+/**
+ * Minimum time before a newly elected leader transfers leadership to the planner's preferred node. The delay is needed because the
+ * preferred node may be shutting down.
+ */
 const TENURE_MIN_US = 2_000_000;
 /** Pause after a failed leadership transfer. Each failure blocks the shard's writes for up to an election timeout. */
 const TRANSFER_RETRY_US = 10_000_000;
 
-/** Task that carries out the planner's targets for the shards that this node leads. A new leader continues from the shard's log. */
+/**
+ * Task that moves replicas as the planner directs, for the shards that this node leads. Progress is in the shard's log, so a new leader can
+ * resume a move.
+ */
 export class Mover implements BackgroundTask {
   /** Shards with a member change or a leadership transfer in progress. */
   private readonly busy = new Set<ShardId>();
-  /** Earliest time for the next leadership transfer of each led shard. */
+  /** Earliest time of the next leadership transfer, for each shard that this node leads. */
   private readonly yieldAtUs = new Map<ShardId, number>();
   private cancelWatch: Cancel | undefined;
   private cancelPoll: Cancel | undefined;
@@ -100,7 +106,10 @@ export class Mover implements BackgroundTask {
     return this.options.ports.clock.monotonicUs() >= (this.yieldAtUs.get(shard) ?? 0);
   }
 
-  /** Transfers a leadership to the wanted leader, or else to any ready voter. Returns undefined if no voter is ready. */
+  /**
+   * Transfers a shard's leadership to the planned leader if that node is ready, and otherwise to any ready voter. Returns undefined if no
+   * voter is ready.
+   */
   private handOver(shard: ShardId, group: Group): Promise<unknown> | undefined {
     const wanted = this.routing.store.targetOf(shard)?.leader;
     const ready = this.successors(group);
@@ -110,7 +119,7 @@ export class Mover implements BackgroundTask {
     return group.transferLeadership(to);
   }
 
-  /** Returns the nodes that may take over a group. A node without a registration is shutting down, or clients cannot find the node. */
+  /** Returns the nodes that may become a group's next leader. Excludes unregistered nodes, because clients cannot find them. */
   private successors(group: Group): NodeId[] {
     const ready = successors(leaderView(group, this.replicas.replication), group.status().replicaId);
     return ready.filter((nodeId) => this.routing.serves(nodeId));

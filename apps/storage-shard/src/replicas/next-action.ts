@@ -5,16 +5,16 @@ import type { MoveStep } from '@synod/metadata';
 /** Action of a shard's leader that advances a move. */
 export type MoveAction =
   | { readonly kind: 'change'; readonly next: GroupConfiguration }
-  /** The leader itself must leave. Its successor continues the move. */
+  /** The move removes the leader's own replica. The leader must transfer leadership, and the new leader continues the move. */
   | { readonly kind: 'hand-over' }
-  /** Some member must connect or catch up first. */
+  /** The replica move must wait until a member has connected or caught up. */
   | { readonly kind: 'wait' };
 
 /**
- * Returns the action that carries out one step of a move.
+ * Returns the action for one step of a replica move.
  *
- * Invariant `demoted-before-erased`: a voter becomes a learner before its removal. A crash can make the other members forget that
- * the voter has left. They then need its answer once more, and only a replica that still exists can answer.
+ * Invariant `demoted-before-erased`: a voter is demoted to learner before it is removed. After a crash, the other members may return to an
+ * older configuration and need its vote again. A demoted replica can still answer them, but an erased replica cannot.
  */
 export function nextAction(view: LeaderView, leader: GroupStatus, step: MoveStep): MoveAction {
   const { configuration } = view;
@@ -36,7 +36,7 @@ export function nextAction(view: LeaderView, leader: GroupStatus, step: MoveStep
   return changeTo(withoutMember(configuration, member.replicaId));
 }
 
-/** Returns the nodes of the other voters that could lead without delay. */
+/** Returns the node ids of the other voters that are ready to take over leadership. */
 export function successors(view: LeaderView, self: number): NodeId[] {
   return view.configuration.members
     .filter((member) => member.replicaId !== self && !member.learner && isReady(view, member))

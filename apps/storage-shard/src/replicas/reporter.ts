@@ -8,10 +8,10 @@ import type { StorageNodeOptions } from '../node-options';
 import type { ShardReplicas } from './shard-replicas';
 import type { ShardSizes } from './shard-sizes';
 
-/** Smallest change of a shard's size that justifies a new report. Every client receives every report. */
+/** Minimum change in a shard's size that triggers a new report. Reports are expensive, because they go to every client. */
 const SIZE_STEP = { share: 0.1, bytes: 4 << 10 };
 
-/** Task that publishes the members, the leader and the size of each shard that this node leads. An unchanged shard costs no message. */
+/** Task that publishes the members, leader and size of each shard that this node leads. Skips unchanged shards. */
 export class Reporter implements BackgroundTask {
   private readonly publishing = new Set<ShardId>();
 
@@ -48,7 +48,7 @@ export class Reporter implements BackgroundTask {
     if (supersedes(report, published)) this.publish(group, report).catch(this.options.failed);
   }
 
-  /** Replaces the cached report by compare-and-set. After a failure, the next tick tries again. */
+  /** Writes a shard's report to the coordination store by compare-and-set. If the write fails, the next tick retries it. */
   private async publish(group: ReconfigurableGroup<unknown>, report: ShardReport): Promise<void> {
     const { shard } = report;
     const key = reportKey(shard);
@@ -71,7 +71,7 @@ export class Reporter implements BackgroundTask {
   }
 }
 
-/** Reports whether a new report is worth publishing. The published version never falls. */
+/** Checks whether a shard's report has changed enough to be published again. Returns false if its version is below the published version. */
 function supersedes(report: ShardReport, published: ShardReport): boolean {
   if (report.version !== published.version) return report.version > published.version;
   if (report.leader !== published.leader || report.sentBytes !== published.sentBytes) return true;

@@ -38,9 +38,12 @@ interface LoadedShard {
 export class ShardReplicas {
   readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
   readonly hosts = new Map<ShardId, ShardHost>();
-  /** Versions of the peer protocol. Version 3 changed commands and rows. Version 4 reads the commands of store version 2. */
+  /**
+   * Versions of the peer protocol. Version 3 changed the format of commands and rows. Version 4 added support for the commands of store
+   * version 2.
+   */
   private readonly release = { speaks: 4, understands: 3 };
-  /** Counts of `ReplicaReads` from replicas that have left. Without them, the node's counters would fall. */
+  /** Read counts of replicas that have left this node. They are kept so that the node's totals never decrease. */
   private readonly formerGets = { answered: 0, redirected: 0 };
   private opened: ReplicaHost | undefined;
   /** Initial members of all shards. */
@@ -83,7 +86,7 @@ export class ShardReplicas {
     });
   }
 
-  /** Starts the replicas in the log, and the replicas that a new cluster has placed on this node. */
+  /** Starts this node's replicas: those recorded in the write-ahead log, and those assigned to the node when the cluster was created. */
   async start(founded: FoundedCluster): Promise<void> {
     this.placements = founded.placements;
     const shards = await Promise.all(this.shardsToHost().map(([shard, bootstrap]) => this.load(shard, bootstrap)));
@@ -94,7 +97,7 @@ export class ShardReplicas {
     this.replication.start();
   }
 
-  /** Starts an empty replica of a running shard. `configuration` must name this node as a learner. */
+  /** Starts an empty replica of a running shard. `configuration` must list this node as a learner. */
   async join(shard: ShardId, configuration: GroupConfiguration): Promise<void> {
     const bootstrap = foundingOf(this.placements[shard] as ShardPlacement);
     await this.replication.join(bootstrap, configuration);
@@ -108,7 +111,7 @@ export class ShardReplicas {
     this.release.understands = this.release.speaks;
   }
 
-  /** Returns how many gets with an age limit this node has answered, or has redirected to a leader. */
+  /** Returns counts of the reads that allowed a stale value: those answered by this node, and those redirected to a leader. */
   recentGets(result: 'answered' | 'redirected'): number {
     return [...this.hosts.values()].reduce(
       (sum, { replicaReads }) => sum + replicaReads.counts[result],

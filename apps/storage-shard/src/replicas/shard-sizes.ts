@@ -6,7 +6,7 @@ import type { StorageNodeOptions } from '../node-options';
 import { groupOf, prefixOf } from '../shard-groups';
 import type { ShardReplicas } from './shard-replicas';
 
-/** Limits for reading a small shard to learn its size. */
+/** Maximum amount of data to read when measuring the size of a small shard. */
 const COUNTED_MAX = { rows: 2_000, bytes: 4 << 20 };
 
 /** Task that estimates the sizes of the shards that this node leads, one shard per tick. */

@@ -4,14 +4,14 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { StorageNodeOptions } from '../node-options';
 
-/** Maximum time between two looks at the settings, while a transfer waits. */
+/** Maximum interval at which a waiting transfer checks for changed settings. */
 const RECHECK_US = 250_000;
-/** Time by which transfers may run ahead of the rate. Without this slack, each round trip would lower the rate. */
+/** Allowed burst, as a duration of copying at the full rate. Without bursts, the waits for round trips would keep transfers below that rate. */
 const BURST_US = 100_000;
 
 /**
- * Limits the rate at which this node copies snapshots for its learners, by a leaky bucket. A lagging voter is never slowed or paused,
- * because its shard may need its vote.
+ * Leaky-bucket rate limiter for the snapshots that this node's learners receive. Snapshots for voters are never limited, because a shard
+ * may need those voters for a quorum.
  */
 export class Throttle implements BackgroundTask {
   /** Bytes received ahead of the allowed rate. */

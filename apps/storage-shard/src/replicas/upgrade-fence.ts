@@ -3,7 +3,10 @@ import type { BackgroundTask } from '../background-task';
 import type { StorageNodeOptions } from '../node-options';
 import type { ShardReplicas } from './shard-replicas';
 
-/** Task that locks the previous release out of this node's data folder and connections, once the upgrade is finalized. */
+/**
+ * Task that runs once an upgrade is finalized. It prevents the previous release from opening this node's data folder or connecting to this
+ * node.
+ */
 export class UpgradeFence implements BackgroundTask {
   constructor(
     private readonly options: Pick<StorageNodeOptions, 'finalizeFormat' | 'failed'>,

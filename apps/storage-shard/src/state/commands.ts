@@ -25,7 +25,7 @@ import {
 /** Data that a shard no longer needs. */
 export interface Garbage {
   readonly versions: readonly VersionId[];
-  /** Transactions whose decision records and outcomes can go. */
+  /** Transactions whose decision records and outcomes can be deleted. */
   readonly txns: readonly TxnHandle[];
   /** Expiry threshold for idle sessions. */
   readonly sessionFloor: Timestamp;
@@ -40,13 +40,13 @@ export type ShardCommand =
       /** Expiry threshold for idle sessions. The leader puts it into the log, so that replicas need no clock. */
       readonly sessionFloor: Timestamp;
     }
-  /** Deletes each of the keys at `ts`, if the key's deadline has passed. */
+  /** Deletes those of `keys` that have expired by the timestamp `ts`. */
   | { readonly kind: 'expire'; readonly keys: readonly Buffer[]; readonly ts: Timestamp }
   | ({ readonly kind: 'hold' } & Hold)
   | ({ readonly kind: 'raise-floor' } & FloorTarget)
   | ({ readonly kind: 'collect' } & Garbage)
   | { readonly kind: 'prepare'; readonly work: Work<Value> }
-  /** Prepare with a timestamp from the oracle. Only the logs of earlier releases contain this command. */
+  /** Legacy prepare command, which carries a timestamp from the oracle. Only logs written by earlier releases contain it. */
   | { readonly kind: 'stamped-prepare'; readonly work: Work<Value>; readonly prepTs: Timestamp }
   | { readonly kind: 'commit-one-phase'; readonly work: Work<Value>; readonly commitTs: Timestamp }
   | {
@@ -70,14 +70,14 @@ const KIND = {
   collect: 14,
   expire: 15,
 } as const satisfies Record<ShardCommand['kind'], number>;
-/** Tag of a `mutate` command from a user. The owner of the session follows the mutations. */
+/** Tag of a `mutate` command from a user. The command stores the owner of the session after the mutations. */
 const OWNED_MUTATE_KIND = 11;
 /** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
 export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
-/** Byte that announces a time to live in front of a mutation. */
+/** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;
 /** Offset of the mutations in an encoded `mutate` command. They follow the kind, three timestamps and the sequence number. */
 const MUTATIONS_OFFSET = 1 + 3 * 8 + 4;

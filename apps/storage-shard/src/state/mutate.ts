@@ -63,7 +63,7 @@ export function mutate(
   return results;
 }
 
-/** Returns the deadline of the version that a mutation writes at `ts`. */
+/** Returns the expiry timestamp of the version that a mutation writes at `ts`. */
 function deadlineOf(mutation: Mutation, ts: Timestamp, before?: KeyState): Timestamp | undefined {
   const asked = mutation.ttlMs === undefined ? undefined : ts + (BigInt(mutation.ttlMs) << LOGICAL_BITS);
   if (mutation.kind === 'increment' || mutation.kind === 'append') return before?.deadline ?? asked;

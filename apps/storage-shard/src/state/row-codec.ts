@@ -30,7 +30,7 @@ export type Value = Buffer | undefined;
 /** Transaction decision record, as stored by the anchor shard. */
 export interface StoredDecision {
   readonly record: Decision;
-  /** Unused and incomplete list, which is part of the disk format. */
+  /** Incomplete list of the transaction's shards. Unused, and kept only because the disk format includes it. */
   readonly participants: readonly ShardId[];
 }
 

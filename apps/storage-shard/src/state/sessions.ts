@@ -2,7 +2,10 @@ import { invariant } from '@synod/invariant';
 import type { BatchResult } from '@synod/messages';
 import type { Timestamp } from '@synod/two-phase-commit';
 
-/** Identity of a session. Ids are easy to guess, so each user has a separate space of ids (invariant `ids-belong-to-their-owner`). */
+/**
+ * Identity of a session. Ids are scoped to their user, so guessing an id gives no access to another user's session (invariant
+ * `ids-belong-to-their-owner`).
+ */
 export interface SessionName {
   readonly id: Timestamp;
   /** Hash of the user's name; undefined for a node, and in a cluster without users. */
@@ -23,7 +26,7 @@ export type SessionRefusal = 'expired' | 'superseded' | 'other-content' | 'table
 const SESSION_BYTES = 256;
 const RESULT_BYTES = 48;
 const TABLE_BYTES_MAX = 32 << 20;
-/** Share of the table for one user, so that a single user cannot stop the writes of all others. */
+/** Maximum bytes of the session table for one user, so that no user can fill the table and block other users' writes. */
 const OWNER_BYTES_MAX = TABLE_BYTES_MAX / 2;
 /** Maximum number of sessions that a batch of mutations removes. */
 const COLLECTED_MAX = 16;

@@ -117,7 +117,7 @@ export class RowKeys {
     return to.finish();
   }
 
-  /** Returns the transaction that the key of a row names. */
+  /** Decodes the transaction handle from the key of a row. */
   txnOf(stored: Buffer): TxnHandle {
     return readHandle(new ByteReader(stored.subarray(this.prefix.length + 1), 'key of a transaction'));
   }
@@ -138,7 +138,7 @@ export class ShardMemory {
   limits = NO_FLOOR;
   /** Number of versions written since the replica started. Not replicated. */
   versionsWritten = 0;
-  /** Total size of the values of these versions. */
+  /** Total size of the written values, in bytes. */
   bytesWritten = 0;
 }
 
@@ -211,7 +211,7 @@ export class ShardRows implements ShardView {
   }
 }
 
-/** Rows of a shard, with the reads that may need key ranges. These reads are asynchronous, so a command cannot use them. */
+/** Extension of `ShardRows` with range reads. Range reads are asynchronous, so they cannot be used while a log command is applied. */
 export class ShardRowsReader extends ShardRows {
   constructor(
     private readonly store: PointStore,
@@ -235,7 +235,7 @@ export class ShardRowsReader extends ShardRows {
     return this.keys.versions.page(this.store, { start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX });
   }
 
-  /** Lower bound of the deadlines of all keys. `findEarliestDeadline` tightens the bound. */
+  /** Timestamp before which no key expires. It may be lower than necessary until `findEarliestDeadline` updates it. */
   get earliestDeadline(): Timestamp {
     return this.keys.deadlines.earliest;
   }
@@ -249,12 +249,12 @@ export class ShardRowsReader extends ShardRows {
     return this.keys.deadlines.due(this.store, now);
   }
 
-  /** Searches for versions that no read at or above the floor needs. */
+  /** Searches for old versions that are safe to delete. Reads at or above the garbage-collection floor do not need them. */
   oldVersions(pageRows: number): AsyncGenerator<GarbagePage> {
     return this.keys.versions.garbage(this.store, this.floor, pageRows);
   }
 
-  /** Yields pages of the transactions that began in `[fromTs, toTs)` and have left a decision record or an outcome. */
+  /** Yields, in pages, the transactions that began in `[fromTs, toTs)`. Includes only those with a stored decision record or outcome. */
   async *endedTxns(fromTs: Timestamp, toTs: Timestamp, limit: number): AsyncGenerator<TxnHandle[]> {
     for (const kind of [ROWS.ended, ROWS.decisions]) {
       const bound = (ts: Timestamp): Buffer => this.keys.txn(kind, { id: datedTxnId(ts), anchor: 0 });
@@ -276,7 +276,7 @@ export class ShardRowsReader extends ShardRows {
     return (await readRange(this.store, this.keys.all(ROWS.sessions))).map(({ value }) => decodeSession(value));
   }
 
-  /** Rejects a snapshot from a node with folder format 1. Reads would not find the values of such a snapshot. */
+  /** Rejects a snapshot from a node with data folder format 1. That format stores values in an old layout, where reads would not find them. */
   async checkFormat(): Promise<void> {
     const former = await readRange(this.store, { ...this.keys.all(ROWS.formerVersions), limit: 1 });
     if (former.length === 0) return;

@@ -38,14 +38,14 @@ export type ShardResult =
   /** Result of a `decide` command: the decision that the shard has stored. */
   | { readonly kind: 'record'; readonly record: Decision }
   | { readonly kind: 'resolved' }
-  /** The `decide` command had no effect, because the transaction began below the horizon. */
+  /** The `decide` command had no effect, because the transaction is too old: it began before the garbage-collection horizon. */
   | { readonly kind: 'forgotten' }
   /** Result of a command that cannot fail and returns nothing. */
   | { readonly kind: 'done' }
   /** The `resolve` command had no effect, because the shard has already applied the opposite outcome. */
   | { readonly kind: 'contradicted' }
   | ({ readonly kind: 'mutated' } & BatchResult)
-  /** Result of an `expire` command. The locked keys still exist. */
+  /** Result of an `expire` command. `locked` lists the keys that were not deleted because they are locked. */
   | { readonly kind: 'keys-expired'; readonly locked: readonly Buffer[] }
   | { readonly kind: 'session-refused'; readonly refusal: SessionRefusal }
   /** The command had no effect, because the shard has already applied a higher timestamp. */
@@ -93,12 +93,12 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     return this.memory.limits;
   }
 
-  /** Time of the last batch of the least recently used session; undefined without sessions. */
+  /** Time at which the longest-idle session was last used; undefined if there are no sessions. */
   get oldestSessionTs(): Timestamp | undefined {
     return this.sessions.oldestTs;
   }
 
-  /** Reports whether the records of a transaction may have been collected. A missing record then proves nothing. */
+  /** Reports whether a transaction's records may have been garbage-collected. If so, a missing record says nothing about the outcome. */
   isForgotten(txn: TxnHandle): boolean {
     return beganBefore(txn, this.limits.horizon);
   }

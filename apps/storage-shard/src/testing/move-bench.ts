@@ -18,7 +18,7 @@ import { groupOf, prefixOf } from '../shard-groups';
 import { onePhaseOf, readOf } from './requests';
 import { StorageCluster } from './storage-cluster';
 
-/** Limits under which a few writes truncate the log and exhaust the memory of a lagging replica. */
+/** Very small log limits. A few writes are then enough to truncate the log, and to fill the buffer of a lagging replica. */
 const TINY_LOG = { segmentBytes: 64 << 10, tailInstances: 4, tailBytes: 16 << 10, behindBytes: 32 << 10 };
 export const VALUE_BYTES = 16 << 10;
 
@@ -62,7 +62,7 @@ export class MoveBench extends StorageCluster {
     this.coordination.put(targetKey(0), targetCodec.encode({ shard: 0, ...target }));
   }
 
-  /** Orders a move without waiting. Without `to`, the shard only loses a replica. */
+  /** Requests a replica move, and does not wait for it. If `to` is absent, the replica is removed without a replacement. */
   order(from: string, to?: string): ShardMove {
     const { version, members } = this.report;
     const add = to === undefined ? undefined : { nodeId: to, incarnation: this.incarnationOf(to) };
@@ -105,7 +105,7 @@ export class MoveBench extends StorageCluster {
     }
   }
 
-  /** Returns the number of rows on a node whose keys begin with `prefix`, in either slot. */
+  /** Counts a node's rows whose keys begin with `prefix`. Includes the rows of an inactive copy of a shard. */
   rowCount(name: string, prefix: Buffer): number {
     const rows = [...this.storeOf(name).range({ start: Buffer.alloc(0), end: Buffer.of(0xff) })];
     return rows.filter(({ key }) => prefix.equals(groupKeyOf(key).subarray(0, prefix.length))).length;

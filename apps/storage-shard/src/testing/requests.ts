@@ -52,7 +52,7 @@ export function onePhaseOf(shard: ShardId, sketch: TxnSketch): StorageRequest & 
   return { kind: 'commit-one-phase', shard, afterTs: 0n, ...work({ anchor: shard, ...sketch }) };
 }
 
-/** Returns the request that commits a prepared transaction at its anchor shard, where the transaction has no further keys. */
+/** Returns a request that commits a prepared transaction at its anchor shard. The request has no reads or writes. */
 export function commitOf(txn: TxnHandle): StorageRequest {
   return { ...onePhaseOf(txn.anchor, { txn: '' }), attempt: { txn, attempt: 1, priority: 1n } };
 }

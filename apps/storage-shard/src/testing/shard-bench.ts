@@ -38,7 +38,7 @@ export class ShardBench {
   readonly routed: StorageRequest[] = [];
   /** Ids of shards that are unreachable from other shards. Such requests fail with `unavailable`. */
   readonly unreachable = new Set<ShardId>();
-  /** While set, writes wait for this promise as for a slow disk. */
+  /** Promise that simulates a slow disk. If it is set, writes wait for it. */
   congestion: Promise<void> | undefined;
 
   constructor(

@@ -18,7 +18,7 @@ export class StorageCluster {
   readonly coordination = new MemoryCoordination();
   readonly nodes: SimNode<StorageNode>[] = [];
   readonly planner: SimNode<Planner>;
-  /** Incarnations of the nodes that have lost a disk, by node id. */
+  /** Incarnation (data folder id) of each node that has lost a disk, by node id. */
   readonly incarnations = new Map<string, string>();
   /** Cluster id in the data folder of each node, by node id. */
   readonly joined = new Map<string, string>();

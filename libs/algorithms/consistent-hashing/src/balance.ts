@@ -1,6 +1,6 @@
 /** Node with a load: a number of replicas or of leaderships. */
 export interface Loaded {
-  /** Ideal load. Only the ratio between the nodes matters. */
+  /** Ideal load of the node, relative to the other nodes. */
   readonly share: number;
   readonly load: number;
 }
@@ -13,7 +13,10 @@ export interface Transfer<Node> {
 }
 
 export interface Transfers<Node> {
-  /** Starts a search. The returned function lists a node's possible transfers, and may omit receivers that it has listed before. */
+  /**
+   * Starts a search, and returns a function that lists the possible transfers from a node. Within one search, the function may skip target
+   * nodes that it has already listed.
+   */
   search(): (from: Node) => Iterable<Transfer<Node>>;
   apply(transfer: Transfer<Node>): void;
 }
@@ -23,7 +26,7 @@ export function relief({ load, share }: Loaded): number {
   return (2 * load - 1) / share;
 }
 
-/** Returns how much the imbalance rises if a node gains one unit. */
+/** Returns how much the load imbalance rises if a node gains one unit of load. */
 export function burden({ load, share }: Loaded): number {
   return (2 * load + 1) / share;
 }
@@ -34,7 +37,7 @@ function evensOut(from: Loaded, to: Loaded): boolean {
 }
 
 /**
- * Applies chains of transfers (`a` → `b` → `c`) until no chain lowers the imbalance. The result is optimal.
+ * Balances the load with chains of transfers between nodes (`a` → `b` → `c`), until no chain improves the balance. The result is optimal.
  * Source: Harvey, Ladner, Lovász & Tamir, "Semi-matchings for Bipartite Graphs and Load Balancing", WADS 2003: cost-reducing paths.
  */
 export function balance<Node extends Loaded>(nodes: readonly Node[], transfers: Transfers<Node>): void {
@@ -52,8 +55,8 @@ export function balance<Node extends Loaded>(nodes: readonly Node[], transfers: 
 }
 
 /**
- * Searches the shortest chain that lowers the imbalance.
- * @returns the chain's last transfer, if there is a chain, and the transfer that leads to each reached node
+ * Searches for the shortest chain of load transfers between nodes that improves the balance.
+ * @returns `last`: the chain's last transfer, if a chain exists; `reached`: the transfer into each visited node
  */
 function searchChain<Node extends Loaded>(
   start: Node,

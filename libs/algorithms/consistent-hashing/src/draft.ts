@@ -5,11 +5,11 @@ import { Ring, type RingNode, tokenOfShard } from './ring';
 
 /** Node that is part of a plan. */
 export interface PlanNode extends RingNode {
-  /** Whether the node cannot receive replicas at present. A closed node is chosen only if no other node fits. */
+  /** Whether the node is closed to new replicas for now. Placement uses a closed node only as a last resort. */
   readonly closed?: boolean;
 }
 
-/** Number of suitable nodes on the ring among which a new replica looks for room. */
+/** Maximum number of candidate nodes on the hash ring to consider when placing a new replica. */
 const PROPOSALS_MAX = 16;
 
 interface Holder extends LoadBounds {
@@ -18,7 +18,7 @@ interface Holder extends LoadBounds {
   /** Nodes of the same zone, this node included. */
   readonly zone: readonly Holder[];
   readonly shards: Set<number>;
-  /** Shards that the plan adds to this node. No data has been copied yet, so choosing another node costs nothing. */
+  /** Shards that the plan adds to this node. Their data is not copied yet, so the plan can still reassign them at no cost. */
   readonly planned: Set<number>;
   load: number;
 }
@@ -58,7 +58,7 @@ export class Draft {
     }
   }
 
-  /** Drops a shard's surplus replicas: first from crowded zones, then from the fullest nodes. */
+  /** Removes a shard's surplus replicas: first from zones with too many of its replicas, then from the most loaded nodes. */
   trim(shard: number): void {
     const held = this.held(shard);
     for (;;) {
@@ -74,7 +74,7 @@ export class Draft {
     while (this.held(shard).length < this.replicas) this.add(this.propose(shard), shard);
   }
 
-  /** Balances the nodes as far as possible by reassigning only planned replicas. */
+  /** Balances the nodes by reassigning replicas that are planned but not yet created. Existing replicas stay in place. */
   spreadPlanned(): void {
     balance([...this.byId.values()], {
       search: () => {
@@ -103,7 +103,10 @@ export class Draft {
     return this.holders.map((held) => held.map(({ id }) => id));
   }
 
-  /** Returns the first suitable node on the ring that is below its share. Falls back to the first suitable node. */
+  /**
+   * Returns the first suitable node on the ring that has less than its fair share of replicas. If there is none, returns the first suitable
+   * node.
+   */
   private propose(shard: number): Holder {
     this.ring ??= new Ring(this.nodes);
     const open: Holder[] = [];
@@ -121,7 +124,10 @@ export class Draft {
     return fallback;
   }
 
-  /** Lists the transfers of a node's planned replicas. Deletes a zone from `unlisted` once all its nodes have been listed. */
+  /**
+   * Yields the possible transfers of a node's planned replicas to other nodes.
+   * @param unlisted zones to search for receivers; a zone is removed from this set once it has no new receivers to offer
+   */
   private *plannedTransfers(from: Holder, unlisted: Set<readonly Holder[]>): Generator<Transfer<Holder>> {
     for (const shard of from.planned) {
       const held = this.held(shard);
@@ -133,7 +139,10 @@ export class Draft {
     }
   }
 
-  /** Finds a transfer from a node above its cap, or to a node below its floor. Both lists start with the most urgent node. */
+  /**
+   * Finds a replica transfer from a node above its maximum load, or to a node below its minimum load. `givers` and `takers` must list the
+   * most urgent node first.
+   */
   private neededTransfer(givers: readonly Holder[], takers: readonly Holder[]): Transfer<Holder> | undefined {
     for (const from of givers) {
       for (const to of takers) {
@@ -146,7 +155,10 @@ export class Draft {
     return undefined;
   }
 
-  /** Returns a shard that can move between two nodes. Prefers a shard without another move, because a shard's moves run one by one. */
+  /**
+   * Returns a shard that can move between two nodes. Prefers a shard with no planned move, because moves of the same shard cannot run in
+   * parallel.
+   */
   private shardToMove(from: Holder, to: Holder): number | undefined {
     const everyZoneIsFull = this.zones.length * this.perZone === this.replicas;
     if (everyZoneIsFull && from.zone !== to.zone) return undefined;

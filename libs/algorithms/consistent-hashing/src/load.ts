@@ -14,7 +14,8 @@ export interface LoadBounds {
 }
 
 /**
- * Computes the load bounds of every node. Divides the replicas among the zones first, because a large zone cannot use all its weight.
+ * Computes the minimum and maximum replica count of every node. Divides the replicas among the zones first, because each zone may hold only
+ * a limited number of a shard's replicas.
  * @param slack allowed relative deviation from the fair share, for example 0.05
  */
 export function loadBounds(
@@ -43,14 +44,14 @@ export function zonesOf<Node extends RingNode>(nodes: readonly Node[]): Node[][]
   return [...zones.values()];
 }
 
-/** Returns the lowest limit for one shard's replicas in one zone that leaves room for all replicas. */
+/** Returns how many replicas of a shard one zone may hold. Chooses the lowest limit at which all replicas can be placed. */
 export function replicasPerZone(zones: readonly (readonly unknown[])[], replicas: number): number {
   let limit = 1;
   while (limit < replicas && zones.reduce((room, zone) => room + Math.min(limit, zone.length), 0) < replicas) limit++;
   return limit;
 }
 
-/** Divides `total` in proportion to the weights. The excess of a part above its limit goes to the other parts. */
+/** Divides `total` among the parts in proportion to their weights. No part gets more than its limit; the excess goes to the other parts. */
 function divide<Part>(
   total: number,
   parts: readonly Part[],
@@ -69,7 +70,10 @@ function divide<Part>(
   return shares;
 }
 
-/** Returns the loads within `slack` of the share. The two whole numbers next to the share are always allowed. */
+/**
+ * Returns the range of allowed loads: the fair share plus or minus the fraction `slack`. The range always includes the share rounded down
+ * and rounded up.
+ */
 function boundsOf(share: number, shardCount: number, slack: number): LoadBounds {
   // A rounding error must not give equal nodes different bounds.
   const up = (value: number): number => Math.ceil(value - 1e-6);

@@ -68,7 +68,10 @@ export class CatchUp {
     this.pending = undefined;
   }
 
-  /** Returns the next peer to ask. The round includes the reporter, because all members that this replica knows may have left. */
+  /**
+   * Returns the next peer to ask for chosen values, in round-robin order. Includes `reporter` even if it is not a known member, because
+   * this replica's member list may be completely out of date.
+   */
   private peerAfter(peer: ReplicaId): ReplicaId | undefined {
     const { reporter } = this;
     const members = this.membership.current;

@@ -27,7 +27,8 @@ export function fencingBallotOf([prefix]: Value): Ballot | undefined {
 }
 
 /**
- * Reports whether a log value is fenced off: its fencing ballot is below `term`, so its commands must be ignored (decision 0014).
+ * Reports whether a log value is from a deposed leader and must be ignored (decision 0014). This is the case if its fencing ballot, the
+ * ballot that first proposed it, is below `term`.
  * @param term highest fencing ballot of all earlier entries
  */
 export function isFenced(value: Value, term: Ballot): boolean {

@@ -42,7 +42,10 @@ interface Proposal {
 }
 
 const LARGE_VALUE_BYTES = 128 << 10;
-/** Factor by which a large value is resent later. With the default limits, one copy still precedes the election timeout. */
+/**
+ * Multiplier of the retransmission timeout for large values. With the default limits, a value is still resent once before the election
+ * timeout.
+ */
 const LARGE_VALUE_PATIENCE = 3;
 
 /**
@@ -73,7 +76,7 @@ export class Leadership {
   private settledThrough: Instance;
   /** Last chosen instance that this leader has announced to all members. -1 before the first announcement. */
   private announcedThrough: Instance = -1;
-  /** Last instance that even a thrifty leader must announce without further delay. */
+  /** Last instance that must be announced as soon as it is chosen, even if the leader normally delays announcements to save messages. */
   private urgentThrough: Instance;
   private readonly progress = new Map<ReplicaId, Instance>();
   private readonly reads: ReadIndex;
@@ -261,7 +264,10 @@ export class Leadership {
     return false;
   }
 
-  /** Returns the number of ticks between two copies of a proposal. A large value is more often slow than lost, and copies slow it further. */
+  /**
+   * Returns the number of ticks to wait before resending a proposal. The wait is longer for a large value, which is probably still in
+   * transit.
+   */
   private resendTicks({ value }: Proposal): number {
     return this.parts.limits.retransmitTicks * (valueBytes(value) < LARGE_VALUE_BYTES ? 1 : LARGE_VALUE_PATIENCE);
   }
@@ -275,7 +281,7 @@ export class Leadership {
     return true;
   }
 
-  /** Whether the next accept message may carry the last chosen instance, in place of a `chosen` message now. */
+  /** Whether the leader may delay announcing the last chosen instance, to piggyback the announcement on its next accept message. */
   private get announcementMayWait(): boolean {
     const { messaging, requests } = this.parts;
     if (this.announcedThrough < 0) return false;

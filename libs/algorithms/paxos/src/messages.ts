@@ -94,8 +94,8 @@ export type Message =
    */
   | { readonly kind: 'confirmed'; readonly ballot: Ballot; readonly round: number; readonly leaseGranted?: true }
   /**
-   * Leadership transfer request (TimeoutNow in Raft). The receiver campaigns immediately, without a pre-vote. The sender gives up all
-   * leases from read-index rounds up to `round`.
+   * Leadership transfer request (TimeoutNow in Raft). The receiver campaigns immediately, without a pre-vote. `round` is the sender's
+   * latest read-index round; the sender gives up the leader leases that it obtained up to that round.
    */
   | { readonly kind: 'take-over'; readonly ballot: Ballot; readonly round?: number }
   /** Requests the chosen values from `firstInstance` on. */

@@ -36,8 +36,10 @@ export interface LeaseTerms {
 }
 
 /**
- * Choice between low delay and few messages (decision 0034). An `eager` leader announces chosen values at once, and asks all members to
- * confirm a read. A `thrifty` leader announces with its next accept, read or tick, and asks only a majority. Each saving can cost one tick.
+ * Trade-off between low latency and few messages (decision 0034).
+ * - `eager`: the leader announces chosen values at once, and asks all members to confirm a read.
+ * - `thrifty`: the leader delays announcements until its next accept, read or tick, and asks only a majority to confirm a read. An
+ * announcement or a read can then take one tick longer.
  */
 export type Messaging = 'eager' | 'thrifty';
 

@@ -16,7 +16,7 @@ interface Round {
   /** Members of the group at the start of the read-index round. */
   readonly members: Members;
   confirmations: Answers;
-  /** Majority to which the round was first sent; undefined if it was sent to all members. */
+  /** Members that were asked first in this read-index round (a majority); undefined if all members were asked. */
   asked: Answers | undefined;
   ticks: number;
   /** Duration of the requested lease in microseconds; undefined if the leader requests no lease. */
@@ -27,18 +27,18 @@ interface Round {
  * Linearizable reads without a log entry. Before the leader answers reads, a majority confirms that it has promised no higher ballot.
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", §6.4 (Raft's ReadIndex).
  *
- * Only one such round is in progress at a time. Reads that arrive during a round share the next one. If leases are enabled, a round also
+ * Only one confirmation round runs at a time. Reads that arrive during a round share the next round. If leases are enabled, a round also
  * requests a lease. While the lease is valid, reads need no round.
  *
- * A thrifty leader asks only the majority that answered the previous round first, and asks the other members at the next tick. Every
- * leader does the same for `quorum-read` inputs, unless the round requests a lease.
+ * To save messages, a leader in `thrifty` mode first asks only the fastest majority of the previous round. It asks the other members at the
+ * next tick. In any mode, rounds for `quorum-read` inputs also work this way, unless they request a lease.
  */
 export class ReadIndex {
   private rounds = 0;
   private round: Round | undefined;
   /** Whether reads have arrived since the current round was sent. These reads must wait for the next round. */
   private readsMissedRound = false;
-  /** Previous round, unless a tick fell into it. Its confirmations name the members that answer fastest. */
+  /** Previous read-index round, used to find the members that answer fastest. Undefined if a timer tick occurred during that round. */
   private lastConfirmed: Round | undefined;
 
   constructor(

@@ -39,8 +39,9 @@ export type Refusal =
   | { readonly kind: 'stale-attempt'; readonly attempt: number };
 
 /**
- * Reports whether the shard will refuse every other copy of the request too. The attempt can then never commit, so its abort needs no log
- * entry (invariant `unlogged-refusal-is-final`). A lock can go away, but an overwritten version never becomes the newest again.
+ * Reports whether a refusal is permanent, so that the shard will also reject every duplicate of the request. An outdated read is permanent;
+ * a lock conflict is not.
+ * Invariant `unlogged-refusal-is-final`: a permanently refused attempt can never commit, so its abort needs no log entry.
  */
 export function isFinal(refusal: Refusal): boolean {
   return refusal.kind === 'changed';
@@ -67,8 +68,8 @@ export function validate<V>(view: ShardView, work: Work<V>): PrepareOutcome | un
 }
 
 /**
- * Refuses a transaction that began below the floor (invariant `old-and-unknown-is-rejected`). The refusal is not final, because the shard
- * may have committed the attempt and then forgotten the commit.
+ * Refuses a transaction that began before the garbage-collection floor (invariant `old-and-unknown-is-rejected`). The refusal does not
+ * prove an abort: the shard may have committed the attempt and later deleted the commit record.
  */
 function tooOld({ floor }: ShardView, { txn, priority }: TxnAttempt): PrepareOutcome | undefined {
   return priority < floor || beganBefore(txn, floor) ? refused({ kind: 'too-old' }) : undefined;
@@ -181,9 +182,9 @@ function assertAfterLocks<V>({ attempt, reads }: Work<V>, ts: Timestamp): void {
 }
 
 /**
- * Records a commit or abort decision at the transaction's anchor shard, unless a decision already exists. Then applies the recorded
- * decision to the transaction's locks on that shard.
- * @param proposal an abort; only the logs of earlier releases contain commits
+ * Records a decision at the transaction's anchor shard, unless a decision already exists. Then applies the recorded decision to the
+ * transaction's locks on that shard.
+ * @param proposal decision to record; always an abort, except in log entries written by earlier releases
  * @param participants all shards that voted; empty for an abort
  */
 export function decide<V>(

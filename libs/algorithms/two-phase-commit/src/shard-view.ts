@@ -37,7 +37,7 @@ export const WORKING: ParticipantState = { phase: 'working' };
 
 /** Read-only view of a shard's replicated state, used by the two-phase commit logic. */
 export interface ShardView {
-  /** Oldest timestamp at which a transaction may have begun. The shard may have forgotten deletions at or below the floor. */
+  /** Garbage-collection floor: the oldest allowed start timestamp of a transaction. Tombstones at or below it may already be removed. */
   readonly floor: Timestamp;
   participation(txn: TxnHandle): ParticipantState;
   /** Returns the decision record of a transaction. Returns the state `none` if this shard is not the transaction's anchor. */

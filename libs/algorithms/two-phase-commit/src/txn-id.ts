@@ -1,12 +1,12 @@
 import type { Timestamp, TxnHandle, TxnId } from './types';
 
-/** First digits of every id that contains a begin timestamp. Clients of earlier releases use fully random ids. */
+/** Prefix that marks a transaction id as containing a begin timestamp. Ids from clients of earlier releases are fully random. */
 const DATED = 'da7ed001';
 const TIMESTAMP_DIGITS = 16;
 
 /**
- * Returns the id for a new transaction. The id contains the begin timestamp, so a shard can tell a forgotten transaction from a new
- * transaction. Ids sort by age.
+ * Returns the id for a new transaction. Ids contain the begin timestamp, and sort by it. The timestamp lets a shard recognize an old
+ * transaction even after its records are garbage-collected.
  * @param suffix 8 hex digits
  */
 export function datedTxnId(beginTs: Timestamp, suffix = '00000000'): TxnId {

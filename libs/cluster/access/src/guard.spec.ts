@@ -24,7 +24,7 @@ function bench() {
       return (error as SynodError).kind;
     }
   };
-  /** Asks as Ada twice a second, and returns the answers. */
+  /** Sends `count` requests as the user Ada, two per second, and returns the answers. */
   const keepAsking = async (count: number): Promise<string[]> => {
     const answers = [];
     while (answers.length < count) answers.push(await time.advance(500_000).then(() => ask(ADA)));

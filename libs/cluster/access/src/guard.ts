@@ -6,7 +6,8 @@ import { type Credential, type ResolveUser, UserCache } from './user-cache';
 /** Identifies the callers of a service, and admits or refuses their requests. */
 export interface Guard {
   /**
-   * Admits one request. Returns at once for nodes and for busy users. A long call must ask again from time to time.
+   * Checks that the caller may make a request. Returns synchronously for nodes and cached users. A long-running call must repeat this check
+   * periodically.
    * @param caller undefined if the transport knows nothing about the caller
    * @param method name of the method, for logs and error messages
    * @throws {SynodError} `unauthenticated`, `permission-denied`; `unavailable` or `overloaded` if the caller cannot be checked now
@@ -34,7 +35,7 @@ const TOKEN_LENGTH_MAX = 4_096;
 const NO_CREDENTIAL = 'this cluster requires a user; connect with a password, a token or a user certificate';
 const INVALID_CREDENTIAL = 'the token is invalid or has expired, or the user does not exist; sign in again';
 
-/** Guard of a secure cluster. A token takes precedence over a certificate, as in etcd. */
+/** Guard that checks the callers of a secure cluster. If a caller has both a token and a certificate, the token is used, as in etcd. */
 export class SecureGuard implements Guard {
   private readonly users: UserCache;
 

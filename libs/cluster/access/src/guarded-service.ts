@@ -11,7 +11,7 @@ type Guarded<Handler> = Handler extends (request: infer Request, context: CallCo
     }
   : never;
 
-/** Methods of a service, each with the callers that it admits. Bidirectional streams call `Guard.admit` for each message instead. */
+/** Methods of a service, each with its allowed callers. Bidirectional streams are not covered: they call `Guard.admit` for each message. */
 export type GuardedMethods<Name extends ServiceName> = {
   readonly [Method in keyof ServiceHandlers<Name>]?: Guarded<NonNullable<ServiceHandlers<Name>[Method]>>;
 };
@@ -19,8 +19,8 @@ export type GuardedMethods<Name extends ServiceName> = {
 type AnyMethod = Guarded<(request: unknown, context: CallContext) => unknown>;
 
 /**
- * Returns gRPC handlers that run only for admitted callers. A method cannot be served without naming its callers. A stream of responses
- * is admitted again before each response, so the stream ends when its user is removed.
+ * Wraps gRPC handlers with access checks. Every method must list its allowed callers. A response stream repeats the check before each
+ * response, so the stream ends when its user is removed.
  */
 export function guardedService<Name extends ServiceName>(
   guard: Guard,

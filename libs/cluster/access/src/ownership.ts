@@ -7,8 +7,9 @@ import type { User } from './principal';
 const UNIQUE_DIGITS = 24;
 
 /**
- * Binds a transaction id to a user: replaces the last 32 bits by a hash of the other bits and the name. Every node can then check the owner
- * without stored state. The hash needs no secret, because an attacker can choose neither the victim's id nor the attacker's own name.
+ * Binds a transaction id to its owner, so that any node can check ownership without stored state. The id's last 32 bits become a hash of
+ * its other bits and the owner's name.
+ * The hash needs no secret: attackers cannot choose their own user name or another user's transaction id.
  * @param id 32 hex digits
  * @param owner name of the user; undefined in a cluster without users
  */

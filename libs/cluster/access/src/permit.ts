@@ -6,11 +6,11 @@ import { nameOf, type Principal, type User } from './principal';
 import type { KeyUse } from './rights';
 
 /**
- * Admission of one request. The handler uses the permit to check the keys of the request before looking anything up. The checks restrict
- * users only: a node that a method admits is trusted with all keys.
+ * Access rights of one admitted request. The handler must check the request's keys against the permit before any lookup. Only users are
+ * restricted; an admitted node may access all keys.
  */
 export class Permit {
-  /** Permit of every request in a cluster without users. */
+  /** Permit that allows everything. Used for all requests in a cluster without users. */
   static readonly OPEN = new Permit({ kind: 'anyone' }, () => undefined);
 
   /** The calling user; undefined for a node, and in a cluster without users. */
@@ -39,7 +39,8 @@ export class Permit {
   }
 
   /**
-   * Checks the keys of a commit. Reads count too, because their validation reveals versions and takes locks.
+   * Checks that the user may access all keys of a commit. This includes the keys that were only read: the commit locks them and reveals
+   * whether they have changed.
    * @throws {SynodError} `permission-denied`
    */
   checkFootprint({ reads, ranges, writes }: Footprint): void {
@@ -50,7 +51,7 @@ export class Permit {
   }
 
   /**
-   * Checks that the caller may commit or abort a transaction. Both store a decision record, so a user who may only read is refused.
+   * Checks that the caller may commit or abort a transaction. Read-only users are rejected, because even an abort writes a decision record.
    * @throws {SynodError} `permission-denied`
    */
   checkOwnTxn({ id }: TxnHandle): void {
@@ -60,8 +61,8 @@ export class Permit {
   }
 
   /**
-   * Logs a refusal and throws `permission-denied`.
-   * @param action words that follow "may not"; they reach the log, so they must contain no keys, values or secrets
+   * Logs a rejected call and throws `permission-denied`.
+   * @param action text that completes the message "… may not …". The text is logged, so it must contain no keys, values or secrets.
    */
   deny(action: string, remedy?: string): never {
     const message = `${nameOf(this.principal)} may not ${action}`;

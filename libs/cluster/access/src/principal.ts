@@ -5,7 +5,7 @@ export interface User {
   readonly kind: 'user';
   readonly name: string;
   readonly rights: Rights;
-  /** Id of the job that acts for the user; undefined if the user calls in person. */
+  /** Id of the job that calls on behalf of the user; undefined if the user calls directly. */
   readonly job?: string | undefined;
 }
 
@@ -14,12 +14,13 @@ export type Principal =
   User | { readonly kind: 'node'; readonly role: string; readonly nodeId: string } | { readonly kind: 'anyone' };
 
 /**
- * Class of callers that a method admits:
+ * Class of callers that may call a method:
  * - a service name: the nodes of that service
- * - `user`: every user who calls in person
- * - `submitter`, `operator`: the users with the right `jobs` or `operate`
+ * - `user`: any user who calls directly, not through a job
+ * - `submitter`: users with the `jobs` right
+ * - `operator`: users with the `operate` right
  * - `job`: the code of a running job
- * - `store-user`: the users and jobs with a right to some key of the store
+ * - `store-user`: users and jobs that may access at least one key of the store
  */
 export type Audience = Service | 'user' | 'submitter' | 'operator' | 'job' | 'store-user';
 

@@ -12,9 +12,9 @@ export interface EtcdPermission {
 /** Right that a role can grant. */
 export type Right =
   | { readonly kind: 'store'; readonly prefix: Buffer; readonly use: KeyUse | 'read-write' }
-  /** Submitting jobs, and seeing and cancelling one's own jobs. */
+  /** Right to submit jobs, and to view and cancel one's own jobs. */
   | { readonly kind: 'jobs' }
-  /** Reading the status of nodes, and seeing and cancelling all jobs. */
+  /** Right to read the status of nodes, and to view or cancel any job. */
   | { readonly kind: 'operate' };
 
 const STORE = Buffer.from('synod:store/');
@@ -31,8 +31,8 @@ export function permissionOf(right: Right): EtcdPermission {
 }
 
 /**
- * Returns the right that an etcd permission stores. Only the forms that `permissionOf` returns count, so a wide permission for coordination
- * keys never grants a right by accident.
+ * Converts an etcd permission to a Synod access right. Returns undefined unless the permission has exactly the form that `permissionOf`
+ * produces. A permission on a wide key range therefore never grants a right by accident.
  */
 export function rightOf({ permType, key, rangeEnd }: EtcdPermission): Right | undefined {
   if (startsWith(key, STORE)) {
@@ -71,13 +71,16 @@ export class Rights {
     return new Rights(permissions.flatMap((permission) => rightOf(permission) ?? []));
   }
 
-  /** Reports whether a key of the store may be used. If so, every longer key that starts with `key` may be used too. */
+  /**
+   * Reports whether these rights allow the given use of a key. Rights apply to prefixes, so `true` also covers all keys that start with
+   * `key`.
+   */
   allows(use: KeyUse, key: Uint8Array): boolean {
     for (const prefix of this.prefixes[use]) if (startsWith(key, prefix)) return true;
     return false;
   }
 
-  /** Reports whether at least one key of the store may be used. */
+  /** Reports whether these rights allow the given kind of access to at least one key. */
   allowsSome(use: KeyUse): boolean {
     return this.prefixes[use].length > 0;
   }
@@ -92,7 +95,7 @@ export class Rights {
   }
 }
 
-/** Compares in JavaScript, because a native call costs more than a short prefix does. */
+/** Reports whether `key` starts with `prefix`. For short prefixes, a JavaScript loop is faster than a native call. */
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
   if (key.length < prefix.length) return false;
   for (let index = 0; index < prefix.length; index++) if (key[index] !== prefix[index]) return false;

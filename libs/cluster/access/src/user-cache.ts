@@ -7,28 +7,31 @@ export type Credential = { readonly token: string } | { readonly certifiedUser: 
 /** Looks up the user behind a credential, linearizably. Returns undefined if the credential is invalid. */
 export type ResolveUser = (credential: Credential) => Promise<User | undefined>;
 
-/** Interval between lookups of a credential that is in use. */
+/** Interval at which a cached credential is verified again while it is in use. */
 const RENEW_US = 1_000_000;
-/** Maximum age of the rights that admit a request. Long enough to outlast an election in the coordination service. */
+/** Maximum age of cached permissions. Long enough to keep serving requests during an election in the coordination service. */
 export const RIGHTS_AGE_US_MAX = 10_000_000;
-/** Maximum number of cached credentials. With the guard's limit on tokens, the keys take at most 40 MiB. */
+/** Maximum number of cached credentials. Token length is also limited, so the cache keys use at most 40 MiB. */
 const ENTRIES_MAX = 10_000;
 /** Maximum number of concurrent lookups of unknown credentials. */
 const FIRST_LOOKUPS_MAX = 256;
-/** Share of `FIRST_LOOKUPS_MAX` for one host, so that a host that guesses tokens does not lock out the others. */
+/**
+ * Maximum number of concurrent lookups of unknown credentials per host. Prevents a host that guesses tokens from using all of
+ * `FIRST_LOOKUPS_MAX`.
+ */
 const FIRST_LOOKUPS_PER_HOST_MAX = 32;
 
 interface Entry {
   readonly user: User;
-  /** Start of the lookup that returned `user`. The answer may have been out of date at any later time. */
+  /** Time at which the lookup of `user` started. The age of this cache entry is measured from that time. */
   readonly askedAtUs: number;
   renewAtUs: number;
   usedAtUs: number;
 }
 
 /**
- * Cache of the users behind credentials. A busy caller never waits, because its entry is renewed in the background. Invalid credentials are
- * not cached, so a stranger cannot evict a user.
+ * Cache that maps credentials to users. Frequently used entries are refreshed in the background. Invalid credentials are not cached, so
+ * they cannot evict valid entries.
  *
  * Invariant `rights-are-recent`: the cache never returns rights that are older than `RIGHTS_AGE_US_MAX`.
  */
@@ -36,7 +39,7 @@ export class UserCache {
   /** Entries in the order of their last renewal. */
   private readonly entries = new Map<string, Entry>();
   private readonly lookups = new Map<string, Promise<User | undefined>>();
-  /** Calling host of each running lookup of an unknown credential. */
+  /** Pending lookups of uncached credentials. Maps each credential to the host that sent it. */
   private readonly firstLookups = new Map<string, string>();
 
   constructor(
@@ -44,7 +47,10 @@ export class UserCache {
     private readonly resolve: ResolveUser,
   ) {}
 
-  /** Returns the user if the credential is in steady use. Otherwise the caller must wait for `lookUp`. */
+  /**
+   * Returns the cached user for a credential. Returns undefined if the cache entry is missing, too old or not recently used; the caller
+   * must then use `lookUp`.
+   */
   peek(credential: Credential): User | undefined {
     const entry = this.entries.get(keyOf(credential));
     const nowUs = this.clock.monotonicUs();
@@ -60,9 +66,9 @@ export class UserCache {
   }
 
   /**
-   * Asks the coordination service. Returns undefined if the credential is invalid.
+   * Asks the coordination service which user owns a credential. Returns undefined if the credential is invalid.
    * @param peer address of the caller, as `host:port`
-   * @throws {SynodError} `unavailable` if no recent answer arrives; `overloaded` if too many unknown credentials are being looked up
+   * @throws {SynodError} `unavailable` if no up-to-date answer arrives; `overloaded` if too many unknown credentials are being looked up
    */
   async lookUp(credential: Credential, peer: string): Promise<User | undefined> {
     const key = keyOf(credential);
@@ -111,7 +117,7 @@ function keyOf(credential: Credential): string {
   return 'token' in credential ? `token ${credential.token}` : `user ${credential.certifiedUser}`;
 }
 
-/** Returns the error for a failed lookup. The text omits the cause, because the caller may be a stranger. */
+/** Returns the error for a failed user lookup. The message hides the cause, because the caller is not authenticated yet. */
 function unchecked(cause?: SynodError): SynodError {
   const message = 'the credentials cannot be checked, because the coordination service does not answer; try again';
   return new SynodError('unavailable', message, { cause });

@@ -21,7 +21,10 @@ const manifestSchema = z.object({
   parts: z.array(z.object({ file: z.string(), keyCount: z.int(), bytes: z.int(), sha256: z.string() })),
 });
 
-/** Completes a backup. The manifest appears atomically and after all parts, so a folder with a manifest survives a power failure. */
+/**
+ * Completes a backup by writing its manifest atomically, after all data files. A backup that has a manifest is therefore complete, even
+ * after a power failure.
+ */
 export async function writeManifest(folder: Disk, manifest: Manifest): Promise<void> {
   const backup = { ...manifest, timestamp: String(manifest.timestamp) };
   const envelope = { format: FORMAT, sha256: sha256(JSON.stringify(backup)), backup };

@@ -2,7 +2,10 @@ import type { Row } from '@synod/messages';
 import { ByteReader, ByteWriter, type Disk } from '@synod/runtime';
 import { damaged, readFile, sha256, writeFile } from './files';
 
-/** File with some rows of a backup. A part is the unit of checksums, of memory use, and of resuming a restore. */
+/**
+ * File with some rows of a backup. Each such part has its own checksum and fits in memory. An interrupted restore resumes at the start of a
+ * part.
+ */
 export interface Part {
   readonly file: string;
   readonly keyCount: number;

@@ -2,15 +2,15 @@ import type { KeyValueClient } from '@synod/client';
 import { SynodError } from '@synod/runtime';
 import type { Manifest } from './manifest';
 
-/** Key of the store that exists only while a restore is unfinished. */
+/** Marker key that exists in the store only while a restore is unfinished. */
 export const MARKER_KEY = '\0synod/restore';
 
 /**
- * Progress of a restore, kept in the restored store itself. Each change is a compare-and-set, so the slower of two concurrent restores
- * stops after its current part.
+ * Progress marker of a restore, kept in the target store. Updates use compare-and-set: if two restores run at once, the slower one fails
+ * its next update and stops.
  */
 export class RestoreMarker {
-  /** Start of the marker's value, which names the backup. The number of finished parts follows. */
+  /** Prefix of the restore marker's value. The prefix identifies the backup, and is followed by the number of restored parts. */
   private readonly label: string;
   private value: string | undefined;
 
@@ -22,8 +22,8 @@ export class RestoreMarker {
   }
 
   /**
-   * Marks an empty store, or takes over an interrupted restore of the same backup.
-   * @returns the number of parts that are already restored
+   * Marks an empty store as being restored, or resumes an interrupted restore of the same backup.
+   * @returns the number of backup parts that are already restored
    * @throws {SynodError} `failed-precondition` if the store contains any other data
    */
   async claim(): Promise<number> {

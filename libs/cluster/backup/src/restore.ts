@@ -12,7 +12,7 @@ import { inWorkers } from './workers';
 /** Number of keys by outcome. */
 export interface Restored {
   written: number;
-  /** Keys in the parts that an interrupted restore had finished. */
+  /** Number of keys in the backup parts that were already restored by an earlier, interrupted run. */
   earlier: number;
   /** Keys that were left out because their deadline had passed. */
   expired: number;
@@ -50,7 +50,10 @@ export async function restoreBackup(client: SynodClient, folder: Disk, onProgres
   return counts;
 }
 
-/** Returns the present time, but never a time before the backup. A slow clock in the new cluster then cannot lengthen a time to live. */
+/**
+ * Returns the current timestamp or the backup's timestamp, whichever is later. This prevents a slow clock from extending the TTL of
+ * restored keys.
+ */
 async function presentOf({ timestamps }: SynodClient, { timestamp }: Manifest): Promise<Timestamp> {
   const now = await timestamps.next();
   return now > timestamp ? now : timestamp;

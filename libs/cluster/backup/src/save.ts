@@ -15,10 +15,10 @@ interface SaveOptions {
 }
 
 const PART_BYTES = 8 << 20;
-/** Number of shards that are read at the same time. Few shards and small pages leave the nodes time for other clients. */
+/** Number of shards that are read concurrently. It is low, so that the nodes can still serve other clients. */
 const PARALLEL_SHARDS = 4;
 const PAGE_ROWS = 1_000;
-/** Time limit for one page. The limit outlasts an election and the restart of a node. */
+/** Time limit for reading one page. Long enough for an election and a node restart. */
 const PAGE_TIMEOUT_US = 60_000_000;
 const UNBOUNDED: Buffer = Buffer.alloc(0);
 
@@ -78,7 +78,7 @@ async function* pagesOf({ router }: SynodClient, shard: ShardId, readTs: Timesta
   }
 }
 
-/** Estimates the saved share of the store. Keys are hashed, so the finished shards predict the size of the others. */
+/** Estimates the progress of a backup, from 0 to 1. Assumes that all shards have a similar number of keys. */
 function fractionOf(shards: readonly { readonly keyCount: number; readonly done: boolean }[]): number {
   const finished = shards.filter(({ done }) => done);
   if (finished.length === 0) return 0;

@@ -13,7 +13,10 @@ export interface ConnectOptions extends CacheOptions {
   readonly credentials?: EtcdCredentials | undefined;
   /** Timeout for reaching a consensus member, in milliseconds. The default of 8 s allows for about two elections. */
   readonly timeoutMs?: number;
-  /** Certificates for TLS. The files from `clientTlsFiles` cover all services; other files cover only the consensus members. */
+  /**
+   * TLS certificate files. Files from `clientTlsFiles` are used for connections to all services. Any other files are used only for
+   * connections to consensus members.
+   */
   readonly tls?: TlsFiles | undefined;
   readonly log?: Log;
 }
@@ -85,8 +88,8 @@ async function withinMs(timeoutMs: number, answer: Promise<unknown>, endpoints: 
 }
 
 /**
- * Waits for `answer`, but gives up early if the TLS settings rule out an answer.
- * @throws {SynodError} `unavailable`, with the setting to correct
+ * Waits for `answer`, but fails early if the TLS settings of the client do not match the server's.
+ * @throws {SynodError} `unavailable`; the message says which setting to correct
  */
 function unlessTlsDiffers<T>(answer: Promise<T>, endpoints: readonly string[], tls: TlsFiles | undefined): Promise<T> {
   return new Promise((resolve, reject) => {

@@ -68,7 +68,7 @@ export class DirectClient {
     throw new SynodError('failed-precondition', `the value of ${name} ${reasonOf(mutation, result)}; it is unchanged`);
   }
 
-  /** Refuses a time to live during an upgrade. A node of the previous release would ignore the field and keep the key for ever. */
+  /** Rejects a write with a TTL during an upgrade. A node of the previous release would ignore the TTL and keep the key forever. */
   private async checkUpgraded(): Promise<void> {
     await this.routing.ready();
     if (await this.routing.store.readUpgraded()) return;

@@ -39,7 +39,7 @@ const LOGINS_MAX = 3;
  */
 export class FailoverClient<Req, Res extends { readonly kind: string }> {
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
-  /** Streams with a replaced token. Each stays open for its requests in progress, whose outcome would otherwise be unknown. */
+  /** Old streams that still use a previous access token. Each stays open until its pending requests are answered. */
   private readonly retired = new Set<RequestStream<Req, Res>>();
   /** Time of the last connection failure, by node. */
   private readonly broken = new Map<string, number>();
@@ -108,7 +108,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
 
   /**
    * Logs in again after a node has rejected a token. Reports whether there is a new token to try.
-   * @param lost error of an earlier copy of the request that may have taken effect
+   * @param lost error of an earlier attempt with an unknown outcome; thrown if the login service is unavailable
    */
   private async renewToken(rejected: string | undefined, lost: SynodError | undefined): Promise<boolean> {
     try {

@@ -44,7 +44,7 @@ export class KeyValueClient {
 
   /**
    * Returns the value of a key; undefined if the key does not exist.
-   * @param maxAgeMs if not 0, the value may miss the writes of this many milliseconds before the call
+   * @param maxAgeMs maximum staleness of the value, in milliseconds; 0 for the current value
    */
   async get(key: Bytes, maxAgeMs = 0): Promise<Buffer | undefined> {
     checkOption(maxAgeMs, 'maxAgeMs');

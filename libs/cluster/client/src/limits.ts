@@ -24,7 +24,10 @@ export function valueBytes(value: Bytes, field = 'the value'): Buffer {
   return bytes;
 }
 
-/** Copies a key or value. JavaScript callers can pass any type, and `Buffer.from` would silently turn an array of strings into zeros. */
+/**
+ * Checks the type of a key or value, and returns a copy. Without the check, `Buffer.from` would silently turn an array of strings into
+ * zeros.
+ */
 function bytesOf(given: Bytes, field: string): Buffer {
   if (typeof given === 'string' || ArrayBuffer.isView(given)) return Buffer.from(given);
   throw new SynodError('invalid-argument', `the type of ${field} is ${typeof given}: pass a string or a Uint8Array`);

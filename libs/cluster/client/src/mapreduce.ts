@@ -101,8 +101,9 @@ export class MapReduceClient {
   private readonly methods = serviceDefinition('synod.mapreduce.v1.MapReduce');
 
   /**
+   * Creates a client for MapReduce jobs.
    * @param masters returns the addresses of the running masters; the first master that answers receives the job
-   * @param tokens login of a user in a secure cluster; not needed with a user certificate
+   * @param tokens source of access tokens in a secure cluster; not needed with a user certificate
    */
   constructor(
     private readonly channels: GrpcChannels,
@@ -234,7 +235,7 @@ export class MapReduceClient {
     }
   }
 
-  /** Logs in if `error` rejects the token. Returns whether the client now has another token. */
+  /** Logs in again if `error` says that the token is invalid. Returns whether the client now has a different token. */
   private async renewedAfter(error: unknown, token: string | undefined): Promise<boolean> {
     if (!(error instanceof SynodError) || error.kind !== 'unauthenticated') return false;
     return (await this.tokens?.renewToken(token)) !== token;
@@ -245,12 +246,12 @@ function signed<Options extends CallOptions>(options: Options, token: string | u
   return token === undefined ? options : { ...options, metadata: { token } };
 }
 
-/** Returns the error for a failed repeat of a submission. The master may have accepted the first submission. */
+/** Returns an `outcome-unknown` error for a job submission whose retry failed. The master may have accepted the first attempt. */
 function maybeSubmitted(cause: SynodError): SynodError {
   return new SynodError('outcome-unknown', `the job may be running; its repeat failed: ${cause.message}`, { cause });
 }
 
-/** Returns the error of a broken watch if the watch may be opened again. Throws otherwise. */
+/** Returns the error of a failed job watch if a retry is possible. Throws otherwise. */
 function watchFailure(error: unknown, jobId: string): SynodError {
   if (!(error instanceof SynodError) || error.kind !== 'not-found') return resendable(error);
   throw new SynodError('unavailable', `the master restarted and gave up job ${jobId}; run it again`, { cause: error });

@@ -7,6 +7,6 @@ export interface ClientPorts {
   readonly random: Random;
   readonly transport: Transport;
   readonly log: Log;
-  /** Source of the access token. Every user of a secure cluster has a source, even if a certificate makes the token unnecessary. */
+  /** Provider of access tokens. Always set for a user of a secure cluster, even if the user authenticates with a certificate. */
   readonly tokens?: TokenSource | undefined;
 }

@@ -3,8 +3,8 @@ import { SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /**
- * Returns the timestamp for a snapshot: the timestamp that a user has asked for, or else a new one.
- * @throws {SynodError} `invalid-argument` if `asked` lies in the future, where later writes could still change the snapshot
+ * Returns the timestamp for a snapshot: `asked` if it is given, otherwise a new timestamp.
+ * @throws {SynodError} `invalid-argument` if `asked` is in the future, because later writes could still change that snapshot
  */
 export async function readTimestamp(
   oracle: { next(): Promise<Timestamp> },

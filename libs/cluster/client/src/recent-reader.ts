@@ -18,10 +18,10 @@ interface RecentGet {
 }
 
 const CACHE_BYTES_DEFAULT = 16 << 20;
-/** Microseconds that the slowest tolerated clock counts in one real millisecond. Time daemons may slow a clock by 10 %. */
+/** Minimum advance of the local clock per real millisecond, in microseconds. Time synchronization may slow a clock by 10 %. */
 const SLOW_CLOCK_US_PER_MS = 900;
 
-/** Reads values of a limited age, from a cache or from any replica. Invariant `age-within-the-bound`. */
+/** Reads values with bounded staleness, from a cache or from any replica. Invariant `age-within-the-bound`. */
 export class RecentReader {
   readonly cache: ValueCache;
   private readonly batcher: ShardBatcher<RecentGet, VersionedValue>;
@@ -36,7 +36,7 @@ export class RecentReader {
     this.batcher = new ShardBatcher(ports, routing, (batch) => this.send(batch));
   }
 
-  /** Returns a value that includes every write finished `maxAgeMs` before this call. The caller must have validated the arguments. */
+  /** Reads a value that is at most `maxAgeMs` out of date at the time of the call. The caller must have validated the arguments. */
   get(key: Buffer, maxAgeMs: number, timeoutUs: number): Promise<VersionedValue> {
     const maxAgeUs = maxAgeMs * SLOW_CLOCK_US_PER_MS;
     const cached = this.cache.get(key, this.ports.clock.monotonicUs() - maxAgeUs);

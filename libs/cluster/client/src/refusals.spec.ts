@@ -4,7 +4,7 @@ import { FailoverClient } from './failover-client';
 import { ShardBatcher } from './shard-batcher';
 import { MemoryCluster } from './testing';
 
-/** Starts a server that accepts only `valid.token`, and takes `count` milliseconds for a request. */
+/** Starts a test server that accepts only `valid.token`. A request's `count` field sets the delay of its answer, in milliseconds. */
 function served(login: () => string) {
   const cluster = new MemoryCluster();
   const { time } = cluster;

@@ -26,7 +26,7 @@ export class Routing {
   private readonly shards = new Map<ShardId, Target>();
   private readonly lastAddresses = new Map<string, string>();
   private readonly founding: Promise<ClusterRecord>;
-  /** Ids of the running storage nodes with a full disk. Cached, because every write asks. */
+  /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */
   private fullNodes: readonly string[] | undefined;
   private known: ClusterRecord | undefined;
 

@@ -43,7 +43,7 @@ export function rangeOf({ prefix, start, end, after }: RangeOptions): ScanRange 
 }
 
 /**
- * Checks the length of a scan's bounds. The bound right after the longest key has one more byte than that key.
+ * Checks the length of a scan's bounds. A bound may be one byte longer than the longest key, so that it can point just after that key.
  * @throws {SynodError} `invalid-argument`
  */
 export function checkScanBounds({ start, end }: ScanRange): void {
@@ -76,8 +76,8 @@ export function isWithinOneTag({ start, end }: ScanRange): boolean {
 }
 
 /**
- * Checks that one shard can lock each range of a writing transaction.
- * @throws {SynodError} `invalid-argument` if a range reaches beyond one hash tag
+ * Checks that each range scanned by a read-write transaction lies within one hash tag, so that a single shard can lock the range.
+ * @throws {SynodError} `invalid-argument` if a range spans several hash tags
  */
 export function checkRangeTags(ranges: readonly ScanRange[]): void {
   const index = ranges.findIndex((range) => !isWithinOneTag(range));

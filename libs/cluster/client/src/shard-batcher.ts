@@ -34,7 +34,10 @@ const BATCH_BYTES = 512 << 10;
 const PENDING_BYTES_MAX = 256 << 20;
 /** Estimated memory overhead per call in bytes, excluding its key and values. */
 const CALL_BYTES = 256;
-/** Number of unanswered calls from which the batches of all shards leave in waves. With fewer calls, no shard waits for another. */
+/**
+ * Number of pending calls at which the client starts to send the batches of all shards together. Below this number, each batch is sent
+ * independently.
+ */
 const BUSY_CALLS = 32;
 
 /**
@@ -124,7 +127,10 @@ export class ShardBatcher<Op, Result> {
     }
   }
 
-  /** Finds the forbidden calls of a denied batch by bisection, so that the other calls succeed. A denied batch had no effect. */
+  /**
+   * Resends a batch in two halves after a permission error, so that only the forbidden calls fail. Resending is safe, because a denied
+   * batch has no effect.
+   */
   private async exchangeHalves(shard: ShardId, calls: Call<Op, Result>[], wait: boolean): Promise<Call<Op, Result>[]> {
     const second = calls.splice(calls.length >>> 1);
     const unsent = await this.exchange(shard, calls, wait);

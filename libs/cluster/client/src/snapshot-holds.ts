@@ -8,14 +8,14 @@ import type { ShardRouter } from './shard-router';
 /** Protection of one snapshot against garbage collection. */
 export interface SnapshotHold {
   readonly ts: Timestamp;
-  /** Whether the store has refused the hold, because the snapshot is too old. */
+  /** Whether the store has refused to protect the snapshot from garbage collection, because the snapshot is too old. */
   readonly lost: boolean;
   release(): void;
 }
 
 interface OpenHold extends SnapshotHold {
   lost: boolean;
-  /** Whether the hold was already open at the previous check. */
+  /** Whether this snapshot was already in use at the previous periodic check. */
   lasting: boolean;
 }
 
@@ -24,8 +24,8 @@ const CHECKS_PER_RETENTION = 5;
 const RENEWALS_PER_LEASE = 4;
 
 /**
- * Keeps the snapshots of a client readable. The retention time protects short readers, so they cause no request. One lease on the oldest
- * snapshot protects all long readers.
+ * Protects a client's open snapshots from garbage collection. A single lease on the oldest snapshot also protects the newer ones. Short
+ * reads need no lease, because they end within the retention time.
  */
 export class SnapshotHolds {
   private readonly open = new Set<OpenHold>();
@@ -39,7 +39,10 @@ export class SnapshotHolds {
     private readonly router: Pick<ShardRouter, 'request'>,
   ) {}
 
-  /** Holds the snapshot at `ts` until `release`. If the client loses contact for a whole lease, reads may fail with `expired`. */
+  /**
+   * Protects the snapshot at `ts` from garbage collection until `release`. The protection is a lease: if the client cannot renew it in
+   * time, reads may fail with `expired`.
+   */
   hold(ts: Timestamp): SnapshotHold {
     const hold: OpenHold = { ts, lost: false, lasting: false, release: () => void this.open.delete(hold) };
     this.open.add(hold);
@@ -47,7 +50,7 @@ export class SnapshotHolds {
     return hold;
   }
 
-  /** Holds the snapshot at `ts` while `read` runs. */
+  /** Protects the snapshot at `ts` from garbage collection while `read` runs. */
   async during<T>(ts: Timestamp, read: (hold: SnapshotHold) => Promise<T>): Promise<T> {
     const hold = this.hold(ts);
     try {

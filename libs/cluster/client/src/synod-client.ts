@@ -53,6 +53,7 @@ export class SynodClient<C extends Coordination = Coordination> {
   private readonly transactions: TransactionClient;
 
   /**
+   * Creates a client of a cluster.
    * @param oracle returns the addresses of the timestamp oracle
    * @param release cleanup callback, run as the last step of `close`
    */

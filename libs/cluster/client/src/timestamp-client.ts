@@ -9,8 +9,8 @@ const BATCH_MAX = 1 << 18;
 /** Time limit for receiving a timestamp, including retries. */
 const TIMEOUT_US = 10_000_000;
 /**
- * Initial timeout for a timestamp request. It is short because a transaction can hit the same hung consensus member three times: from the
- * client, the coordinator and the shard.
+ * Initial timeout for a timestamp request. It is short, because one transaction can wait for this timeout three times: at the client, the
+ * coordinator and the shard.
  */
 const TRY_TIMEOUT_US = 300_000;
 

@@ -47,7 +47,7 @@ const DEFAULTS = { maxAttempts: 100, timeoutUs: 30_000_000, settleUs: 30_000_000
 const CONFLICT_PAUSE_MIN_US = 4_000;
 const CONFLICT_PAUSE_MAX_US = 256_000;
 
-/** Number of running transactions from which their requests leave in waves. With fewer, no transaction waits for another. */
+/** Threshold for batching. With at least this many running transactions, the client sends their requests together (see `Waves`). */
 const BUSY_TRANSACTIONS = 16;
 
 /** State shared by all attempts of one transaction. */
@@ -73,7 +73,7 @@ export class TransactionClient {
     scan: (...args) => this.parts.reader.scan(...args),
   };
   private running = 0;
-  /** Name of this client's user in a secure cluster. A token does not reveal the name, so the first commit asks a storage node. */
+  /** Name of this client's user in a secure cluster. The client fetches the name from a storage node at its first commit. */
   private user: string | undefined;
 
   constructor(
@@ -198,7 +198,7 @@ export class TransactionClient {
     return this.paced(() => this.parts.timestamps.next());
   }
 
-  /** Sends a request at once, or with the next wave if this client is busy. */
+  /** Sends a request. A busy client delays the request to send it together with others. */
   private paced<T>(send: () => Promise<T>, cost?: Cost): Promise<T> {
     return this.running >= BUSY_TRANSACTIONS ? this.waves.join(send, cost) : send();
   }

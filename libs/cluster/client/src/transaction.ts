@@ -29,8 +29,8 @@ export interface Transaction {
   /** Returns the values of several keys, in the order of the keys. */
   getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]>;
   /**
-   * Returns one page of a range, including the writes of this transaction. The limit counts stored rows only. If the transaction writes
-   * anything, the range must lie within one hash tag.
+   * Returns one page of a range, including this transaction's own writes. Those writes do not count towards the limit. In a transaction
+   * that writes, all keys of the range must have the same hash tag.
    */
   scan(options: RangeOptions): Promise<TransactionPage>;
   /** Buffers a write in memory. The write takes effect when the transaction commits. */
@@ -109,7 +109,7 @@ export class BufferedTransaction implements Transaction {
     return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
   }
 
-  /** Reads a key from its shard. Keys that the caller requests without waiting in between share one request for each shard. */
+  /** Reads a key from its shard. Reads that the caller starts together are batched into one request per shard. */
   private fetch(key: Buffer, text: string): Promise<VersionedValue> {
     this.checkRoomForKey();
     this.round ??= { keys: [], values: Promise.resolve().then(() => this.sendRound()) };

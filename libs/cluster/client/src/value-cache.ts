@@ -2,10 +2,10 @@ import type { Timestamp } from '@synod/two-phase-commit';
 import type { VersionedValue } from './snapshot-reader';
 
 interface Entry {
-  /** Value as Latin-1 text. Callers could change a Buffer, and a Buffer could keep a whole network message in memory. */
+  /** Value as a Latin-1 string. The cache avoids Buffers: they are mutable, and a small slice can keep a whole network message in memory. */
   readonly text: string | undefined;
   readonly version: Timestamp;
-  /** The value includes every write that finished before this time on the client's clock. */
+  /** Time at which the value was known to be current, on the client's clock. The value reflects every write that finished earlier. */
   readonly currentAtUs: number;
   readonly bytes: number;
 }
@@ -21,8 +21,8 @@ export interface CacheMetrics {
 const ENTRY_BYTES = 192;
 
 /**
- * Cache of values, limited in bytes. A full cache evicts the value that was fetched first. Hits do not reorder entries: a popular value
- * is fetched again whenever it gets too old.
+ * Cache of values with a size limit in bytes. Evicts in order of fetch time (FIFO), not by last use. Popular values still stay cached,
+ * because they are regularly fetched again.
  */
 export class ValueCache {
   /** Entries by key, in the order of fetching. */
@@ -61,7 +61,10 @@ export class ValueCache {
     return { hits, misses, hitRate: hits === 0 ? 0 : hits / (hits + misses), bytes };
   }
 
-  /** Frees 1 % more than needed. Evicting entries singly is slow, because each new iterator of a Map passes over the deleted entries. */
+  /**
+   * Evicts entries until `bytes` fit with 1 % of the cache to spare. The spare room makes calls rare. Each call is slow, because a new Map
+   * iterator must first skip the deleted entries.
+   */
   private makeRoom(bytes: number): void {
     for (const name of this.entries.keys()) {
       this.remove(name);

@@ -1,7 +1,10 @@
 import { ManualTime } from '@synod/metadata/testing';
 import { Waves } from './waves';
 
-/** Sends one costly request beside a chain of normal requests, and returns the number of the wave that takes the costly one. */
+/**
+ * Sends one costly request while `chainLength` normal requests run one after another. Returns the number of the wave (batch) that contains
+ * the costly request.
+ */
 async function waveOfCostlyRequest(chainLength: number): Promise<number> {
   const time = new ManualTime();
   const waves = new Waves(time);

@@ -1,16 +1,22 @@
 import type { Timers } from '@synod/runtime';
 
-/** Maximum time for which a wave delays the next wave. A shard that is down must not stop the other shards. */
+/**
+ * Maximum time that a wave (batch) of requests waits for the previous wave. The limit keeps an unavailable shard from blocking requests to
+ * other shards.
+ */
 const WAVE_US_MAX = 50_000;
-/** Maximum number of waves that a costly request skips. A new transaction needs two waves to reach its commit. */
+/**
+ * Maximum number of waves (request batches) by which a costly request is postponed. Two waves let new transactions reach their commits,
+ * which are then sent together.
+ */
 const SKIPS_MAX = 2;
 
-/** Kind of request. Costly requests let normal ones go first, so that more costly requests leave together. */
+/** Cost class of a request. Costly requests wait while normal requests are sent, so that the costly requests form larger batches. */
 export type Cost = 'normal' | 'costly';
 
 /**
- * Starts requests in waves. Requests that arrive during a wave start together when the wave has been answered. The servers then handle all
- * of them with one round of messages and one disk sync.
+ * Sends requests in batches, called waves. New requests wait until the current wave is answered, and then form the next wave. Servers can
+ * handle a whole wave with one round of messages and one disk sync.
  */
 export class Waves {
   private readonly waiting: Record<Cost, (() => Promise<void>)[]> = { normal: [], costly: [] };
@@ -19,7 +25,7 @@ export class Waves {
 
   constructor(private readonly timers: Timers) {}
 
-  /** Calls `send` at the start of a wave, and returns its result. */
+  /** Calls `send` when its wave (batch of requests) starts, and returns the result of `send`. */
   join<T>(send: () => Promise<T>, cost: Cost = 'normal'): Promise<T> {
     return new Promise((resolve, reject) => {
       this.waiting[cost].push(() => send().then(resolve, reject));

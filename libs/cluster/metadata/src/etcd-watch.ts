@@ -18,7 +18,7 @@ export class EtcdWatch {
   private cancelRedial: Cancel = () => undefined;
   private stopObserving: Cancel = () => undefined;
   private ended = false;
-  /** Whether the watch has logged in since its last accepted response. */
+  /** Whether the watch has obtained a new access token since its last successful response. */
   private hasFreshToken = false;
   private member: number;
   private nextRevision: bigint;
@@ -114,7 +114,10 @@ export class EtcdWatch {
     this.failed(new SynodError(denied ? 'permission-denied' : 'unauthenticated', message));
   }
 
-  /** Reports a refusal to a handler that accepts refusals. In all other cases, tries the next member. */
+  /**
+   * Handles a watch failure. Passes an access error to the handler's `refused` callback, if there is one. Otherwise reconnects to the next
+   * member.
+   */
   private failed(error: unknown): void {
     if (this.ended) return;
     const isRefusal = error instanceof SynodError && ['unauthenticated', 'permission-denied'].includes(error.kind);

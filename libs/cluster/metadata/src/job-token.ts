@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import type { Random } from '@synod/runtime';
 import { jobTokensPrefix } from './metadata';
 
-/** Start of every job token. Tokens from a login never contain a colon. */
+/** Prefix of every job token. It contains a colon, which never occurs in a login token. */
 const MARK = 'job:';
 const SECRET_BYTES = 24;
 
-/** Creates the secret with which the tasks of one job act as the job's submitter. The token is valid while its `jobTokenKey` exists. */
+/** Creates a secret token that lets a job's tasks act as the user who submitted the job. The token is valid while its `jobTokenKey` exists. */
 export function createJobToken(random: Random): string {
   return MARK + random.bytes(SECRET_BYTES).toString('base64url');
 }

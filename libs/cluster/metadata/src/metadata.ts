@@ -89,7 +89,7 @@ export interface OracleRecord {
   readonly bound: bigint;
 }
 
-/** Meaning of a job's token in a secure cluster. */
+/** User and job that a job token identifies in a secure cluster. */
 export interface JobTokenRecord {
   /** Name of the user who submitted the job. */
   readonly user: string;
@@ -146,7 +146,7 @@ export interface MetadataCodec<T> {
 const printable = z.string().regex(/^\P{Cc}*$/u, 'contains a control character');
 export const name = printable.min(1).max(128);
 const address = printable.min(3).max(300);
-/** Range of a storage node's weight. The hash ring grows with the weights. */
+/** Allowed range of a storage node's weight. The upper limit bounds the size of the hash ring. */
 export const WEIGHT_RANGE = { min: 0.01, max: 100 } as const;
 export const weight = z.number().min(WEIGHT_RANGE.min).max(WEIGHT_RANGE.max);
 

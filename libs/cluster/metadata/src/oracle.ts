@@ -205,7 +205,7 @@ export class TimestampOracle {
     }
   }
 
-  /** Decodes the timestamp oracle's stored record. Refreshes `term` if the record is newer and still belongs to this process. */
+  /** Decodes the timestamp oracle's stored record. Also updates the cached copy in `term`, if this process is still the active oracle. */
   private noteRecord(term: OracleTerm, entry: CoordinationEntry | undefined): OracleRecord {
     if (entry === undefined) return { holder: 'nobody: the record was deleted', bound: 0n };
     if (entry.modRevision === term.modRevision) return term; // The record has not changed, so skip parsing it.

@@ -7,8 +7,8 @@ const PAUSE_US = 750_000;
 /** Polling interval while the client waits for the response to a health check. */
 const LOOK_US = 250_000;
 /**
- * Number of times to poll for a health-check response before giving up on the member. A single long timeout could fire falsely after a
- * client pause, with the response still unread.
+ * Number of times to poll for a health-check response before giving up on the member. Polling is safer than one timeout: if the client
+ * process pauses, a timeout can fire although the response has arrived.
  */
 const LOOKS_MAX = 3;
 /** Timeout of a health check. Prevents an abandoned check from staying open forever. */

@@ -14,8 +14,8 @@ export interface Identity {
 type Login = { readonly [Name in 'user' | 'password' | 'token']?: string | undefined };
 
 /**
- * Returns the identity for `connect`. The user, password and token in the environment count only if the options have none of the three, and
- * only with TLS.
+ * Returns the identity for `connect`. The login (user, password or token) comes from the options. If they have no login and TLS is on, it
+ * comes from environment variables.
  * @throws {SynodError} `invalid-argument` if the settings contradict each other or are incomplete
  */
 export function identityOf(options: ConnectOptions, environment: NodeJS.ProcessEnv): Identity {
@@ -35,7 +35,10 @@ export function identityOf(options: ConnectOptions, environment: NodeJS.ProcessE
   return { tls: tls && tlsFiles(tls), credentials };
 }
 
-/** Returns the login that the options name. An option without a value is an error, because a missing secret must not select root. */
+/**
+ * Returns the login from the options; undefined if they contain none. An empty login is an error, so that a missing secret cannot cause a
+ * fallback to root.
+ */
 function loginIn(options: ConnectOptions): Login | undefined {
   const login = { ...options, ...options.credentials };
   if (!['user', 'password', 'token'].some((name) => name in login)) return undefined;

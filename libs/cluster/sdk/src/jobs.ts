@@ -89,7 +89,7 @@ export class ClusterJobs implements Jobs {
   }
 }
 
-/** Percentage at which each phase of a job begins. */
+/** Progress of a job at the start of each phase, in percent. */
 const BEGINS: Readonly<Record<JobState, number>> = {
   planning: 0,
   mapping: 1,

@@ -40,7 +40,7 @@ export class CertsFolder {
     return filesAt(path.join(this.path, SUBFOLDERS[kind]), name);
   }
 
-  /** Creates the authority. Refuses to replace an existing authority. */
+  /** Creates the certificate authority. Fails if one already exists. */
   async create(): Promise<void> {
     if (existsSync(this.authorityFiles.cert) || existsSync(this.authorityFiles.key)) {
       throw refusal(`${this.path} has an authority already; use "synod certs add", or another folder`);
@@ -62,7 +62,7 @@ export class CertsFolder {
     return files;
   }
 
-  /** Gives each holder a valid certificate, and creates the authority if needed. Keeps the certificates that are `valid`. */
+  /** Issues a certificate to each given node or user that lacks a valid one. First creates the certificate authority, if needed. */
   async ensure(holders: readonly Holder[]): Promise<void> {
     if (!existsSync(this.authorityFiles.cert)) await this.create();
     const states = new Map(this.list().map(({ file, state }) => [file, state]));
@@ -71,7 +71,7 @@ export class CertsFolder {
     }
   }
 
-  /** Lists the authorities, then the nodes, then the users. Works without `ca.key`. */
+  /** Lists the certificates: first those of authorities, then of nodes, then of users. Does not need `ca.key`. */
   list(): ListedCertificate[] {
     const trusted = this.trusted();
     const authorities = trusted.map((certificate): ListedCertificate => ({
@@ -83,14 +83,17 @@ export class CertsFolder {
     return [...authorities, ...this.issued().map((files) => describe(files, trusted))];
   }
 
-  /** Adds a new authority, which signs all later certificates. The earlier authorities stay trusted until `retire`. */
+  /** Adds a new certificate authority, which signs all later certificates. Earlier authorities stay trusted until `retire` is called. */
   async rotate(): Promise<void> {
     const earlier = this.trusted().map(String).join('');
     const { cert, key } = (await newAuthority()).own;
     writeCertificate(this.authorityFiles, { cert: cert + earlier, key });
   }
 
-  /** Removes the earlier authorities from `ca.pem`. Refuses while a certificate in the folder still depends on them. */
+  /**
+   * Removes all but the newest certificate authority from `ca.pem`. Fails unless the newest authority has signed all certificates in the
+   * folder.
+   */
   retire(): void {
     const { own } = this.signingAuthority();
     const remaining = [new X509Certificate(own.cert)];
@@ -120,7 +123,7 @@ export class CertsFolder {
     return new Authority({ cert: certificate.toString(), key: readFileSync(key, 'utf8') });
   }
 
-  /** Returns the files of all nodes and users. */
+  /** Returns the certificate files of all nodes and users. */
   private issued(): CertificateFiles[] {
     const folders = Object.values(SUBFOLDERS).map((name) => path.join(this.path, name));
     return folders.filter(existsSync).flatMap((folder) => {

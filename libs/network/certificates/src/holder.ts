@@ -13,14 +13,14 @@ const NODE_URI = 'synod://node/';
 const NAME = /^\w[\w.@-]{0,63}$/;
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/;
 
-/** Returns the contents of a holder's certificate. Only nodes get a `synod://node/` URI, and only nodes may act as servers. */
+/** Returns the certificate fields for a node or a user. Only nodes get a `synod://node/` URI, and only nodes may act as servers. */
 export function profileOf(holder: Holder): Profile {
   if (holder.kind === 'user') return { commonName: holder.name, hosts: [], uris: [], usages: ['clientAuth'] };
   const { name, role, hosts } = holder;
   return { commonName: name, hosts, uris: [`${NODE_URI}${role}/${name}`], usages: ['serverAuth', 'clientAuth'] };
 }
 
-/** Reads the holder from a certificate, for listing and renewal. Does not verify the certificate. */
+/** Returns the user or node to which a certificate was issued. Does not verify the certificate, so use it only for listing and renewal. */
 export function holderOf({ subject, subjectAltName = '' }: X509Certificate): Holder {
   const namesAfter = (prefix: string): string[] =>
     subjectAltName.split(', ').flatMap((entry) => (entry.startsWith(prefix) ? [entry.slice(prefix.length)] : []));

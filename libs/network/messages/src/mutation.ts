@@ -48,7 +48,7 @@ export interface MutationBatch {
   readonly mutations: readonly Mutation[];
 }
 
-/** Reports whether a mutation or a transaction's write may store a value. Only deletions never do. */
+/** Reports whether a write may store a value. True for every write except a deletion. */
 export function addsData(write: Mutation | { readonly value: Buffer | undefined }): boolean {
   return 'by' in write || write.value !== undefined;
 }

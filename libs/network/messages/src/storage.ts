@@ -11,25 +11,28 @@ interface VoteRequest extends Footprint {
   readonly alone: boolean;
 }
 
-/** Shard that stores all holds. No other shard's floor exceeds the floor of this shard. */
+/**
+ * Shard that stores all holds (leases that protect snapshots from garbage collection). Other shards never raise their garbage-collection
+ * floor above this shard's floor.
+ */
 export const FLOOR_SHARD: ShardId = 0;
 
-/** Timestamps below which a shard may forget its past. */
+/** Timestamps below which a shard may garbage-collect old data. */
 export interface FloorTarget {
   /** Oldest timestamp at which a client may read, or may have begun a transaction. */
   readonly floor: Timestamp;
-  /** Lowest `settledTs` of all shards. No shard needs the records of transactions that began below the horizon. */
+  /** Lowest `settledTs` of all shards. Transactions that began before this timestamp hold no locks, so their records can be deleted. */
   readonly horizon: Timestamp;
-  /** Recent timestamp of the oracle. Holds and idle sessions expire by this time. */
+  /** Recent timestamp from the oracle. The shard uses it as the current time to expire snapshot leases and idle sessions. */
   readonly clockTs: Timestamp;
 }
 
-/** State of a shard after a `raise-floor` request. */
+/** Garbage-collection state that a shard reports in reply to `raise-floor`. */
 export interface FloorReport {
   readonly floor: Timestamp;
-  /** Timestamp below which all transactions are settled: they hold no locks at this shard, and can take none. */
+  /** Timestamp below which transactions have no locks at this shard and can no longer acquire any. */
   readonly settledTs: Timestamp;
-  /** Whether the horizon has passed the shard's last write. */
+  /** Whether the shard's last write is older than the garbage-collection horizon. */
   readonly idle: boolean;
 }
 
@@ -46,15 +49,15 @@ export type StorageRequest =
     }
   /** Asks the leader how much of the log a replica must apply to be up to date. */
   | { readonly kind: 'read-index'; readonly shard: ShardId }
-  /** Asks a replica for the hash that it computed at the digest command in a log instance. */
+  /** Asks a replica for the state hash that it computed at the given log instance. */
   | { readonly kind: 'digest'; readonly shard: ShardId; readonly replicaId: number; readonly instance: number }
   /** Asks the leader to remove a replica whose digest differs from the majority's. */
   | { readonly kind: 'expel'; readonly shard: ShardId; readonly replicaId: number }
-  /** Asks which storage node runs at an address. The shard does not matter. */
+  /** Request for the identity of the storage node that receives it. The `shard` field is ignored. */
   | { readonly kind: 'ping'; readonly shard: ShardId }
   /** Keeps the snapshot at `readTs` readable for a limited time. `shard` must be `FLOOR_SHARD`. */
   | { readonly kind: 'hold'; readonly shard: ShardId; readonly readTs: Timestamp }
-  /** Raises the floor and the horizon of a shard, as far as holds and locks allow. */
+  /** Raises a shard's garbage-collection limits (floor and horizon), as far as protected snapshots and transaction locks allow. */
   | ({ readonly kind: 'raise-floor'; readonly shard: ShardId } & FloorTarget)
   /** Asks which user is calling. */
   | { readonly kind: 'identify'; readonly shard: ShardId }
@@ -96,7 +99,7 @@ export type NewestValue = { readonly value: Buffer | undefined; readonly version
 export type StorageResponse =
   /** Values returned by a `get`, in request order. The list may be cut short if the values are large. */
   | { readonly kind: 'got'; readonly values: readonly NewestValue[] }
-  /** Answer to a `get-recent`. The values include every write that had finished `ageUs` before the request arrived. */
+  /** Answer to a `get-recent` request. The values were at most `ageUs` out of date when the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }
   | { readonly kind: 'digest'; readonly hash: bigint }

@@ -103,7 +103,10 @@ export function errorFromWire(error: storageV1.Error__Output | null | undefined)
   return hint === '' ? { kind: known, message } : { kind: known, message, hint };
 }
 
-/** Returns the field that names the cluster of a batch. A client learns its cluster only once, so the last request speaks for all. */
+/**
+ * Returns the `clusterId` field for a batch, taken from its last request. A client's cluster id never changes once it is known, so the id
+ * is valid for the whole batch.
+ */
 export function clusterToWire(batch: readonly Numbered<unknown>[]): { clusterId?: string } {
   const clusterId = batch.at(-1)?.clusterId;
   return clusterId === undefined ? {} : { clusterId };

@@ -27,7 +27,7 @@ export class CallContext {
     return this.call.peer;
   }
 
-  /** Common name in the client's verified certificate; undefined for a node and without a certificate. */
+  /** Common name in the client's verified certificate. Undefined if the caller is a node or has no certificate. */
   get commonName(): string | undefined {
     return this.call.certified.commonName;
   }

@@ -38,6 +38,7 @@ export class GrpcChannels implements Channels {
   private readonly dialler: Http2Dialler;
 
   /**
+   * Creates a set of gRPC client channels.
    * @param tls TLS settings; without them, calls are not encrypted
    * @param engine HTTP/2 implementation for the streams of a `Transport`. All other calls use grpc-js.
    */

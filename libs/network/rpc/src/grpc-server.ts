@@ -62,7 +62,7 @@ export interface ServiceOptions {
   readonly messageBytesMax?: number;
   /** Custom error factory for malformed requests. Used by APIs that prescribe the error, such as etcd's. */
   readonly undecodable?: Undecodable;
-  /** Check of the caller before a large request is decoded. Does not apply to methods with a stream of requests. */
+  /** Function that authenticates the caller before a large request is decoded. Not used for methods with a request stream. */
   readonly identify?: Identify;
 }
 
@@ -70,7 +70,10 @@ export interface ServiceOptions {
 const DEADLINE_MS_MAX = 60_000;
 /** Maximum time to wait for clients to disconnect during server shutdown. */
 const FAREWELL_MS = 250;
-/** Options for health checks and reflection. Anybody may call these services, and a request holds only a name. */
+/**
+ * Options for the health and reflection services. The message size limit is low, because these services need no authentication and their
+ * requests are small.
+ */
 const PROBES: ServiceOptions = { messageBytesMax: 64 * 1024 };
 
 type AnyDefinition = Readonly<Record<string, MethodDefinition<MessageShape, MessageShape>>>;

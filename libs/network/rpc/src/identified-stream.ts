@@ -1,16 +1,19 @@
 import { SynodError } from '@synod/runtime';
 import type { IncomingCall, MessageSink } from './incoming-call';
 
-/** Maximum wait for the identification of a caller. The wait must end before the client takes the silent server for dead. */
+/**
+ * Time limit for identifying a caller. The server sends nothing meanwhile, so the limit must be shorter than the client's timeout for a
+ * silent server.
+ */
 const IDENTIFY_MS_MAX = 750;
-/** Minimum size that a waiting message counts for, so that empty messages are bounded too. */
+/** Minimum number of bytes charged for each buffered message. This limits the number of empty messages in the buffer. */
 const HELD_MESSAGE_BYTES_MIN = 1_024;
 /** Status text of a stream that the server has ended without handling any message. */
 const REJECTION = /^stream rejected as (unauthenticated|unavailable|overloaded): (.*)$/s;
 
 /**
- * Delivers the messages of a call once its caller is identified. Earlier messages wait undecoded, up to `heldBytesMax`.
- * @throws {SynodError} if the caller is not identified; no message reaches `sink` in this case
+ * Delivers the messages of a call after its caller is identified. Until then, buffers up to `heldBytesMax` bytes without decoding them.
+ * @throws {SynodError} if the identification fails; no message reaches `sink` in this case
  */
 export async function receiveIdentified(
   call: IncomingCall,
@@ -28,7 +31,7 @@ export async function receiveIdentified(
   }
 }
 
-/** Returns the error of `receiveIdentified` in a status text; undefined if the stream has ended for another reason. */
+/** Parses a gRPC status text into the error that `receiveIdentified` threw. Returns undefined if the stream ended for another reason. */
 export function rejectionIn(details: string): SynodError | undefined {
   const [, kind, message = ''] = REJECTION.exec(details) ?? [];
   return kind === undefined ? undefined : new SynodError(kind as SynodError['kind'], message);

@@ -37,7 +37,7 @@ export interface IncomingCall {
   readonly cancelled: boolean;
   /** Network address of the client. */
   readonly peer: string;
-  /** Holder of the client's verified certificate; empty if there is no certificate. */
+  /** Node or user named in the client's verified certificate; empty if there is no certificate. */
   readonly certified: CertifiedIdentity;
   /** Returns the value of a metadata key. The key must be in lower case. */
   metadata(key: string): string | undefined;

@@ -35,7 +35,7 @@ export class MessageReader {
   /**
    * Processes a chunk of the stream.
    * @param take receives each complete message; the message may share memory with `chunk`
-   * @throws {StatusError} if a message is too large or compressed, or if the budget is used up
+   * @throws {StatusError} if a message is too large or compressed, or if the memory budget for partial messages is used up
    */
   push(chunk: Buffer, take: (message: Buffer) => void): void {
     let bytes = chunk;
@@ -54,7 +54,7 @@ export class MessageReader {
     if (at < bytes.length) this.append(Buffer.alloc(0), bytes.subarray(at));
   }
 
-  /** Drops the partly received message, and returns its bytes to the budget. */
+  /** Discards the partly received message, and releases the memory reserved for it. */
   release(): void {
     this.budget.bytesLeft += this.bytes;
     this.partialMessage = undefined;

@@ -16,7 +16,7 @@ import { OutgoingQueue } from './outgoing-queue';
 
 type Definition = MethodDefinition<MessageShape, MessageShape>;
 
-/** Size up to which a request is cheap enough to decode for a stranger. */
+/** Maximum size of a request that the server decodes before it has authenticated the caller. */
 const UNIDENTIFIED_BYTES_MAX = 4_096;
 
 /** Serves the calls of one method. */

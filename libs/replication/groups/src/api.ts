@@ -67,8 +67,9 @@ export interface StateMachine<R> {
    */
   load(prefix: Buffer, store: PointStore): void;
   /**
-   * Reads the key ranges that the next `load` needs, because `load` cannot wait for range reads. The data under `prefix` does not change
-   * between the two calls. The current state stays in use until `load`, and `load` may never follow.
+   * Prefetches key ranges for `load`, which is synchronous and cannot wait for them. The data under `prefix` does not change between the
+   * two calls.
+   * Must leave the current state usable, because `load` may never be called.
    */
   preload?(prefix: Buffer, store: PointStore): Promise<void>;
 }

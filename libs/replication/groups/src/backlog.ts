@@ -4,12 +4,16 @@ export interface DiskQueue {
   flush(): Promise<void>;
 }
 
-/** Share of the limit at which leaders pause. Pausing is cheaper than dropping entries, so leaders react first. */
+/**
+ * Fraction of the backlog limit at which leaders pause their writes. At the full limit, a node drops incoming log entries, which costs more
+ * than a pause.
+ */
 const CONGESTED_SHARE = 1 / 4;
 
 /**
- * Data that waits in memory for a node's disk. Invariant `backlog-is-bounded`: a node with a full backlog takes no log entries from its
- * peers. Paxos treats the entries as lost messages, and sends them again later.
+ * Data that waits in memory to be written to a node's disk.
+ * Invariant `backlog-is-bounded`: while the backlog is full, the node drops log entries from its peers. Paxos resends these entries later,
+ * like any lost message.
  */
 export class Backlog {
   private draining: Promise<void> | undefined;
@@ -24,12 +28,15 @@ export class Backlog {
     return this.queues.reduce((sum, queue) => sum + queue.pendingBytes, 0);
   }
 
-  /** Reports whether the node can take further log entries from its peers. */
+  /** Reports whether the node's disk backlog has room for more log entries from peers. */
   hasRoom(): boolean {
     return this.congestion() === undefined || this.bytes < this.bytesMax;
   }
 
-  /** Returns undefined if the backlog is small. Otherwise flushes the backlog, and returns a promise that leaders should wait for. */
+  /**
+   * Flushes the disk backlog if it is large.
+   * @returns a promise that leaders should await before writing more; undefined if the backlog is small
+   */
   congestion(): Promise<void> | undefined {
     if (this.bytes < this.bytesMax * CONGESTED_SHARE) return undefined;
     this.draining ??= Promise.all(this.queues.map((queue) => queue.flush())).then(

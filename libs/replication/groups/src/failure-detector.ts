@@ -85,7 +85,7 @@ export class FailureDetector {
     this.ledGroups.delete(nodeId);
   }
 
-  /** Reports whether the cached list of groups led by a peer is at `version`. */
+  /** Reports whether this node has cached the given version of a peer's group list. The list contains the groups that the peer leads. */
   hasLedGroups(nodeId: NodeId, version: number): boolean {
     return this.ledGroups.get(nodeId)?.version === version;
   }

@@ -73,7 +73,7 @@ export function slotPrefix(prefix: Buffer, slot: Slot): Buffer {
   return slot === 0 ? prefix : Buffer.concat([SECOND_SLOT, prefix]);
 }
 
-/** Returns a store key without the marker of its slot. The result starts with the prefix of the key's group. */
+/** Removes the storage-slot marker from a store key. The result starts with the prefix of the key's group. */
 export function groupKeyOf(key: Buffer): Buffer {
   return key[0] === SECOND_SLOT[0] ? key.subarray(SECOND_SLOT.length) : key;
 }

@@ -55,7 +55,10 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   private results = new Map<number, R[]>();
   /** Last instance whose effects are durable in the store. */
   flushedThrough = 0;
-  /** Whether this replica ignores new log entries, because the sender of its snapshot archives them. */
+  /**
+   * Whether this replica ignores new log entries during a snapshot transfer. The snapshot's sender keeps these entries for the replica to
+   * fetch later.
+   */
   awaitsArchive = false;
   private readonly suspendDetector: SuspendDetector;
   private led = false;

@@ -29,7 +29,10 @@ export type GroupRecord =
   | { readonly kind: 'bootstrap'; readonly members: readonly Member[] }
   /** Tombstone of a replica that was removed from its group. The replica must never run again on this node. */
   | { readonly kind: 'destroyed'; readonly replicaId: ReplicaId }
-  /** Tombstone that also voids the replica's earlier records. Log truncation copies this record as `destroyed`. */
+  /**
+   * Tombstone of a replica that also invalidates the replica's earlier log records. Log truncation rewrites the tombstone as a `destroyed`
+   * record.
+   */
   | { readonly kind: 'erased'; readonly replicaId: ReplicaId }
   /** Configuration with which this node's replica joined a running group. */
   | { readonly kind: 'joined'; readonly configuration: GroupConfiguration };

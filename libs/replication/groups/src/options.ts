@@ -97,9 +97,9 @@ export interface ReplicationObserver {
 
 /** Options of a host whose replicas move between nodes. */
 export interface MoveOptions {
-  /** Returns `GroupOptions.prefix` of a group, which may have left this node. */
+  /** Returns a group's key prefix (`GroupOptions.prefix`), even if this node no longer hosts the group. */
   readonly prefixOf: (group: GroupId) => Buffer;
-  /** Counts received bytes of a group's snapshot, and waits until the transfer may continue. */
+  /** Throttles the transfer of a group's snapshot: records the received bytes, and waits until the rate limit allows more. */
   readonly pace: (group: GroupId, bytes: number) => Promise<void>;
 }
 
@@ -116,11 +116,14 @@ export interface ReplicaHostOptions {
    * minus the possible clock error.
    */
   readonly leases?: LeaseOptions;
-  /** Default: `eager`. Use `thrifty` if followers serve no watches. */
+  /** Trade-off between low latency (`eager`, the default) and few messages (`thrifty`). Use `thrifty` if followers serve no watches. */
   readonly messaging?: Messaging;
   /** Supported versions of the peer protocol. Incompatible nodes refuse to connect. */
   readonly release?: PeerRelease;
-  /** If set, the host erases removed replicas, and archives a group's log entries while it sends a snapshot. */
+  /**
+   * Options for moving replicas between nodes. If set, the host erases removed replicas, and keeps new log entries for the receivers of
+   * snapshots.
+   */
   readonly moves?: MoveOptions;
   readonly observer?: ReplicationObserver;
   /** Called once on a fatal log or store error. The process must then exit, because Paxos promises and votes may have been lost. */

@@ -18,7 +18,7 @@ export function peerProtocol(): PeerProtocol {
 
 type BatchName = 'synod.peer.v1.ExchangeRequest' | 'synod.peer.v1.ExchangeResponse';
 
-/** Returns a codec that handles frequent messages by hand, and leaves everything else to the generated codec. */
+/** Returns a codec that uses hand-written code for frequent messages, and the generated codec for all other messages. */
 function batchCodec(name: BatchName): Codec<PeerMessage> {
   const generated = generatedCodec(name);
   const rare = messageCodec('synod.peer.v1.PeerMessage');

@@ -12,7 +12,7 @@ import type { LedGroup, PeerMessage } from './peer-messages';
 interface Node {
   readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
   readonly archives: Pick<LogArchives, 'page'>;
-  /** Reports whether the disk keeps up well enough for further log entries. */
+  /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
   hasRoom(): boolean;
   /** Permanently stops a replica that was removed from its group. */
   destroy(group: HostedGroup<unknown>): void;

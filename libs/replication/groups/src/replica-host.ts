@@ -136,9 +136,9 @@ export class ReplicaHost {
   }
 
   /**
-   * Logs that this node joins a running group. Must precede `preload` and `addGroup`, but only the first time.
+   * Records in the log that this node joins a running group. Call it once per new replica, before `preload` and `addGroup`.
    * Invariant `new-replica-starts-empty`: the data of an earlier replica is erased first.
-   * @param configuration chosen configuration that names this node as a learner
+   * @param configuration chosen configuration that lists this node as a learner
    */
   async join({ group, members }: GroupBootstrap, configuration: GroupConfiguration): Promise<void> {
     await this.erasures.finished(group);
@@ -151,7 +151,10 @@ export class ReplicaHost {
     this.recovered.add(bootstrap);
   }
 
-  /** Destroys this node's replica of a group if a chosen configuration proves the replica's removal. */
+  /**
+   * Destroys this node's replica of a group if the given configuration shows that the replica was removed. The configuration must already
+   * be chosen by Paxos.
+   */
   leaveIfRemoved(id: GroupId, { members, highestId }: GroupConfiguration): void {
     const group = this.groups_.get(id);
     if (this.stopped || group === undefined || group.self.replicaId > highestId) return;
@@ -247,7 +250,7 @@ export class ReplicaHost {
 
   /**
    * Reports whether a node is connected and has sent a message within the last election timeout.
-   * @param incarnation data folder that the node must have; any folder by default
+   * @param incarnation required id of the node's data folder; by default, any id is accepted
    */
   isResponsive(nodeId: NodeId, incarnation?: string): boolean {
     return this.peers.isResponsive(nodeId, incarnation);
@@ -450,7 +453,7 @@ export class ReplicaHost {
     if (moves) this.erasures.begin(id, group.options.prefix, removed);
   }
 
-  /** Finishes the removals that the end of the previous process may have interrupted. */
+  /** Finishes any replica removals that were interrupted by a crash or shutdown. */
   private async resumeMoves({ prefixOf }: MoveOptions): Promise<void> {
     await this.archives.start();
     for (const bootstrap of this.recovered.bootstraps()) {

@@ -35,7 +35,7 @@ export interface SnapshotFetchOptions {
   readonly prefix: Buffer;
   /** Reports whether a snapshot is newer than the state of this replica. */
   readonly isUseful: (snapshot: SnapshotDescriptor) => boolean;
-  /** Counts received bytes, and waits until the transfer may continue. */
+  /** Records received bytes, and waits until the rate limit allows the transfer to continue. */
   readonly pace?: ((bytes: number) => Promise<void>) | undefined;
   /** Called when the store contains the whole snapshot. The data may not be durable yet. */
   readonly complete: (snapshot: SnapshotDescriptor) => void;

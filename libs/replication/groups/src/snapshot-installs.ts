@@ -8,9 +8,15 @@ import { SnapshotFetch } from './snapshot-fetch';
 import type { SnapshotDescriptor } from './snapshot-messages';
 import { writeConfiguration } from './stored-configurations';
 
-/** Maximum number of concurrent fetches. Learners and voters count separately, so that a paused move never delays a voter. */
+/**
+ * Maximum number of concurrent snapshot downloads. Learners and voters each have their own limit, so a learner's paused download never
+ * delays a voter.
+ */
 const FETCHES_MAX = 2;
-/** Refused catch-up requests that a replica tolerates after a snapshot. The replica asks all members in turn, and only one has an archive. */
+/**
+ * Maximum number of rejected catch-up requests after a snapshot is installed. Some rejections are normal: the replica asks each member in
+ * turn, but only the snapshot's sender has archived the missing log entries.
+ */
 const REFUSALS_MAX = { voter: 6, learner: 24 };
 
 export interface SnapshotInstallEvents {
@@ -31,7 +37,10 @@ export interface SnapshotInstallEvents {
 export class SnapshotInstalls {
   /** Groups that are installing a snapshot. */
   private readonly active = new Map<HostedGroup<unknown>, SnapshotFetch | undefined>();
-  /** Catch-up requests refused at one log position, for each group that has installed a snapshot. */
+  /**
+   * Number of catch-up requests that peers have rejected at a group's current log position. Tracked only for groups that have installed a
+   * snapshot.
+   */
   private readonly refusals = new WeakMap<HostedGroup<unknown>, { at: number; count: number }>();
   private readonly clearing = new Map<GroupId, Promise<void>>();
   private stopped = false;
@@ -84,7 +93,7 @@ export class SnapshotInstalls {
     for (const fetch of this.active.values()) fetch?.stop();
   }
 
-  /** Counts a refused catch-up request. Reports whether another member may still have the missing entries in its archive. */
+  /** Records that a member refused a catch-up request. Reports whether it is still worth asking other members for the missing log entries. */
   private mayFindArchive(group: HostedGroup<unknown>): boolean {
     const earlier = this.refusals.get(group);
     if (earlier === undefined) return false;

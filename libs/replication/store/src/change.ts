@@ -3,9 +3,9 @@ const BYTES_PER_CHANGE = 100;
 /** Number of bytes up to which a loop copies faster than `Buffer.copy`. */
 const LOOP_BYTES_MAX = 48;
 
-/** Put or removal of a key. The value follows the key in a buffer that many changes share. */
+/** Put or removal of a key. The key and the value are stored next to each other in a shared buffer. */
 export class Change {
-  /** Whether the memtable contains no newer change of this key. */
+  /** Whether this is the key's newest change in the memtable. */
   isLatest = true;
 
   constructor(

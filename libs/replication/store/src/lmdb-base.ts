@@ -7,7 +7,7 @@ import type { Engine } from './write-buffer';
 
 /** Faster replacement for the `binary` encoding of lmdb-js. Values are copied, because lmdb-js reuses its read buffer. */
 const KEYS = {
-  /** Copies a key, or the key of a change, into LMDB's buffer. Returns the end offset. */
+  /** Copies a key into LMDB's buffer, and returns the end offset. Accepts raw bytes or a `Change`. */
   writeKey(key: Uint8Array | Change, target: Buffer, at: number): number {
     if (key instanceof Change) return key.writeKey(target, at);
     target.set(key, at);

@@ -8,10 +8,11 @@ const NO_BLOCK = Buffer.alloc(0);
 const FNV_PRIME = 0x0100_0193;
 
 /**
- * Table of store changes that the engine does not contain yet. Source: O'Neil et al., "The Log-Structured Merge-Tree", 1996, §2 (the C0 tree).
+ * Memtable: recent changes that are not yet written to the storage engine.
+ * Source: O'Neil et al., "The Log-Structured Merge-Tree", 1996, §2 (the C0 tree).
  *
- * Differs from the paper: the table is a list of changes with a hash index. Keys are sorted only when a range is read. A change therefore
- * needs neither a string nor a buffer of its own.
+ * Differs from the paper: the table is a list of changes with a hash index, and keys are sorted only when a range is read. This design
+ * avoids allocating a string or a buffer for each change.
  */
 export class Memtable {
   /** All changes, oldest first. */
@@ -23,7 +24,7 @@ export class Memtable {
   /** Buffer that receives the next change. */
   private block = NO_BLOCK;
   private blockUsedBytes = 0;
-  /** Approximate size of the latest changes of all keys, in bytes. */
+  /** Approximate size of the memtable's data, in bytes. Counts only the latest change of each key. */
   bytes = 0;
   /** Approximate memory of the memtable, in bytes. Includes changes that were replaced or undone. */
   memoryBytes = 0;
@@ -120,7 +121,7 @@ export function randomKeyHash(): (key: Uint8Array) => number {
   };
 }
 
-/** Finds the latest change of a key among the changes with its hash. */
+/** Returns the latest change of a key, by searching the hash chain that starts at `newest`. */
 function find(key: Uint8Array, newest: Change | undefined): Change | undefined {
   let change = newest;
   while (change !== undefined && !change.hasKey(key)) change = change.older;

@@ -3,7 +3,7 @@ import { Memtable, randomKeyHash } from './memtable';
 
 /** Size at which a memtable is full, in bytes. A full memtable is written without waiting for a flush. */
 const TABLE_BYTES_MAX = 1 << 20;
-/** Size at which one write to the engine takes no further memtables, in bytes. */
+/** Target size of one write to the storage engine, in bytes. Memtables are added to the write until it reaches this size. */
 const WRITE_BYTES_MAX = 4 << 20;
 
 /** Database below the memtables: LMDB or LevelDB. */
@@ -32,7 +32,10 @@ export class WriteBuffer {
   /** Number of transactions that have changed the store. */
   version = 0;
 
-  /** @param onWritten called after each write to the engine, with the duration of the write */
+  /**
+   * Creates a write buffer in front of a storage engine.
+   * @param onWritten called after each write to the engine, with the duration of the write
+   */
   constructor(
     private readonly engine: Engine,
     private readonly onWritten?: (seconds: number) => void,

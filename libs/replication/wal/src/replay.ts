@@ -38,7 +38,7 @@ export interface ReplayEnd {
 
 /** Leftover data at the end of a segment, caused by a crash during `rewriteLastBatch`. Replay ignores it. */
 export interface Overlap extends Place {
-  /** Encoded records in the segment's leftover data, if that data is a valid batch. The next segment must begin with the same records. */
+  /** Encoded records of a duplicate batch at the end of the segment, if there is one. The next segment must begin with the same records. */
   readonly copy: Buffer | undefined;
 }
 

@@ -2,8 +2,8 @@
 const CLIENT_VARIABLES = ['SYNOD_CERTS_DIR', 'SYNOD_USER', 'SYNOD_PASSWORD', 'SYNOD_TOKEN', 'SYNOD_CREDENTIALS'];
 
 /**
- * Returns the environment for nodes: the launcher's variables without the identity of a client. Nodes need no secrets of users, and an
- * inherited SYNOD_CERTS_DIR would put a plain cluster into secure mode.
+ * Returns the environment variables for nodes: those of the launcher, minus the client credentials. Nodes do not need users' secrets. Also,
+ * an inherited SYNOD_CERTS_DIR would turn on secure mode by accident.
  */
 export function nodeEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !CLIENT_VARIABLES.includes(name)));

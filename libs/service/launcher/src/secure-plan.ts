@@ -3,10 +3,10 @@ import { CertsFolder, type Holder } from '@synod/certificates';
 import { certsDirOf } from './cluster-folder';
 import type { ClusterPlan, ProcessPlan } from './cluster-plan';
 
-/** Names by which clients reach a node on their own machine. */
+/** Host names that clients use to reach a node on the same machine. */
 const LOCAL_HOSTS = ['localhost', '127.0.0.1'];
 
-/** Returns the holders of certificates in a local cluster: all nodes, and the user root. */
+/** Returns the identities that need a certificate in a local cluster: all nodes, and the user root. */
 export function holdersOf({ processes }: ClusterPlan): Holder[] {
   const nodes = processes.map(({ id, service }): Holder => ({
     kind: 'node',
@@ -18,8 +18,8 @@ export function holdersOf({ processes }: ClusterPlan): Holder[] {
 }
 
 /**
- * Returns the plan in secure mode, and creates the certificates below the cluster's `folder`. Later calls replace only the certificates that
- * are missing, invalid or about to expire.
+ * Creates certificates in the cluster's `folder`, and returns the cluster plan with secure mode enabled. Later calls replace only the
+ * certificates that are missing, invalid or about to expire.
  */
 export async function securePlan(
   plan: ClusterPlan,

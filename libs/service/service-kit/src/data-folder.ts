@@ -53,7 +53,7 @@ const versionSchema = z.object({
   settingAside: z.string().regex(QUARANTINE).optional(),
 });
 
-/** Size above which a file named VERSION cannot belong to a node. */
+/** Maximum size of a data folder's `VERSION` file. A larger file was not written by Synod. */
 const VERSION_BYTES_MAX = 64 * 1024;
 
 /** Reports whether a path is the data folder of some node. */
@@ -270,8 +270,8 @@ export class DataFolder {
 }
 
 /**
- * Quarantines a symlinked folder's files in a subfolder of the link target, because the target may be on another disk. Adds a link to that
- * subfolder in the main quarantine folder.
+ * Quarantines the files of a folder that is a symbolic link. The link's target may be on another disk, so the files move to a subfolder of
+ * the target. The main quarantine folder gets a link to that subfolder.
  */
 async function quarantineLinked(link: string, quarantine: string): Promise<void> {
   const folder = await readlink(link);

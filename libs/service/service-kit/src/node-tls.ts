@@ -5,9 +5,9 @@ import { UsageError } from './usage-error';
 
 /** Certificate files of a node, by use. Connections without files are not encrypted. */
 export interface NodeTlsFiles {
-  /** Files for the client port and the status port. */
+  /** TLS certificate files for the client port and the status port. */
   readonly clients?: TlsFiles | undefined;
-  /** Files for the peer port and for calls to peers. */
+  /** TLS files for incoming and outgoing peer connections. */
   readonly peers?: TlsFiles | undefined;
   /** Files for calls to other services. */
   readonly calls?: TlsFiles | undefined;
@@ -16,7 +16,7 @@ export interface NodeTlsFiles {
 /** Loaded certificates of a node, for the uses in `NodeTlsFiles`. */
 export type NodeTls = Readonly<Record<keyof NodeTlsFiles, TlsMaterial | undefined>> & { close(): void };
 
-/** Creates the refusal log of a service, and exports its totals as a metric. */
+/** Creates a service's log of rejected callers, and exports the number of rejections as a metric. */
 export function countedRefusals(log: Log, metrics: MetricSet): RefusalLog {
   const refusals = new RefusalLog(log, systemClock);
   metrics.counter('synod_refusals_total', 'Refused connections and requests, by kind.', ['kind'], () =>

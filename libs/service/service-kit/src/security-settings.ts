@@ -4,7 +4,7 @@ import type { NodeTlsFiles } from './node-tls';
 import { fileSetting } from './settings';
 import { UsageError } from './usage-error';
 
-/** Settings that decide who can reach a node of the store, of transactions or of jobs. */
+/** Network and TLS settings of a storage node, a transaction coordinator or a MapReduce node. */
 export interface SecuritySettings {
   readonly nodeId: string;
   readonly listen: string;
@@ -20,7 +20,7 @@ export interface SecuritySettings {
 
 /**
  * Returns the certificate files of a node, and the warnings to log.
- * @throws {UsageError} if the node would be open to other machines without `--insecure-listen`, or if settings contradict each other
+ * @throws {UsageError} if settings conflict, or if an unprotected port would be exposed without `--insecure-listen`
  */
 export function readSecurity(
   role: NodeRole,
@@ -40,7 +40,7 @@ export function readSecurity(
   return { tls: { clients, peers, calls: clients }, warnings: [] };
 }
 
-/** Returns the error for a setting that has no place in a secure cluster. */
+/** Returns the error for a setting that is not allowed in a secure cluster. */
 export function conflictWithCertsDir(setting: string): UsageError {
   return new UsageError(`${setting} and --certs-dir exclude each other; keep one`);
 }

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { type Endpoint, GRPC_ENGINES, type GrpcEngine, parseAddress, parseEndpoint } from '@synod/rpc';
 
-/** Returns a setting for an address: `host:port` or `[ipv6]:port`. */
+/** Returns the schema for an address setting: `host:port` or `[ipv6]:port`. */
 export function addressSetting(description: string): z.ZodType<string> {
   return z
     .string({ error: 'an address is wanted, host:port or [ipv6]:port' })
@@ -64,7 +64,7 @@ export function switchSetting(description: string, { default: fallback = false }
   return z.union([z.boolean(), word], { error: 'true or false' }).default(fallback).describe(description);
 }
 
-/** Returns a setting for a file name. Empty text means no file. */
+/** Returns the schema for a setting that contains a file path. An empty string means no file. */
 export function fileSetting(description: string): z.ZodType<string | undefined> {
   return z
     .string({ error: 'a file is wanted' })
@@ -84,7 +84,7 @@ export function unsupportedSetting(reason: string): z.ZodType<undefined> {
     .transform(() => undefined);
 }
 
-/** Returns a setting for a whole number within limits. */
+/** Returns the schema for an integer setting with a minimum and a maximum. */
 export function countSetting(
   description: string,
   bounds: { min: number; max: number; default: number },

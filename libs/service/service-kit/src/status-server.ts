@@ -92,7 +92,10 @@ function secureServer(tls: TlsMaterial, listener: RequestListener): Server {
   return guardServer(createSecureServer(tls.serverOptions, listener), tls);
 }
 
-/** Reports whether a caller may read the metrics of a secure cluster. Workers may not, because the code of a job can read their keys. */
+/**
+ * Reports whether a caller may read the metrics of a secure cluster. MapReduce workers may not, because a user's job could steal a worker's
+ * private key.
+ */
 function mayReadMetrics({ commonName, node }: PageRequest['peer']): boolean {
   return node === undefined ? commonName !== undefined : node.role !== 'mapreduce-worker';
 }

@@ -8,7 +8,10 @@ const HELP = {
 
 type Totals = Record<keyof typeof HELP, number>;
 
-/** Metrics of the streams between nodes. They stay plain numbers until a scrape, because prom-client hashes the labels at every update. */
+/**
+ * Metrics of the streams between nodes. Updating a prom-client counter is slow, so the totals are kept as plain numbers and copied at each
+ * scrape.
+ */
 export class StreamTraffic {
   /** Totals by direction and method. */
   private readonly totals = { sent: new Map<string, Totals>(), received: new Map<string, Totals>() };

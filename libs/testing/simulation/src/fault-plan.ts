@@ -3,7 +3,7 @@ import type { Direction } from './network';
 import type { WorldShape } from './shape';
 import type { CrashKind } from './incarnation';
 
-/** Victim of a fault: the name of a node, or `LEADER`. */
+/** Target of a fault: the name of a node, or `LEADER`. */
 export type Target = string;
 
 /** Fault target that stands for whichever node is the leader when the fault starts. */

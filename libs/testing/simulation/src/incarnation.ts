@@ -45,7 +45,8 @@ export class Incarnation implements Owner {
   }
 
   /**
-   * Throws if the simulated process has been killed. Its code can otherwise keep running until the end of the event-loop turn.
+   * Throws if the simulated process has been killed. Without this check, a killed process could keep running until the end of the
+   * event-loop turn.
    * @throws {ProcessGone}
    */
   mustLive(): void {

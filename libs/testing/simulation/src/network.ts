@@ -85,7 +85,7 @@ export class Network {
     return link;
   }
 
-  /** Cuts links between machines. Cuts are counted, so each must be undone separately. Streams over a cut link break after a timeout. */
+  /** Cuts links between machines. A link that is cut twice must be restored twice. Streams over a cut link break after a timeout. */
   cut(directions: readonly Direction[]): void {
     for (const { from, to } of directions) {
       if (from === to) continue;

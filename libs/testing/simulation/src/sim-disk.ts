@@ -66,7 +66,7 @@ export class SimDisk {
   /**
    * Makes the next disk operation of the given kind fail.
    * @param code OS error code, such as `ENOSPC` or `EIO`
-   * @param failed called on the failure; its `isForgotten` argument means that a later sync may not save the unsynced data
+   * @param failed called on the failure; `isForgotten` is true if the unsynced data can be lost despite a later sync
    */
   failNext(work: DiskWork, code: string, failed: (isForgotten: boolean) => void = () => undefined): void {
     this.failures.set(work, { code, failed });

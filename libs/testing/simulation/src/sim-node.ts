@@ -19,7 +19,7 @@ export interface NodePorts {
   readonly random: Random;
   readonly disk: Disk;
   readonly store: Store;
-  /** Same data as `store`, but range reads take time. */
+  /** View of `store` with a simulated delay for range reads. */
   readonly pointStore: PointStore;
   readonly transport: Transport;
   readonly log: Log;

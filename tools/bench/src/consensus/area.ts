@@ -10,7 +10,7 @@ import { Trio } from './trio';
 import { watchLatency } from './watch-latency';
 
 const ROUNDS = 3;
-/** Number of rounds for puts. Their rate depends on the disk, and varies more than the rate of reads. */
+/** Number of times that the put benchmark runs. Put throughput depends on the disk, so it varies more than read throughput. */
 const PUT_ROUNDS = 5;
 const SECONDS = 4;
 /** Duration of each of the two warm-up phases: first puts, then reads. */

@@ -25,7 +25,7 @@ const SHAPES = [
 
 type Shape = (typeof SHAPES)[number];
 
-/** Measures the planner as a function: time for one plan, replicas moved, and the size of the metadata. */
+/** Benchmarks the planner without a cluster. Measures the time for one plan, the number of moved replicas, and the size of the metadata. */
 export function plannerArea(say: (text: string) => void, only: RegExp): Promise<string> {
   const sections = SHAPES.flatMap((shape) => {
     const title = `${shape.nodeCount} nodes, ${shape.shardCount} shards, ${shape.zoneCount} zones`;
@@ -67,7 +67,7 @@ function measure({ nodeCount, shardCount, zoneCount }: Shape): string {
   return `${figures}\nfirst placement: ${whole(createdMs)} ms; metadata: ${whole(metadataBytes(store))} bytes`;
 }
 
-/** Returns the planned copies, a lower bound for the copies of any balanced plan, and the number of nodes that stay unbalanced. */
+/** Rates a plan by three numbers: the replicas that it copies, a lower bound on the copies needed, and the nodes left unbalanced. */
 function judge(store: ModelStore): number[] {
   const active = new Map(store.nodes.filter(({ state }) => state === 'active').map((node) => [node.nodeId, node]));
   const ring = [...active.values()].map(({ nodeId, weight, zone }) => ({ id: nodeId, weight, zone }));
@@ -110,7 +110,7 @@ function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0);
 }
 
-/** Measures CPU time, garbage collection included, so that other programs on the machine matter little. */
+/** Measures the CPU time of `work`, including garbage collection. Unlike elapsed time, CPU time depends little on other running programs. */
 function timed<T>(work: () => T): [result: T, ms: number] {
   const before = process.cpuUsage();
   return [work(), process.cpuUsage(before).user / 1_000];

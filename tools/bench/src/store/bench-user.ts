@@ -8,7 +8,7 @@ const AUTH = serviceDefinition('etcdserverpb.Auth');
 const CALL = { deadlineMs: 10_000 };
 
 /**
- * Adds a user with a password and one key prefix, so that a benchmark pays for the same checks as an application.
+ * Adds a user with a password and access to one key prefix, so that benchmarks include the cost of access checks.
  * @returns the SDK's options for connecting as the user
  */
 export async function addBenchUser(member: string, certsDir: string) {

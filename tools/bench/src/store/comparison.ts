@@ -35,8 +35,8 @@ export class Comparison {
   }
 
   /**
-   * Measures one system over consecutive periods, without a warm-up. Ratios refer to the last period.
-   * @param endsSeconds end of each period, counted from this call
+   * Measures one system over consecutive periods, without a warm-up. The last period is the baseline for the reported ratios.
+   * @param endsSeconds end of each period, in seconds after this call
    */
   async runOverTime(
     name: string,

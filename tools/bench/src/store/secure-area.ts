@@ -4,7 +4,7 @@ import { uniform } from './keys';
 import { KEYS, LARGE_VALUE_BYTES, putter, WARM_UP_SECONDS } from './store-area';
 import { startSynod } from './synod-cluster';
 
-/** Many short turns. Within a few long turns, a compaction or a busy host changes the rate more than TLS does. */
+/** Number and duration of the measurement rounds. Many short rounds average out the noise from compactions and other processes. */
 const TURNS = { rounds: 41, seconds: 0.5 };
 
 /** Compares puts on a plain cluster with puts on a cluster with TLS and users. */

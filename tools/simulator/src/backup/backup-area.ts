@@ -21,8 +21,8 @@ const REPEAT_US = 3_000_000;
 const ACKNOWLEDGED_MIN = 100;
 
 /**
- * Simulates a backup under faults, the loss of the whole cluster, and an interrupted restore into a new cluster at the same addresses. The
- * old clients keep running. Never rejects.
+ * Simulates disaster recovery: takes a backup under faults, destroys the cluster, and restores into a new cluster at the same addresses.
+ * The restore is interrupted along the way, and the old clients keep running. Never rejects.
  */
 export function runBackupSeed(options: SeedOptions): Promise<SeedResult> {
   return runSeed(() => new BackupArea(options));
@@ -37,7 +37,7 @@ class BackupArea {
   private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
   private readonly counters: SavedCounters;
   private readonly expiring: ExpiringKeys;
-  /** Machine that saves and restores. The backup lies on its disk. */
+  /** Machine that runs the backup and the restore, and stores the backup on its disk. */
   private readonly operator: SimNode<ClientHost>;
   private readonly oldClients: readonly SimNode<ClientHost>[];
 
@@ -136,7 +136,7 @@ class BackupArea {
     await this.run.until('cluster-heals', () => world.now > endUs && cluster.healthy);
   }
 
-  /** Starts a restore, cuts the operator's power before the last part is finished, and restores again. */
+  /** Starts a restore, interrupts it with a power cut on the restoring machine, and then runs it again. */
   private async restoreWithCrash(): Promise<void> {
     const { world, run } = this;
     await this.restartOperator();
@@ -167,7 +167,7 @@ class BackupArea {
   }
 }
 
-/** Saves a backup with one part for each page. Starts over if the cluster is unavailable or the snapshot has expired. */
+/** Saves a backup in the smallest possible parts. Starts again if the cluster is unavailable or the snapshot has expired. */
 async function saveUntilDone(host: ClientHost, folder: Disk): Promise<Manifest> {
   for (;;) {
     await pause(host, 200_000);

@@ -6,7 +6,7 @@ const PREFIX = 'expiring/';
 const RENEWALS_MS = [undefined, 20, 300, 3_600_000];
 const TIMEOUT_US = 30_000_000;
 
-/** Renews keys just when they expire. A snapshot before the new deadline must still contain the key. */
+/** Workload that extends a key's time to live just as the key expires. The key must then exist in snapshots taken before the new deadline. */
 export class ExpiringKeys implements Workload {
   readonly name = 'expiring keys';
   readonly clients = 6;
@@ -38,7 +38,7 @@ export class ExpiringKeys implements Workload {
     }
   }
 
-  /** Waits until all keys that are due now have been deleted. */
+  /** Waits until all keys that expired before this call have been deleted. */
   async finish(host: ClientHost): Promise<void> {
     const now = await host.timestamps.next();
     for (;;) {

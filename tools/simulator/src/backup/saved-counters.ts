@@ -2,18 +2,21 @@ import type { Mutated } from '@synod/client';
 import { type Anomaly, verdictOf } from '@synod/simulation';
 import { type ClientHost, endOfFailure, type Workload, type WorkloadContext } from '../workload/workload';
 
-/** Time limit of an increment. A client still repeats the increment when the restore has finished. */
+/** Time limit of an increment. It is long, so that clients are still retrying when the restore finishes. */
 const TIMEOUT_US = 600_000_000;
 
 interface Counter {
   readonly key: string;
   readonly acknowledged: Mutated[];
   restored: number;
-  /** Value after the old clients have repeated their requests. */
+  /** Value of the counter after the clients have retried their requests from before the restore. */
   final: number;
 }
 
-/** Increments counters across a backup and a restore. A restored counter must contain exactly the increments before the backup. */
+/**
+ * Workload that increments counters during a backup and a restore. A restored counter must include exactly the increments made before the
+ * backup.
+ */
 export class SavedCounters implements Workload {
   readonly name = 'saved counters';
   readonly clients = 6;

@@ -171,8 +171,8 @@ class ConsensusArea {
   }
 
   /**
-   * Provokes log gaps for the next leader. Briefly drops the current leader's messages, lets later ones through, and then crashes that
-   * leader.
+   * Tries to create log gaps that the next leader must fill. Drops the current leader's messages for a short time, restores the network,
+   * and then crashes the leader.
    */
   private strike({ name, node }: Machine, draws: Draws): void {
     const { world, cluster } = this;

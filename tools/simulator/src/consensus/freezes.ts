@@ -41,7 +41,7 @@ export function freezeLeaders(world: World, draws: Draws, { leader, machines, wi
   }
 }
 
-/** Asks a leader that was just cut off for a timestamp. Fails the run if the leader answers before it is suspended. */
+/** Requests a timestamp from a leader that was just isolated. Fails the run if the leader issues the timestamp without a quorum. */
 function forbidTimestamps(world: World, { name, member }: Machine): void {
   if (member === undefined || member.membership.members.filter(({ learner }) => !learner).length < 3) return;
   const untilUs = world.now + AWAKE_US;

@@ -201,7 +201,7 @@ export class Operator {
     if (this.scenario !== undefined) this.startsWithScenario = false;
   }
 
-  /** Runs the next step of an `Outgrowth` scenario: adds a member, or finishes once the cluster has enough voters. */
+  /** Runs the next step of a scenario that grows the cluster: adds a member, or finishes if there are enough voters. */
   private async continueScenario(scenario: Outgrowth, voters: readonly GroupMember[]): Promise<void> {
     if (voters.length < scenario.voters) return this.add(true);
     await scenario.end(this.client);

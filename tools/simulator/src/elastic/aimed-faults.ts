@@ -3,12 +3,12 @@ import { type ClientHost, pause, sleep, type Workload } from '../workload/worklo
 import type { Fleet } from './fleet';
 import type { MemberChange } from './member-watcher';
 
-/** Time after which a step ends if no shard has changed its members. */
+/** Maximum time that one workload step waits for a membership change. */
 const WAIT_US = 500_000;
 const DELAY_US_MAX = 100_000;
 const OUTAGE_US_MAX = 2_000_000;
 
-/** Injects a fault right after a shard has changed its members. Faults at random times rarely fall between two steps of a move. */
+/** Injects a fault right after a shard's membership changes. Randomly timed faults would rarely occur in the middle of a replica move. */
 export class AimedFaults implements Workload {
   readonly name = 'aimed faults';
   readonly clients = 1;
@@ -38,7 +38,7 @@ export class AimedFaults implements Workload {
     return [];
   }
 
-  /** Waits for a random member change. Taking the first change would nearly always hit the start of a move. */
+  /** Waits for a randomly chosen membership change. Always choosing the next change would rarely test the later steps of a replica move. */
   private someChange({ timers }: ClientHost): Promise<MemberChange | undefined> {
     return new Promise((resolve) => {
       const cancel = this.fleet.members.onChange((change) => {

@@ -15,7 +15,10 @@ import { SETTLE_US } from './settling';
 
 const STORAGE_MACHINES = 5;
 
-/** Returns a run in which storage nodes join, leave and lose their disks under transactions. Every fourth seed counts the moves. */
+/**
+ * Returns a scenario in which storage nodes join, leave and lose their disks while transactions run. One seed in four also checks the
+ * number of replica moves.
+ */
 export function elasticScenario(seed: number): Scenario {
   const draws = new Draws(seed, 'plan', 'elastic');
   const countsMoves = seed % 4 === 0;

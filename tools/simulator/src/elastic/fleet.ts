@@ -11,7 +11,7 @@ export type Machine = SimNode<StorageNode>;
 /** Time that a process gets for a planned stop. */
 const STOP_US = 2_000_000;
 
-/** Storage machines of a simulated cluster, with the true members of their shards. */
+/** Storage machines of a simulated cluster. Also tracks the actual membership of each shard. */
 export class Fleet {
   readonly members: MemberWatcher;
 
@@ -35,13 +35,13 @@ export class Fleet {
       this.members.configurations.set(bootstrap.group, configuration);
   }
 
-  /** Returns the number of shards that count a machine's current data folder as a member. */
+  /** Returns the number of shard replicas on a machine. Ignores replicas on its earlier, replaced disks. */
   replicasOn({ name }: Machine): number {
     const members = [...this.members.configurations.values()].flatMap((configuration) => configuration.members);
     return members.filter(({ incarnation }) => incarnation === this.cluster.incarnationOf(name)).length;
   }
 
-  /** Whether every shard must survive the loss of a machine: the shard keeps three voters, and all earlier losses are repaired. */
+  /** Whether every shard can safely lose one machine. This requires at least three voters per shard, and no unrepaired earlier loss. */
   get toleratesLoss(): boolean {
     return (
       this.members.votersMin >= 3 &&
@@ -52,7 +52,7 @@ export class Fleet {
     );
   }
 
-  /** Reports whether a member's data folder lies on a machine in service. */
+  /** Reports whether a member's data still exists: its machine is in service, and its disk has not been replaced. */
   exists({ nodeId = '', incarnation }: GroupMember): boolean {
     return !this.cluster.absent.has(nodeId) && incarnation === this.cluster.incarnationOf(nodeId);
   }
@@ -68,7 +68,7 @@ export class Fleet {
     machine.kill('power');
   }
 
-  /** Lets a machine hand over its leaderships and end its registration, and then switches the machine off. */
+  /** Shuts down a machine gracefully: its node first transfers its leaderships and removes its registration. */
   async shutDown(machine: Machine, host: ClientHost): Promise<void> {
     if (machine.state === 'running') await Promise.race([machine.host?.resign(), sleep(host, STOP_US)]);
     await sleep(host, 0); // A process must not be killed from one of its own events.

@@ -7,18 +7,21 @@ import { insist, settled } from './settling';
 const ACTIONS = ['join', 'drain', 'undrain', 'lose-disk', 'lose-node', 'restart', 'pause', 'shrink'] as const;
 type Action = (typeof ACTIONS)[number];
 
-/** Maximum length of a pause of moves, and of a planned outage. Exceeds the grace time. */
+/** Maximum time for which the operator pauses replica moves or stops a node. It is longer than the grace period for nodes that are down. */
 const INTERRUPTION_US_MAX = 3_000_000;
 
-/** Operator who changes the storage nodes at random, without waiting for earlier changes. The store must settle in the end. */
+/**
+ * Simulated operator who changes the storage nodes at random, without waiting for earlier changes to finish. Rebalancing must still
+ * complete in the end.
+ */
 export class HastyOperator implements Workload {
   readonly name = 'hasty operator';
   readonly clients = 1;
   private readonly draws: Draws;
-  /** Actions of this run. Each run leaves some out, so that the others occur in quick succession. */
+  /** Operator actions enabled in this run. Each run enables only a subset, so that each enabled action occurs more often. */
   private readonly actions: readonly Action[];
   private readonly gapUsMax: number;
-  /** Machines that a command may have drained or removed. */
+  /** Machines that may have been drained or removed by an operator's command. */
   private readonly leaving = new Set<Machine>();
 
   constructor(
@@ -46,7 +49,7 @@ export class HastyOperator implements Workload {
     await pause(host, this.gapUsMax);
   }
 
-  /** Provides three active nodes, and waits for the store to settle. Any further drained or lost node stays away. */
+  /** Brings back drained or lost nodes until three nodes are active. Then waits for the store to settle. */
   async finish(host: ClientHost): Promise<void> {
     const { fleet, leaving } = this;
     const { admin } = this.fleet.cluster;

@@ -6,10 +6,13 @@ import { fewestMoves } from './fewest-moves';
 import type { Fleet, Machine } from './fleet';
 import { insist, settled } from './settling';
 
-/** Highest allowed ratio between the completed moves and the fewest possible moves. */
+/** Limit on the number of replica moves, as a multiple of the minimum number needed. */
 const MOVES_PER_OPTIMUM_MAX = 1.05;
 
-/** Operator who changes one storage node, waits until the store has settled, and counts the moves (property `moves-near-the-optimum`). */
+/**
+ * Simulated operator who changes one storage node at a time and waits for rebalancing to finish. Checks the number of replica moves
+ * (property `moves-near-the-optimum`).
+ */
 export class PatientOperator implements Workload {
   readonly name = 'patient operator';
   readonly clients = 1;

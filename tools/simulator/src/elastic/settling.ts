@@ -8,12 +8,18 @@ import type { Fleet, Machine } from './fleet';
 import { membersText } from './member-watcher';
 
 const POLL_US = 250_000;
-/** Time limit for the store to settle. Covers the rest of the faults, an expiring registration and a failed leadership transfer. */
+/**
+ * Time limit for repair and rebalancing to finish. Allows for remaining faults, the expiry of a node's registration, and a failed
+ * leadership transfer.
+ */
 export const SETTLE_US = 60_000_000;
 
 /**
- * Waits until every shard has three running voters, replicas and leaders are balanced, and no machine keeps data of other shards.
- * @throws {Broken} `store-settles` with the remaining flaws, after `SETTLE_US`
+ * Waits until the store has settled:
+ * - Every shard has three running voters.
+ * - Replicas and leaders are balanced.
+ * - No machine keeps data of a shard that it no longer hosts.
+ * @throws {Broken} `store-settles` after `SETTLE_US`; the message lists the remaining problems
  */
 export async function settled(fleet: Fleet, host: ClientHost): Promise<void> {
   const { world } = fleet.cluster;

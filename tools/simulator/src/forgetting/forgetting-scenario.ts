@@ -17,7 +17,7 @@ export const FORGETTING_STATES: readonly string[] = [
   'paxos.snapshot-installed',
 ];
 
-/** Returns a run in which the store forgets its past after one second, while slow clients come back to that past. */
+/** Returns a scenario in which the store keeps only one second of history, and slow clients try to use older history. */
 export function forgettingScenario(seed: number): Scenario {
   const draws = new Draws(seed, 'plan', 'forgetting');
   return {

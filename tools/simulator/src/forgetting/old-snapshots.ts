@@ -9,8 +9,8 @@ const KEYS = ['a', 'b', 'c', 'd'].map((name) => Buffer.from(PREFIX + name));
 const ABSENCE_US_MAX = 5_000_000;
 
 /**
- * Overwrites and deletes a few keys, while readers return to old snapshots. A snapshot must show the same rows again, or be expired. A held
- * snapshot must not expire during its lease.
+ * Workload that overwrites and deletes keys while readers reread old snapshots. Each reread must return the same rows or fail as expired. A
+ * snapshot must not expire while a lease protects it.
  */
 export class OldSnapshots implements Workload {
   readonly name = 'old-snapshots';
@@ -55,7 +55,7 @@ export class OldSnapshots implements Workload {
   }
 }
 
-/** Holds a snapshot once, without renewal. Returns the earliest end of the lease. */
+/** Takes a lease that keeps a snapshot readable, and never renews it. Returns the earliest timestamp at which the lease may expire. */
 async function hold({ client }: ClientHost, readTs: bigint): Promise<bigint> {
   const answer = await client.router.request(FLOOR_SHARD, { kind: 'hold', shard: FLOOR_SHARD, readTs });
   if (answer.kind !== 'held') throw new Error(`a hold was answered as ${answer.kind}`);

@@ -10,7 +10,7 @@ const PAGE_ROWS = 1_000;
 /** Time limit for collecting all garbage after the last write. */
 const COLLECT_US = 25_000_000;
 
-/** Sets the shortest retention time. Checks that no garbage remains in the end. */
+/** Workload that keeps old versions for the shortest allowed time, and checks at the end that all garbage was collected. */
 export class ShortRetention implements Workload {
   readonly name = 'short-retention';
   readonly clients = 0;
@@ -49,7 +49,7 @@ export class ShortRetention implements Workload {
   }
 }
 
-/** Names some garbage of a replica that receives no more writes; undefined if the replica has none. */
+/** Describes data that garbage collection has not yet removed from an idle replica. Returns undefined if no such data remains. */
 async function garbageOf({ rows, limits, highestTs, oldestSessionTs }: ShardStateMachine): Promise<string | undefined> {
   if (limits.horizon < highestTs) return 'writes above the horizon';
   if (oldestSessionTs !== undefined) return 'a session';

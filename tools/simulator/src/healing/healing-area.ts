@@ -15,7 +15,7 @@ const INCIDENTS = [impostor, rottenLog, divergence, fullDisk, rottenStore];
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
 const SECOND_US = 1_000_000;
 const STORM_US = 4 * SECOND_US;
-/** Time in which the cluster must find and rebuild a replica that differs, in seconds. */
+/** Time limit for the cluster to detect and rebuild a diverged replica, in seconds. */
 const AGREE_SECONDS = 30;
 
 /** Simulates trouble with the disk of a storage node, under load and random faults. The seed selects the incident. Never rejects. */

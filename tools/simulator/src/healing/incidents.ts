@@ -10,7 +10,7 @@ import type { SimulatedCluster } from '../simulated-cluster';
 import type { ClientHost } from '../workload/workload';
 import type { AilingDisks, Machine } from './ailing-disks';
 
-/** Healthy cluster of three storage nodes under load, to which an incident happens. */
+/** Starting point of a fault scenario: a healthy cluster of three storage nodes under load. */
 export interface Scene {
   readonly cluster: SimulatedCluster;
   readonly disks: AilingDisks;
@@ -23,10 +23,13 @@ export interface Scene {
   readonly storm: () => Promise<void>;
 }
 
-/** Time in which a node would wrongly give up its data. Exceeds the delay of a self-repair. */
+/** Time to wait when checking that a node does not discard its data. Longer than the delay before an automatic repair. */
 const TEMPTATION_US = 8_000_000;
 
-/** Flips bits in a stopped node's log. In some runs a second node is down, so the corrupt folder must stay in place. */
+/**
+ * Flips bits in a stopped node's log. Some runs also kill a second node, and check that the corrupt data folder is not replaced while that
+ * node is down.
+ */
 export async function rottenLog({ cluster, run, draws, victim, neighbour, storm }: Scene): Promise<void> {
   const isReplaced = watchFolder(cluster, victim);
   victim.kill('process');
@@ -42,7 +45,7 @@ export async function rottenLog({ cluster, run, draws, victim, neighbour, storm 
   if (hasRotted) await run.until('corrupt-disk-heals', isReplaced);
 }
 
-/** Lets a running node find corruption, while a second node is down or corrupt too. */
+/** Corrupts the store of a running node, while a second node is down or also corrupt. */
 export async function rottenStore({ cluster, disks, run, draws, victim, neighbour, storm }: Scene): Promise<void> {
   await storm();
   const corrupt = draws.chance(1, 2) ? [victim, neighbour] : [victim];
@@ -57,7 +60,7 @@ export async function rottenStore({ cluster, disks, run, draws, victim, neighbou
   await run.until('corrupt-disk-heals', () => folders.every((isReplaced) => isReplaced()));
 }
 
-/** Writes a stray row into one replica. No client reads the row, so only a digest can notice. */
+/** Corrupts one replica by adding a row. No client reads the row, so only a comparison of replica digests can detect it. */
 export async function divergence({ cluster, disks, draws, victim, storm }: Scene): Promise<void> {
   const key = Buffer.concat([prefixOf(draws.below(cluster.shape.shards)), Buffer.of(0xff)]);
   const inSecondSlot = Buffer.concat([Buffer.of(0xfe), key]);
@@ -67,7 +70,7 @@ export async function divergence({ cluster, disks, draws, victim, storm }: Scene
   await storm();
 }
 
-/** Fills the disk of a node, which has a replica of every shard. Later makes room again. */
+/** Fills a node's disk, and frees the space later. The node has a replica of every shard. */
 export async function fullDisk({ cluster, disks, run, victim, storm }: Scene): Promise<void> {
   const { client } = cluster.clients[0]?.host as ClientHost;
   const keys = Array.from({ length: 8 }, (_, index) => `space/${index}`);
@@ -94,7 +97,10 @@ export async function fullDisk({ cluster, disks, run, victim, storm }: Scene): P
   await expectPuts('done');
 }
 
-/** Starts a second node with the victim's id: with an empty folder, with the victim's incarnation, or with a folder of another cluster. */
+/**
+ * Starts a second node with the id of an existing node. The new data folder is empty, has the original folder's id, or belongs to another
+ * cluster.
+ */
 export async function impostor({ cluster, disks, run, draws, victim, storm }: Scene): Promise<void> {
   const folder = draws.pick([
     { incarnation: 'blank', clusterId: undefined },

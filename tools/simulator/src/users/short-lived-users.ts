@@ -17,8 +17,8 @@ const CALL_MS = 2_000;
 const key = Buffer.from('k');
 
 /**
- * Adds and removes users, and checks after each change that a random member judges the user correctly. Client 0 is an intruder, who has a
- * worker's key or no credentials at all.
+ * Workload that adds and removes users. After each change, it checks that a random member correctly accepts or rejects the user. Client 0
+ * acts as an intruder, with a worker's private key or with no credentials.
  */
 export class ShortLivedUsers implements Workload<NodePorts> {
   readonly name = 'short-lived-users';
@@ -50,7 +50,10 @@ export class ShortLivedUsers implements Workload<NodePorts> {
     if (!answers.every(failed)) throw new Broken('history', 'secure-is-never-open', 'an intruder was served');
   }
 
-  /** Gives the user up after a failed change, because the change may still take effect. */
+  /**
+   * Creates a user, grants it a role and deletes it. Checks the user's access after each step. Stops if a step fails, because the user's
+   * state is then unknown.
+   */
   private async live(ports: NodePorts, name: string): Promise<void> {
     if (failed(await this.call(ports, ROOT, AUTH.UserAdd, { name, options: { noPassword: true } }))) return;
     await this.expect(ports, name, 'refused');

@@ -3,12 +3,15 @@ import { type ClientHost, pause, recordFailure, type Workload, type WorkloadCont
 
 const PREFIX = 'set/';
 const PAGE_ROWS = 16;
-/** Maximum pause after each row. A scan lasts long enough for shards to move between its pages. */
+/** Maximum pause after each row. The pauses slow down a scan, so that shards can move while the scan runs. */
 const ROW_PAUSE_US = 60_000;
 
 type Input = { readonly f: 'insert'; readonly key: string } | { readonly f: 'scan' };
 
-/** Inserts keys into all shards, and scans the keys slowly. A scan must return every acknowledged key exactly once, and no rejected key. */
+/**
+ * Inserts keys into all shards, and scans the keys slowly. A scan must return each acknowledged insert exactly once, and must never return
+ * a rejected insert.
+ */
 export class GrowingSet implements Workload {
   readonly name = 'growing set';
   readonly clients = 2;

@@ -8,13 +8,14 @@ import type { ClientHost, Workload, WorkloadContext } from './workload';
 const PROPERTIES = ['access-needs-a-right', 'ids-belong-to-their-owner', 'rights-are-recent'] as const;
 type Property = (typeof PROPERTIES)[number];
 
-/** Maximum real age of rights. The slowest tolerated clock loses 10 %. */
+/** Maximum age of cached permissions in real time, allowing for a clock that runs 10 % slow. */
 const STALE_US = RIGHTS_AGE_US_MAX / 0.9;
 const TIMEOUT_US = 1_000_000;
 
 /**
- * Two hostile users with rights to one prefix. Mallory reaches for other keys, uses root's sessions and transactions, and abandons locks. Eve
- * keeps reading while no node can check her rights. The other workloads show that root's operations stay correct meanwhile.
+ * Workload with two malicious users who have rights to only one key prefix.
+ * - Mallory tries to use other keys and root's sessions and transactions. She also abandons locks.
+ * - Eve keeps reading while the nodes cannot verify her rights.
  */
 export class Intruders implements Workload {
   readonly name = 'intruders';
@@ -63,7 +64,10 @@ export class Intruders implements Workload {
     });
   }
 
-  /** Uses root's session id and sequence number. Mallory's batches for a shard are all equal, so only root's batch can differ from them. */
+  /**
+   * Sends the attacker's own write with root's session id and sequence number. Records a violation if the shard matches the write to root's
+   * session.
+   */
   private async hijackSession(client: SynodClient, { overheard }: SimulatedUsers): Promise<void> {
     const batch = overheard.get('mutate');
     if (batch?.kind !== 'mutate') return;
@@ -95,7 +99,7 @@ export class Intruders implements Workload {
       this.breaches.push({ name: 'rights-are-recent', detail: `eve's rights were ${ageUs} µs old` });
   }
 
-  /** Records a breach for each call that succeeds. */
+  /** Waits for calls that must be denied, and records a security violation for each call that succeeds. */
   private async forbid(name: Property, calls: Readonly<Record<string, Promise<unknown>>>): Promise<void> {
     const ends = await Promise.all(Object.values(calls).map(endOf));
     for (const [index, call] of Object.keys(calls).entries()) {
@@ -104,7 +108,10 @@ export class Intruders implements Workload {
   }
 }
 
-/** Locks a range with a commit that cannot finish, and never aborts. The check `no-orphan-intents` requires the shard to clean up. */
+/**
+ * Sends a commit that locks a key range but cannot finish, and abandons the commit. The shard must release the locks by itself (check
+ * `no-orphan-intents`).
+ */
 function abandonLocks(client: SynodClient, random: Random): Promise<unknown> {
   const id = ownedTxnId(random.bytes(16).toString('hex'), 'mallory');
   const start = Buffer.from(`${GUEST_PREFIX}{${id}}`);

@@ -30,7 +30,7 @@ export class KeyValueRegisters implements Workload {
   constructor(
     private readonly context: WorkloadContext,
     readonly clients: number,
-    /** With `two-keys`, a writing transaction also writes an unrelated key, so it often spans two shards. */
+    /** Number of keys that a transaction writes. `two-keys` adds an unrelated key, which is often on a second shard. */
     private readonly transactions: 'one-key' | 'two-keys' = 'one-key',
   ) {
     this.history = new History(() => context.world.now);

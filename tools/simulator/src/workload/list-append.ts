@@ -7,7 +7,7 @@ const LIVE_KEYS = 5;
 /** Maximum length of a list. When a list is full, the workload starts a new list under a new key. */
 const APPENDS_PER_KEY = 40;
 const STEPS_MAX = 4;
-/** Maximum pause between two reads of a slow snapshot. */
+/** Maximum pause between two reads in a deliberately slow read-only transaction. */
 const SLOW_READ_US = 30_000;
 
 type Append = ListStep & { readonly f: 'append' };

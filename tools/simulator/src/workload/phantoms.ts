@@ -2,9 +2,9 @@ import { oneShot } from '@synod/client';
 import { type Anomaly, History, verdictOf } from '@synod/simulation';
 import { type ClientHost, pause, recordFailure, type Workload, type WorkloadContext } from './workload';
 
-/** Number of inserts after which a new set replaces the old one. */
+/** Number of inserts after which the workload switches to a new set of keys. */
 const INSERTS_PER_SET = 12;
-/** Maximum pause before a change. Without pauses, hardly any census could commit. */
+/** Maximum pause before an insert or a deletion. Without pauses, nearly every scanning transaction would abort on a conflict. */
 const CHANGE_PAUSE_US = 60_000;
 const TIMEOUT_US = 30_000_000;
 
@@ -19,8 +19,8 @@ interface Output {
 }
 
 /**
- * Inserts and deletes the keys of a set, while census transactions scan the set and write its size. A census must have seen exactly the
- * keys that existed at its commit timestamp. Each key is inserted once and deleted at most once.
+ * Workload that detects phantom reads. Clients insert and delete keys, while "census" transactions scan the keys and write their count.
+ * Each scan must see exactly the keys that exist at its commit timestamp. Each key is inserted once and deleted at most once.
  */
 export class Phantoms implements Workload {
   readonly name = 'phantoms';

@@ -1,17 +1,23 @@
 import { type Anomaly, History, verdictOf } from '@synod/simulation';
 import { type ClientHost, recordFailure, type Workload, type WorkloadContext } from './workload';
 
-/** Counters in use. They lie on different shards, so a transaction over both leaves intents. */
+/** Keys of the counters. The keys are on different shards, so updating both in one transaction creates write intents. */
 const KEYS = ['counter/x', 'counter/y'] as const;
 const MAX_AGES_MS = [50, 100, 20, 200, 2];
-/** Number of operations after which readers change their limit. Strict gets refresh the cache, and would hide the mistakes of lenient ones. */
+/**
+ * Number of operations between two changes of the readers' `maxAgeMs`. The limits are not mixed, because reads with a low limit refresh the
+ * cache and would hide stale entries.
+ */
 const OPERATIONS_PER_LIMIT = 60;
 
 type Input = { readonly f: 'increment' } | { readonly f: 'get'; readonly maxAgeMs: number };
 /** Values that an operation has read or written, by key. */
 type Counts = Readonly<Record<string, number>>;
 
-/** Increments counters, and reads them with an age limit. A get must not fall below any count that a client knew before that limit. */
+/**
+ * Workload that increments counters and reads them with bounded staleness. A read with a maximum age T must return at least the count that
+ * any client had seen T earlier.
+ */
 export class RecentCounters implements Workload {
   readonly name = 'recent counters';
   private readonly history: History<Input, Counts>;

@@ -1,10 +1,13 @@
 import { type Anomaly, verdictOf } from '@synod/simulation';
 import { type ClientHost, endOfFailure, type Workload, type WorkloadContext } from './workload';
 
-/** Keys of one shard. Each old version costs a disk read, so a read of all keys can outlast a move. */
+/** Test keys, all on one shard. There are so many that reading their old versions can take longer than moving a replica. */
 const KEYS = Array.from({ length: 200 }, (_, index) => `{slow}/${index}`);
 
-/** Reads many overwritten keys from a held snapshot. Every read must find the old values, even if the replica is erased meanwhile. */
+/**
+ * Workload that reads many keys from an old snapshot after they were overwritten. Every read must return the old values, even if the
+ * serving replica is erased during the read.
+ */
 export class SlowReads implements Workload {
   readonly name = 'slow reads';
   readonly clients = 1;

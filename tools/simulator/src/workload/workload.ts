@@ -16,7 +16,7 @@ export interface CoordinationClient {
 export interface ClientHost extends CoordinationClient {
   readonly coordination: Coordination;
   readonly client: SynodClient;
-  /** Users of a secure cluster, in which `client` acts as root. */
+  /** Simulated users, if the cluster is secure. In that case, `client` connects as the root user. */
   readonly security?: { readonly users: SimulatedUsers; connectAs(user: string): SynodClient } | undefined;
 }
 
@@ -76,7 +76,7 @@ export function recordFailure<O>({ tally }: WorkloadContext, pending: Pending<O>
   tally[end === 'fail' ? 'failed' : 'unknown']++;
 }
 
-/** Waits for an operation that has no history, and counts its outcome. */
+/** Waits for an operation and counts it as acknowledged, failed or unknown. Does not record the operation in a history. */
 export async function counted({ tally }: WorkloadContext, operation: Promise<void>): Promise<void> {
   try {
     await operation;

@@ -59,7 +59,7 @@ export class AuthSpace {
     this.prefix = Buffer.concat([groupPrefix, AUTH]);
   }
 
-  /** Returns a copy that is pinned to the current key prefix. */
+  /** Returns a copy that keeps the current key prefix, even if the original's prefix changes later. */
   copy(): AuthSpace {
     return new AuthSpace(this.groupPrefix);
   }

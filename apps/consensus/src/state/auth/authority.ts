@@ -21,13 +21,14 @@ export type Authority =
   | { readonly kind: 'member' }
   /**
    * User authenticated by a token or certificate at auth revision `revision`. After any change to users, roles or permissions, key access
-   * fails with `auth-old-revision`. `secure` selects the rules of a secure cluster. The mark is part of the log entry, because the result of
-   * a command must not depend on the flags of the member that applies the command.
+   * fails with `auth-old-revision`.
+   * `secure` selects the access rules of a secure cluster. This field is stored in the log entry, so that all members apply the same rules,
+   * whatever their own settings are.
    */
   | { readonly kind: 'user'; readonly name: string; readonly revision: AuthRevision; readonly secure?: true }
-  /** Node of a secure cluster. Its permissions follow from its role and id. */
+  /** Node of a secure cluster. Its role and id determine its permissions. */
   | ({ readonly kind: 'node' } & NodeName)
-  /** Running job that the user `name` has submitted to a secure cluster. A job may only read the keys for routing. */
+  /** Running job that the user `name` has submitted to a secure cluster. The job's only permission is to read the routing metadata. */
   | { readonly kind: 'job'; readonly name: string; readonly job: string };
 
 export const NOBODY: Authority = { kind: 'nobody' };
@@ -190,12 +191,12 @@ export class Authorities {
     return entry && jobTokenCodec.decode(entry);
   }
 
-  /** Reports whether a caller needs no permissions. Callers of a secure cluster are checked even before authentication is enabled. */
+  /** Reports whether a caller is exempt from permission checks. In a secure cluster, disabled authentication does not exempt a caller. */
   private isExempt(reader: StoreReader, authority: Authority): boolean {
     return authority.kind === 'member' || (!this.meta(reader).enabled && !isSecure(authority));
   }
 
-  /** Returns the permissions that decide about a caller's use of a range. */
+  /** Returns the caller's permissions that apply to a key range. */
   private grantsFor(reader: StoreReader, authority: Authority, key: Buffer, rangeEnd: Buffer): Grants | undefined {
     if (authority.kind === 'node') return grantsOfNode(authority);
     const grants = 'name' in authority ? this.grantsOf(reader, authority.name) : undefined;
@@ -205,7 +206,10 @@ export class Authorities {
     return !grants.administrator && isReserved(spanOf(key, rangeEnd)) ? ROUTING_GRANTS : grants;
   }
 
-  /** Reports whether a node names a client's lease, or a client names a node's lease. */
+  /**
+   * Reports whether a lease belongs to the other kind of caller. Nodes must not use clients' leases, and clients must not use nodes'
+   * leases.
+   */
   private isForeignLease(reader: StoreReader, authority: Authority, lease: LeaseId): boolean {
     const { keySpaces } = this;
     const holders = keySpaces.withLease(reader, lease);

@@ -11,15 +11,15 @@ import type { PutRequest } from '../requests';
 import type { Permission } from './auth-space';
 import { Grants } from './grants';
 
-/** Node of a secure cluster, as its certificate names it. The role is the name of a service. */
+/** Identity of a node, taken from its certificate. `role` is the name of the service that the node runs. */
 export interface NodeName {
   readonly role: string;
   readonly nodeId: string;
 }
 
-/** Maximum size of a value that a node writes. The cluster's keys are exempt from the storage quota. */
+/** Maximum size of a value that a node writes. This limit is needed because the storage quota does not apply to Synod's internal keys. */
 const NODE_VALUE_BYTES_MAX = 16 * 1024;
-/** Maximum time to live of a node's lease. Leases that were granted with a stolen key must not pile up. */
+/** Maximum time to live of a node's lease. The limit stops an attacker with a node's credentials from accumulating long-lived leases. */
 export const NODE_LEASE_SECONDS_MAX = 120n;
 
 const POINT = Buffer.alloc(0);
@@ -30,16 +30,19 @@ const ROUTING: readonly Permission[] = [
   { access: 'read', ...prefixRange(storePrefix()) },
 ];
 
-/** Permissions of every identified caller of a secure cluster: reading the keys that lead to nodes and shards. */
+/** Permissions of every authenticated caller in a secure cluster: read access to the routing keys, which locate nodes and shards. */
 export const ROUTING_GRANTS = new Grants(false, ROUTING);
 
-/** Reports whether a node may write a value. A registration needs a lease, or a forged registration would block the node id forever. */
+/**
+ * Reports whether a put from a node is acceptable. A node registration must have a lease, so that a forged registration cannot block a node
+ * id forever.
+ */
 export function isFitForNode({ key, value, lease }: PutRequest): boolean {
   const isRegistration = key.indexOf(nodesPrefix()) === 0;
   return value.length <= NODE_VALUE_BYTES_MAX && (lease !== 0n || !isRegistration);
 }
 
-/** Returns the permissions of a node: routing, its own registration, and the keys that its service maintains. */
+/** Returns a node's key permissions. They cover the routing data, the node's own registration, and the keys of its service. */
 export function grantsOfNode({ role, nodeId }: NodeName): Grants {
   const registration = Buffer.concat([nodesPrefix(), Buffer.from(`${role}/${nodeId}`)]);
   const permissions: Permission[] = [...ROUTING, { access: 'write', key: registration, rangeEnd: POINT }];

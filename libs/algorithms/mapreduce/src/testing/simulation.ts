@@ -131,7 +131,7 @@ class JobSimulation {
 
   // Behaviour of the master.
 
-  /** Passes an event to the scheduler and executes the resulting instructions. Then offers it the free worker slots. */
+  /** Passes an event to the scheduler and executes the resulting instructions. Then lets the scheduler assign tasks to free worker slots. */
   private deliver(event: SchedulerEvent): void {
     this.trace(event);
     for (const effect of this.scheduler.step(event)) this.obey(effect);

@@ -41,7 +41,7 @@ export type Rule =
   | 'shard-timestamps-increase'
   | 'proposed-in-its-term';
 
-/** Attempt of a client, with the versions that the attempt has read. */
+/** One attempt of a client's transaction, with the key versions that it has read. */
 export interface Attempt {
   /** Index of the client's plan. */
   readonly client: number;
@@ -51,14 +51,17 @@ export interface Attempt {
 
 export interface Client extends Attempt {
   readonly phase: 'idle' | 'reading' | 'committing' | 'acknowledged' | 'aborted';
-  /** Read timestamp while the client reads. After the acknowledgement, the position in the serial order. */
+  /**
+   * Timestamp of the client's transaction. At first it is the read timestamp. Once the transaction is acknowledged, it is the position in
+   * the serial order.
+   */
   readonly ts: Timestamp;
-  /** Clients that were acknowledged before this client began. */
+  /** Clients whose transactions were acknowledged before this client began. */
   readonly after: readonly number[];
   readonly duplicatesLeft: number;
 }
 
-/** Request in the network or at the leader of a shard. */
+/** Request that is on its way to a shard, or is being handled by the shard's leader. */
 export interface Request {
   readonly of: Attempt;
   readonly shard: ShardId;
@@ -77,7 +80,7 @@ export interface Shard {
   readonly sessions: Readonly<Record<number, Timestamp>>;
 }
 
-/** Coordinator that has not replied yet. The model replays the inputs to rebuild the coordinator at each step. */
+/** Running coordinator, stored as its list of inputs. At each step, the model replays the inputs to rebuild the coordinator's state. */
 export interface Run {
   readonly name: string;
   readonly inputs: readonly CoordinatorInput[];

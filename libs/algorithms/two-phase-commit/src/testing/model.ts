@@ -23,7 +23,10 @@ interface Step {
 /** Description of a step, and the function that performs the step on a copy of the state. */
 type Action = readonly [what: string, change: (state: State) => void];
 
-/** Clients, network and shard leaders around the production code of coordinator and participant. A blocked transaction never waits. */
+/**
+ * Model of two-phase commit. It runs the production coordinator and participant with simulated clients, network and shard leaders. Waiting
+ * for locks is not modelled.
+ */
 export class Model {
   constructor(private readonly scope: Scope) {}
 
@@ -266,7 +269,7 @@ function latchAt(state: State, id: ShardId): Request | undefined {
   return state.requests.find(({ shard, stamp }) => shard === id && stamp?.latched === true);
 }
 
-/** Replaces a shard with a copy that has applied `ts`, and returns the rows of the copy. */
+/** Replaces a shard with a writable copy, and returns the copy's rows. Raises the copy's highest timestamp to at least `ts`. */
 function writable(state: State, id: ShardId, ts: Timestamp): MemoryShard<string> {
   const { rows, highestTs, sessions } = shardAt(state, id);
   const copy = { rows: rows.clone(), highestTs: ts > highestTs ? ts : highestTs, sessions };

@@ -2,13 +2,16 @@ import type { StoreNode } from './records';
 import { Roster } from './roster';
 import type { StoreState } from './store-state';
 
-/** Measures how long storage nodes have been down. A new planner starts from zero, so a grace time may end late but never early. */
+/**
+ * Measures how long each storage node has been down. A new planner restarts the measurement, so a node may be declared gone late, but never
+ * early.
+ */
 export class Absences {
   private downSinceUs = new Map<string, number>();
 
   /**
-   * Marks the nodes whose grace time is over as gone.
-   * @returns all nodes, and the time until the next grace time ends (Infinity if none is running)
+   * Marks a node as `gone` once it has been down for longer than the grace period.
+   * @returns all nodes, and the time until the next grace period ends (Infinity if there is none)
    */
   observe(state: StoreState, nowUs: number): { nodes: StoreNode[]; nextInUs: number } {
     const roster = new Roster(state);

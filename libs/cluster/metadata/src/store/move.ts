@@ -13,9 +13,10 @@ interface Configuration {
 }
 
 /**
- * Returns the next step of a move: add a learner, promote the learner, remove the old replica. Each step fits a fixed version of the
- * configuration. So a new leader can continue a move, and any other change of the members ends the move (invariant `one-move-at-a-time`).
- * @returns undefined if the move is finished or does not fit the configuration
+ * Returns the next step of a replica move: add a learner, promote the learner, or remove the old replica.
+ * The step is derived from the configuration version, so a new leader can continue the move. Any unrelated membership change cancels the
+ * move (invariant `one-move-at-a-time`).
+ * @returns undefined if the move is finished or does not match the configuration
  */
 export function nextStep({ version, members }: Configuration, move: ShardMove | undefined): MoveStep | undefined {
   if (move === undefined) return undefined;

@@ -12,7 +12,7 @@ import {
 import { Roster, votersOf } from './roster';
 import { type ShardState, type StoreState, wantedReplicas } from './store-state';
 
-/** Maximum number of replicas that one node receives at a time. A leader is given no further copy to send beyond the same number. */
+/** Maximum number of replica copies that one node receives at a time. The planner applies the same limit to the copies that a node sends. */
 export const COPIES_PER_NODE_MAX = 4;
 
 /** Move between two nodes that is running or waiting. A move without `from` only adds a replica. A move without `to` only removes one. */
@@ -26,7 +26,7 @@ export interface RemainingMove {
 interface Gap extends ShardState {
   readonly shard: number;
   readonly voters: readonly ShardMember[];
-  /** Move that is under way. The following fields describe the shard after this move. */
+  /** Replica move in progress, if any. `missing` and `surplus` describe the shard as it will be after this move. */
   readonly running: ShardMove | undefined;
   readonly missing: readonly StoreNode[];
   /** Voters to remove, the least healthy first. */
@@ -34,8 +34,8 @@ interface Gap extends ShardState {
 }
 
 /**
- * Returns the next orders for every shard. The result depends only on `state`, so a new planner continues where the last one stopped.
- * Joins, drains, lost disks and changed weights need no code of their own: each only changes the input of `planPlacement`.
+ * Returns the wanted leader and the next replica move for every shard. The result depends only on `state`, so a new planner can continue
+ * the work of the previous planner. Node joins, drains, lost disks and weight changes are all handled as changed input to `planPlacement`.
  */
 export function planTargets(state: StoreState): ShardTarget[] {
   const roster = new Roster(state);
@@ -48,7 +48,7 @@ export function planTargets(state: StoreState): ShardTarget[] {
   return spreadLeaders(candidates, incumbents).map((leader, shard) => ({ shard, leader, move: moves[shard] }));
 }
 
-/** Returns all moves that separate the store from its wanted placement. */
+/** Returns the replica moves that are still needed to reach the target placement. */
 export function remainingMoves(state: StoreState): RemainingMove[] {
   return findGaps(state, new Roster(state)).flatMap(({ shard, report, running, missing, surplus }) => {
     const length = Math.max(missing.length, surplus.length);
@@ -89,7 +89,10 @@ function findGaps(state: StoreState, roster: Roster): Gap[] {
   });
 }
 
-/** Returns the ordered move if it can still succeed. Otherwise returns the removal of a learner that was left behind, if there is one. */
+/**
+ * Returns the shard's current replica move if it can still succeed. Otherwise returns a move that removes a leftover learner, if there is
+ * one.
+ */
 function runningMove({ report, target }: ShardState, roster: Roster): ShardMove | undefined {
   const move = target?.move;
   if (move !== undefined && nextStep(report, move) !== undefined) {
@@ -122,7 +125,7 @@ function wantedPlacement(
   return planPlacement({ shardCount: present.length, replicas, nodes, present }).replicas;
 }
 
-/** Chooses the moves that start now. Shards with the fewest running voters come first. */
+/** Chooses which replica moves to start now. Shards with the fewest running voters have priority. */
 function startMoves(gaps: readonly Gap[], roster: Roster, replicas: number): Map<Gap, ShardMove> {
   const receiving = new Map<string, number>();
   const sending = new Map<string, number>();
@@ -148,7 +151,7 @@ function startMoves(gaps: readonly Gap[], roster: Roster, replicas: number): Map
   return started;
 }
 
-/** Returns the first move that narrows a gap; undefined if the shard must wait for a node. */
+/** Returns the next move that brings a shard closer to its planned placement; undefined if the shard must wait for a node. */
 function nextMove(
   { shard, report, voters, missing, surplus }: Gap,
   roster: Roster,
@@ -184,7 +187,10 @@ function leaderCandidates(gap: Gap, move: ShardMove | undefined, roster: Roster)
   return pinned === undefined ? candidates : [pinned];
 }
 
-/** Returns the candidate that leads a shard, or will soon. An order outranks the report, because a transfer may be under way. */
+/**
+ * Returns a shard's leader, if it is among `candidates`. Prefers the planned leader to the reported leader, because a leadership transfer
+ * may be in progress.
+ */
 function incumbentOf({ target, report }: ShardState, candidates: readonly string[]): string | undefined {
   return [target?.leader, report.leader].find((nodeId) => nodeId !== undefined && candidates.includes(nodeId));
 }

@@ -28,14 +28,14 @@ import { StoreView } from './store-view';
 
 /** Minimum delay between a change and the next plan. One plan covers all changes that arrive meanwhile. */
 const DELAY_US_MIN = 50_000;
-/** Delay for each shard of a large store. Planning blocks the consensus leader, so it may take only a small part of the time. */
+/** Delay before planning, per shard. Planning blocks the consensus leader, so a store with many shards must plan less often. */
 const DELAY_US_PER_SHARD = 200;
 const RETRY_US = 500_000;
 /** Maximum number of records in one transaction. etcd's default limit is 128. */
 const WRITES_MAX = 100;
 
 export interface RebalancerEvents {
-  /** Called for each move that has been ordered, or may have been. */
+  /** Called for each replica move that the planner orders, even if it is unknown whether the order was stored. */
   readonly ordered?: (move: LogFields) => void;
 }
 
@@ -46,14 +46,17 @@ interface Write {
   readonly announce: () => void;
 }
 
-/** Runs `planTargets` after every change of the metadata, and stores the differences. Sends nothing while the store is settled. */
+/**
+ * Runs `planTargets` after every metadata change, and writes the shard targets that have changed. Sends no requests if nothing needs to
+ * change.
+ */
 export class Rebalancer {
   private readonly store: StoreView;
   private readonly absences = new Absences();
   private readonly cancels: Cancel[];
   private placements: readonly ShardPlacement[] | undefined;
   private cancelTimer: Cancel = () => undefined;
-  /** Time of the next plan; Infinity if no plan is due. */
+  /** Time at which the planner runs next; Infinity if no run is scheduled. */
   private dueAtUs = Infinity;
   private writing = false;
   private stopped = false;
@@ -136,7 +139,10 @@ export class Rebalancer {
     });
   }
 
-  /** Stores records unless they have changed since the plan was made. Such a change triggers the next plan. */
+  /**
+   * Writes the plan's records by compare-and-set. If a record has changed since planning, the write has no effect and the planner runs
+   * again.
+   */
   private async write(writes: readonly Write[]): Promise<void> {
     const unchanged = (key: Buffer): Compare => ({ key, target: 'mod-revision', equals: this.store.revisionOf(key) });
     // Every command of an operator rewrites the settings. So no move starts after a pause has been acknowledged.

@@ -10,7 +10,7 @@ export interface StoreSettings {
   readonly storeVersion: number;
   /** Wanted number of voting replicas of each shard. */
   readonly replicas: number;
-  /** Whether the copying of replicas is suspended, repairs included. */
+  /** Whether all copying of replicas is paused, even for repairs. */
   readonly paused: boolean;
   /** Maximum rate at which one node receives data for its new replicas. */
   readonly moveBytesPerSecond: number;
@@ -20,7 +20,7 @@ export interface StoreSettings {
   readonly retentionMs: number;
 }
 
-/** Settings of a cluster without a settings record. Only releases of store version 1 created such clusters. */
+/** Default settings for a cluster that has no settings record because it was created with store version 1. */
 export const DEFAULT_SETTINGS: StoreSettings = {
   storeVersion: 1,
   replicas: 3,
@@ -40,7 +40,7 @@ export interface NodeFolder {
 export interface StoreNode extends NodeFolder {
   readonly weight: number;
   readonly zone?: string | undefined;
-  /** State that an operator has chosen. Only active nodes receive replicas. */
+  /** State of the node, as set by an operator. Only active nodes receive new replicas. */
   readonly state: 'active' | 'draining' | 'removed';
   /** Whether the node has been down for longer than the grace time. */
   readonly gone?: boolean | undefined;
@@ -79,12 +79,12 @@ export interface ShardMove {
 /** Orders of the planner for one shard. */
 export interface ShardTarget {
   readonly shard: number;
-  /** Node id of the wanted leader. If absent, any leader may stay. */
+  /** Id of the node that should lead the shard. If absent, any leader is acceptable. */
   readonly leader?: string | undefined;
   readonly move?: ShardMove | undefined;
 }
 
-/** Returns the report that stands for a shard until its leader has published a report. */
+/** Returns a placeholder report for a shard whose leader has not published a report yet. */
 export function initialReport({ shard, members }: ShardPlacement): ShardReport {
   return {
     shard,

@@ -17,12 +17,12 @@ export class Roster {
     return this.records.get(nodeId);
   }
 
-  /** Reports whether a folder is the one with which its node last registered. */
+  /** Reports whether this data folder appears in its node's latest registration. */
   isCurrent(folder: NodeFolder): boolean {
     return isSameFolder(this.node(folder.nodeId), folder);
   }
 
-  /** Reports whether a folder is in service. A corrupt folder counts as down. */
+  /** Reports whether a running node serves this data folder. Returns false if the folder is corrupt. */
   isUp(folder: NodeFolder): boolean {
     return this.canVote(folder) && this.running.get(folder.nodeId)?.corrupt !== true;
   }
@@ -35,7 +35,7 @@ export class Roster {
     return this.running.get(nodeId)?.full === true;
   }
 
-  /** Reports whether a folder is not expected back: the disk was replaced, the grace time is over, or the node was removed. */
+  /** Reports whether a data folder is permanently lost: its disk was replaced, its node has been down too long, or its node was removed. */
   isLost(folder: NodeFolder): boolean {
     const node = this.node(folder.nodeId);
     return !this.isUp(folder) && (!this.isCurrent(folder) || node?.gone === true || node?.state === 'removed');

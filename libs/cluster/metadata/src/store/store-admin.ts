@@ -19,7 +19,7 @@ interface Change {
   readonly node?: StoreNode;
 }
 
-/** Number of times that a command is tried while other commands interfere. */
+/** Maximum number of attempts for a command that conflicts with concurrent commands. */
 const ATTEMPTS_MAX = 8;
 const DAY_MS = 86_400_000;
 const REPLICA_COUNTS = [1, 3, 5, 7];
@@ -30,8 +30,8 @@ const RANGES = [
 ] as const;
 
 /**
- * Commands of operators, as documented in store_admin.proto. A command only stores a wish, which the planner carries out. A refused
- * command throws a `SynodError` and changes nothing.
+ * Operator commands, as documented in store_admin.proto. A command only records the desired state; the planner does the work later. A
+ * rejected command throws a `SynodError` and changes nothing.
  */
 export class StoreAdmin {
   constructor(private readonly coordination: Coordination) {}
@@ -105,7 +105,10 @@ export class StoreAdmin {
     });
   }
 
-  /** Stores the result of `decide`. Every command rewrites the settings by compare-and-set, so two drains cannot count on each other's node. */
+  /**
+   * Stores the change that `decide` returns. A compare-and-set on the settings serializes all operator commands. Otherwise, two concurrent
+   * drains could each assume that the other node stays.
+   */
   private async change(decide: (state: StoreSnapshot) => Change): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const state = await readStoreState(this.coordination);

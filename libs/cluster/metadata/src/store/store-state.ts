@@ -54,7 +54,7 @@ export interface StoreSnapshot extends StoreState {
   revisionOf(key: Buffer): bigint;
 }
 
-/** Returns the number of voters that each shard should have. The number is odd, because one more voter would tolerate no further failure. */
+/** Returns the number of voters that each shard should have. The number is odd, because 2n voters tolerate no more failures than 2n − 1. */
 export function wantedReplicas({ settings, nodes }: Pick<StoreState, 'settings' | 'nodes'>): number {
   const active = nodes.filter(({ state }) => state === 'active').length;
   return Math.min(settings.replicas, active % 2 === 1 ? active : Math.max(1, active - 1));
@@ -111,7 +111,7 @@ export async function readStoreState(coordination: Coordination): Promise<StoreS
   return { ...state, registrations, revisionOf: (key) => get(key)?.modRevision ?? 0n };
 }
 
-/** Returns the record of a running node. A new data folder under the id of a removed node counts as a new node. */
+/** Builds the record of a running node from its registration. A removed node that returns with a new data folder is treated as a new node. */
 function recordOf(
   { nodeId, incarnation, weight = 1, zone, corrupt }: NodeRegistration,
   before: StoreNode | undefined,

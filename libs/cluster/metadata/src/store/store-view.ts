@@ -21,7 +21,10 @@ import {
   targetKey,
 } from './records';
 
-/** Cache of the store's settings, node records, reports and targets. The cache may lag. An invalid record is logged and counts as absent. */
+/**
+ * Cache of the sharded store's metadata: settings, node records, shard reports and shard targets. The cache may be stale. Invalid records
+ * are logged and ignored.
+ */
 export class StoreView {
   private readonly mirror: RangeMirror;
   private readonly decoded = new WeakMap<CoordinationEntry, unknown>();
@@ -48,12 +51,18 @@ export class StoreView {
     return this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS;
   }
 
-  /** Whether nodes may use the features of this program's store version. False until the records have been read. */
+  /**
+   * Whether the cluster is upgraded to `STORE_VERSION`, so that nodes may use that version's features. False until the cluster's settings
+   * are loaded.
+   */
   get upgraded(): boolean {
     return this.settings.storeVersion >= STORE_VERSION;
   }
 
-  /** Reads `upgraded` from the coordination store, for callers that must not act on a lagging cache. Concurrent calls share one read. */
+  /**
+   * Reports whether the store's upgrade is complete. Reads the coordination store directly, because the cache may be stale. Concurrent
+   * calls share one read.
+   */
   readUpgraded(): Promise<boolean> {
     return (this.upgradeRead ??= this.ports.coordination
       .range(this.settingsKey)

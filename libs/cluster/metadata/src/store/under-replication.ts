@@ -1,7 +1,7 @@
 import { Roster, votersOf } from './roster';
 import { type StoreState, wantedReplicas } from './store-state';
 
-/** Returns the shards with fewer running voters than wanted. A replica on a replaced disk does not count, and neither does a learner. */
+/** Returns the shards that have too few running voters. Learners and replicas whose disk was replaced are not counted. */
 export function underReplicated(state: StoreState): number[] {
   const roster = new Roster(state);
   const wanted = wantedReplicas(state);

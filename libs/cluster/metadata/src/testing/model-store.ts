@@ -18,7 +18,7 @@ export function aStorageNode(nodeId: string, more: Partial<NodeRegistration> = {
   };
 }
 
-/** Store without data or network, whose shards obey the planner step by step. */
+/** Model of the sharded store for planner tests. It has no data or network, and carries out the planned moves step by step. */
 export class ModelStore implements StoreState {
   settings = { ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION };
   nodes: StoreNode[] = [];
@@ -57,7 +57,7 @@ export class ModelStore implements StoreState {
   }
 
   /**
-   * Plans, and lets each chosen shard take one step if the shard has a majority.
+   * Runs the planner, then advances the replica move of each selected shard by one step. Skips shards without a majority.
    * @returns whether the members of any shard changed
    */
   step(chosen: (shard: number) => boolean = () => true): boolean {
@@ -77,7 +77,7 @@ export class ModelStore implements StoreState {
     return changed;
   }
 
-  /** Takes steps until the members stay the same. Calls `check` after each step. */
+  /** Runs the model until shard membership stops changing. Calls `check` after each step. */
   settle(check?: () => void): void {
     for (let steps = 0; this.step(); steps++) {
       if (steps > 2_000) throw new Error('the store does not settle');

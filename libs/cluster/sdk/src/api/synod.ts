@@ -29,7 +29,7 @@ export interface ConnectOptions extends CallOptions {
    * `users/<user>.pem` from `certsDir`.
    */
   readonly user?: string;
-  /** Password of `user`. SYNOD_PASSWORD is the password of SYNOD_USER. The client logs in again whenever its token expires. */
+  /** Password of `user`. If the user comes from SYNOD_USER, set SYNOD_PASSWORD. The client logs in again whenever its token expires. */
   readonly password?: string;
   /** Token from `synod token`; by default SYNOD_TOKEN. After the token has expired, calls fail with `unauthenticated`. */
   readonly token?: string;
@@ -43,7 +43,7 @@ export interface ConnectOptions extends CallOptions {
 
 /** Counters of one connection, since `connect`. */
 export interface ClientMetrics {
-  /** Cache for gets with `maxAgeMs`. Other gets are not counted. */
+  /** Statistics of the client's cache. They cover only reads that set `maxAgeMs`. */
   readonly cache: {
     readonly hits: number;
     readonly misses: number;

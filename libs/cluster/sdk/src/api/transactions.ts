@@ -3,7 +3,7 @@ import type { Bytes, CallOptions } from './options';
 
 /** Read-only view of the store at one moment. After the transaction has ended, all calls fail with `failed-precondition`. */
 export interface Snapshot {
-  /** Moment that the reads show. Pass the timestamp to `Synod.snapshot` to read the same moment again. */
+  /** Timestamp at which the keys are read. Pass it to `Synod.snapshot` to read the same state again. */
   readonly timestamp: bigint;
   /** Returns a value as text; undefined if the key does not exist. Concurrent reads are batched. */
   get(key: Bytes): Promise<string | undefined>;
@@ -45,7 +45,7 @@ export type Condition =
 export type Operation =
   { readonly get: Bytes } | { readonly put: Bytes; readonly value: Bytes } | { readonly delete: Bytes };
 
-/** Transaction in the form of data, for `Synod.execute`. */
+/** Transaction described as a plain object, for `Synod.execute`. */
 export interface OneShot {
   readonly conditions?: readonly Condition[];
   /** Operations to run if all conditions hold. */

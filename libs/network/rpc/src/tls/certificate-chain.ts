@@ -9,7 +9,7 @@ export function chainOf(certificate: Partial<DetailedPeerCertificate> | null): X
   return [new X509Certificate(certificate.raw), ...(issuer === certificate ? [] : chainOf(issuer))];
 }
 
-/** Reports whether the signatures of a chain lead to one of the authorities. The TLS handshake checks all other rules for chains. */
+/** Reports whether the signatures of a certificate chain lead to one of the given CAs. The TLS handshake does the rest of the validation. */
 export function leadsTo(
   authorities: readonly X509Certificate[],
   [first, ...issuers]: readonly X509Certificate[],

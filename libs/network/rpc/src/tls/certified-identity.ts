@@ -1,7 +1,7 @@
 import type { PeerCertificate } from 'node:tls';
 import { type CertifiedNode, NODE_ROLES } from '@synod/runtime';
 
-/** Holder of a verified certificate. Invariant `node-or-user`: at most one field is set. */
+/** User or node that a verified certificate identifies. Invariant `node-or-user`: at most one field is set. */
 export interface CertifiedIdentity {
   /** Common name in a user's certificate. */
   readonly commonName?: string | undefined;
@@ -12,8 +12,10 @@ export interface CertifiedIdentity {
 const NODE_URI = /^URI:synod:\/\/node\/([a-z-]+)\/([\w.-]+)$/;
 
 /**
- * Returns the holder of a certificate. A node's certificate has the alternative name `synod://node/<role>/<node id>`. A certificate without
- * a `synod:` name belongs to a user. A malformed or second `synod:` name makes the certificate identify nobody.
+ * Returns the node or user that a certificate identifies, based on its subject alternative names:
+ * - exactly one `synod://node/<role>/<node id>`: a node
+ * - no `synod:` name: a user
+ * - a malformed `synod:` name, or several: nobody
  */
 export function identityIn({ subject, subjectaltname = '' }: Partial<PeerCertificate> = {}): CertifiedIdentity {
   // Node.js escapes commas within a name, so one name cannot pass for two.
@@ -27,7 +29,7 @@ export function identityIn({ subject, subjectaltname = '' }: Partial<PeerCertifi
   return role === undefined || nodeId === undefined || further.length > 0 ? {} : { node: { role, nodeId } };
 }
 
-/** Names the holder of a certificate in an error message. */
+/** Describes the owner of a certificate, for error messages. */
 export function describeIdentity({ commonName, node }: CertifiedIdentity): string {
   if (node !== undefined) return `${node.role} node ${node.nodeId}`;
   return commonName === undefined ? 'no user or node' : `user ${commonName}`;

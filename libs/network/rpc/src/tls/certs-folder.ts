@@ -3,7 +3,7 @@ import type { CertifiedNode } from '@synod/runtime';
 import type { NamedFile, TlsFiles } from './tls-files';
 
 /**
- * Returns a node's files in the certificate folder of a secure cluster.
+ * Returns the paths of a node's TLS files in a secure cluster.
  * @param port a `client` port also admits callers without a certificate; a `peer` port admits only nodes of the same role
  */
 export function nodeTlsFiles(certsDir: string, node: CertifiedNode, port: 'client' | 'peer'): TlsFiles {

@@ -9,8 +9,8 @@ export interface ChannelTls {
 }
 
 /**
- * Returns the TLS settings for calls to a cluster. The certificates of a secure cluster protect all calls. Other certificates protect only
- * calls to the coordination service, because no other service has TLS outside a secure cluster.
+ * Returns the TLS settings for calls to a cluster. In a secure cluster, all calls use TLS. In other clusters, only the coordination service
+ * supports TLS.
  */
 export function channelTls(material: TlsMaterial | undefined): ChannelTls | undefined {
   if (material === undefined) return undefined;

@@ -6,8 +6,8 @@ export interface Handshaking {
 }
 
 /**
- * Unfinished TLS handshakes of one port. Invariant `handshakes-bounded`: at most `countMax`. The host with the most handshakes loses its
- * oldest, so a flood from one host does not lock out other hosts.
+ * Unfinished TLS handshakes of one port, at most `countMax` (invariant `handshakes-bounded`). At the limit, the oldest handshake of the
+ * busiest host is dropped, so that one host cannot lock out the rest.
  */
 export class Handshakes<Socket extends Handshaking> {
   /** Sockets by remote host, oldest first. */
@@ -16,7 +16,7 @@ export class Handshakes<Socket extends Handshaking> {
 
   constructor(private readonly countMax: number) {}
 
-  /** Adds a handshake. If the limit is exceeded, returns the socket that the caller must close. */
+  /** Tracks a new TLS handshake. If too many handshakes are in progress, returns a socket that the caller must close. */
   begin(socket: Socket): Socket | undefined {
     const own = this.hosts.get(socket.remoteAddress) ?? [];
     own.push(socket);
@@ -29,7 +29,7 @@ export class Handshakes<Socket extends Handshaking> {
     return oldest;
   }
 
-  /** Removes the handshake with the given addresses. Node.js offers no other link from a TLS socket to its TCP socket. */
+  /** Stops tracking a TLS handshake. Finds the handshake by its addresses, because Node.js does not expose the TCP socket of a TLS socket. */
   end({ remoteAddress, remotePort, localAddress }: Handshaking): void {
     const own = this.hosts.get(remoteAddress) ?? [];
     const index = own.findIndex((each) => each.remotePort === remotePort && each.localAddress === localAddress);

@@ -29,7 +29,10 @@ export interface TlsFiles {
   readonly ciphers?: string;
   /** Whether the client skips certificate verification. Connections are still encrypted, but the server is not authenticated. */
   readonly acceptsAnyServer?: boolean;
-  /** Present in a secure cluster, where certificates name roles. Empty for a client; see `nodeTlsFiles` for a node. */
+  /**
+   * Identity and port of this node in a secure cluster; see `nodeTlsFiles`. A client passes an empty object. Absent if the cluster is not
+   * secure.
+   */
   readonly cluster?: { readonly node?: CertifiedNode; readonly port?: 'client' | 'peer' };
 }
 
@@ -40,7 +43,7 @@ export interface Loaded {
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
   readonly validTo: string | undefined;
-  /** Earliest expiry of the own certificate and its issuers, in milliseconds since 1970; Infinity without a certificate. */
+  /** Earliest expiry time in this process's certificate chain, in milliseconds since 1970; Infinity without a certificate. */
   readonly expiryMs: number;
   readonly authorities: readonly X509Certificate[];
   /** Serial numbers of revoked certificates. */
@@ -84,7 +87,7 @@ export function load({ identity, ca, revoked, ciphers, cluster }: TlsFiles): Loa
   }
 }
 
-/** Returns the reason why the cluster would refuse the own certificate; undefined if there is none. */
+/** Returns the reason why the cluster would reject this process's certificate; undefined if the certificate is acceptable. */
 function flawOf(
   chain: Certificates,
   authorities: readonly X509Certificate[],

@@ -15,7 +15,7 @@ import { describeIdentity, identityIn } from './certified-identity';
 import { roleServing } from './server-roles';
 import { load, type Loaded, type TlsFiles, versionsOf } from './tls-files';
 
-/** Interval at which the files are checked for changes, and open connections for expired certificates. */
+/** Interval between checks for changed certificate files and for connections with expired certificates. */
 const LOOK_MS = 1_000;
 /** Time that a client has for its handshake. */
 const HANDSHAKE_MS = 10_000;
@@ -35,9 +35,12 @@ export class TlsMaterial {
   private current: Loaded;
   /** Fingerprint of the files in use. */
   private loaded: string;
-  /** Fingerprint of the last unusable files. Prevents a repeated warning. */
+  /** Fingerprint of the files that last failed to load. Used to avoid repeating the same warning. */
   private unusable: string | undefined;
-  /** Open connections of a secure cluster. Invariant `connection-ends-with-certificate`. */
+  /**
+   * Open connections of a secure cluster. Each is closed when its certificate becomes invalid (invariant
+   * `connection-ends-with-certificate`).
+   */
   private readonly connections = new Map<TLSSocket, Presented>();
   private readonly listeners = new Set<(options: SecureContextOptions) => void>();
   private readonly looking: NodeJS.Timeout;
@@ -75,7 +78,7 @@ export class TlsMaterial {
     return { ...this.current.options, requestCert, rejectUnauthorized, handshakeTimeout: HANDSHAKE_MS };
   }
 
-  /** Returns the role that a server must prove before it receives a call of the method; undefined if any role will do. */
+  /** Returns the role that a server's certificate must have to serve the method at `path`; undefined if any role is accepted. */
   serverRole(path: string): NodeRole | undefined {
     return this.isCluster ? (this.peerRole ?? roleServing(path)) : undefined;
   }

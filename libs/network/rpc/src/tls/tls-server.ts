@@ -7,8 +7,9 @@ import type { TlsMaterial } from './tls-material';
 const HANDSHAKES_MAX = 1_024;
 
 /**
- * Makes a TLS server use renewed certificates, bound its handshakes, and check its clients. The server must have been created with
- * `tls.serverOptions`. The socket of a refused client is destroyed before other listeners of `secureConnection` run.
+ * Adds certificate reloading, handshake limits and client checks to a TLS server. The server must have been created with
+ * `tls.serverOptions`.
+ * A rejected client's socket is destroyed before other `secureConnection` listeners run.
  */
 export function guardServer<S extends Server>(server: S, tls: TlsMaterial): S {
   const handshakes = new Handshakes<Socket>(HANDSHAKES_MAX);

@@ -4,10 +4,10 @@ import { clearPrefix } from '../clear-range';
 import { removeGroupState, slotPrefix } from '../group-states';
 import { removeConfiguration } from '../stored-configurations';
 
-/** Pause between two batches of deletions. An erasure is not urgent, and at full speed it would slow down the node's clients. */
+/** Pause between two batches of deletions, so that erasing a replica does not slow down client requests. */
 const PAUSE_US = 200_000;
 
-/** Deletes the data of removed replicas from the store. After a crash, the host begins every erasure again. */
+/** Deletes the data of removed replicas from the store. After a crash, the host starts these deletions again. */
 export class Erasures {
   private readonly latest = new Map<GroupId, Promise<void>>();
   private stopped = false;
@@ -18,7 +18,10 @@ export class Erasures {
     private readonly storeFailed: (error: unknown) => void,
   ) {}
 
-  /** Deletes a group's data once `tombstoneDurable` has resolved. Until then, a crash could bring the replica back. */
+  /**
+   * Deletes a group's data once its tombstone is durable. Deleting earlier is unsafe: after a crash, the replica could restart without its
+   * data.
+   */
   begin(group: GroupId, prefix: Buffer, tombstoneDurable: Promise<void>): void {
     this.latest.set(group, tombstoneDurable.then(() => this.erase(group, prefix)).catch(this.storeFailed));
   }

@@ -4,13 +4,16 @@ import type { GroupId } from '../api';
 import { clearPrefix } from '../clear-range';
 import { decodeGroupRecord, encodeGroupRecord, RECORD_KIND } from '../log-records';
 
-/** Key prefix of all archives in the store. The number of the archive and the instance follow. */
+/** Key prefix of all log archives in the store. A full key consists of this prefix, the archive number and the log instance. */
 const ARCHIVES = Buffer.of(0x00, 0x01);
-/** Maximum size of one archive. A larger archive is dropped, and the receiver needs another snapshot. */
+/** Maximum size of one log archive. A larger archive is deleted, and the replica that needed it must fetch a new snapshot. */
 const ARCHIVE_BYTES_MAX = 4 * 2 ** 30;
-/** Time for which an archive outlives its snapshot and its last read. */
+/** Time to keep an unused log archive after its snapshot transfer has ended. Each read restarts this time. */
 const LINGER_US = 15_000_000;
-/** Limits of a page. The receiver gets one page per round trip, and catches up only if clients write less than a page in that time. */
+/**
+ * Size limits for one page of archived log entries. A replica fetches one page per round trip. To let the replica catch up, a page must be
+ * larger than what clients write during a round trip.
+ */
 const PAGE_MAX = { bytes: 4 << 20, entries: 1_000 };
 
 interface Archive {
@@ -20,8 +23,8 @@ interface Archive {
 }
 
 /**
- * Keeps on disk the log entries that a group chooses while this node sends a snapshot of the group. The receiver needs all these entries
- * after the snapshot, and they may not fit into memory.
+ * Archives a group's newly chosen log entries on disk while this node sends a snapshot of the group. The receiver needs these entries to
+ * catch up afterwards, and they may not fit into memory.
  */
 export class LogArchives {
   private readonly archives = new Map<GroupId, Archive>();
@@ -34,13 +37,13 @@ export class LogArchives {
     private readonly storeFailed: (error: unknown) => void,
   ) {}
 
-  /** Deletes the archives of the previous process, and enables archiving. */
+  /** Deletes the log archives from before the restart, and enables archiving. */
   async start(): Promise<void> {
     await clearPrefix(this.store, this.timers, ARCHIVES, () => true);
     this.running = true;
   }
 
-  /** Archives a group's new entries for at least `forUs` from now. */
+  /** Keeps a group's new log entries in an on-disk archive, for at least the next `forUs` microseconds. */
   keep(group: GroupId, forUs: number): void {
     if (!this.running) return;
     const archive = this.archives.get(group) ?? {

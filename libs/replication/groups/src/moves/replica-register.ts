@@ -2,12 +2,12 @@ import type { ReplicaId } from '@synod/paxos';
 import type { GroupConfiguration, GroupId } from '../api';
 import type { GroupRecord } from '../log-records';
 
-/** Arrivals and removals of a node's replicas, according to the node's log. */
+/** Register of the replicas that were added to this node or removed from it. Built from the node's log. */
 export class ReplicaRegister {
-  /** Newest removed replica of each group. Replica ids only rise, so the newest tombstone covers all older replicas. */
+  /** Id of the last removed replica of each group. Replica ids only increase, so lower ids also count as removed. */
   private readonly tombstones = new Map<GroupId, ReplicaId>();
   private readonly joins = new Map<GroupId, GroupConfiguration>();
-  /** Groups with a bootstrap record that no erasure has voided. */
+  /** Groups that were bootstrapped on this node and have not been erased since. */
   private readonly held = new Set<GroupId>();
 
   add(group: GroupId, record: GroupRecord): void {

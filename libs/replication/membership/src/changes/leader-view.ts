@@ -14,7 +14,7 @@ export interface LeaderView {
   readonly progressOf: (replicaId: ReplicaId) => Instance | undefined;
 }
 
-/** Returns the current view of a group that this node leads. A member's node counts as connected only with the member's data folder. */
+/** Returns the leader's view of its group. A member counts as disconnected if its node now runs with a different data folder. */
 export function leaderView(
   group: Pick<ReconfigurableGroup<unknown>, 'configuration' | 'status' | 'progressOf'>,
   peers: Pick<ReplicaHost, 'isResponsive'>,
@@ -29,7 +29,10 @@ export function leaderView(
   };
 }
 
-/** Reports whether a member lacks only a few log entries. If the log is short, even a member that has never started qualifies. */
+/**
+ * Reports whether a member is at most `LAG_MAX` log entries behind. With a short log, this is true even for a member that has never
+ * started.
+ */
 export function isInSync({ chosenThrough, progressOf }: LeaderView, { replicaId }: GroupMember): boolean {
   return chosenThrough - (progressOf(replicaId) ?? 0) <= LAG_MAX;
 }

@@ -1,9 +1,9 @@
 /** Result of comparing the digests that the replicas of a group computed at one log position. */
 export type DigestVerdict<D> =
   | { readonly kind: 'equal' }
-  /** A majority of the group agrees, and the `odd` digests differ from the majority's. */
+  /** A majority of the replicas have the same digest. `odd` lists the digests that differ. */
   | { readonly kind: 'outvoted'; readonly odd: readonly D[] }
-  /** The digests differ, and none has a majority. Nobody can tell which state is right. */
+  /** The replicas' digests differ and no digest has a majority, so the correct state is unknown. */
   | { readonly kind: 'no-majority' };
 
 /**

@@ -1,13 +1,13 @@
 import { invariant } from '@synod/invariant';
 import type { Log } from '@synod/runtime';
 
-/** Free space above the reserve that ends a shortage, as a fraction of the reserve. The margin prevents flapping. */
+/** Extra free space needed before a full disk is usable again, as a fraction of the disk reserve. This margin prevents flapping. */
 const MARGIN_PART = 0.25;
 const MARGIN_BYTES_MAX = 64 * 2 ** 20;
 
 /**
- * Free space that a node keeps on its disk, because deletions must write too.
- * Invariant `reserve-is-for-making-room`: a node admits no request that adds data while the reserve is in use.
+ * Disk space that a node keeps free, because even deleting data needs space.
+ * Invariant `reserve-is-for-making-room`: while the free space is below the reserve, the node rejects requests that add data.
  */
 export class DiskReserve {
   private free = Infinity;
@@ -18,7 +18,7 @@ export class DiskReserve {
     private readonly log: Log,
   ) {}
 
-  /** Free bytes at the last measurement, minus the bytes taken since then. */
+  /** Estimated free disk space in bytes: the last measurement, minus the space allocated since. */
   get freeBytes(): number {
     return this.free;
   }
@@ -35,7 +35,7 @@ export class DiskReserve {
     return this.free - bytes >= this.reserveBytes;
   }
 
-  /** Counts an admitted write until the next measurement. The write must fit. */
+  /** Subtracts a write's size from the estimated free space. The caller must have checked that the write fits. */
   take(bytes: number): void {
     this.free -= bytes;
     invariant(!this.isInUse, 'reserve-is-for-making-room', () => `${this.free} bytes left`);

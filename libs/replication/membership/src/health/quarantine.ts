@@ -52,7 +52,7 @@ export function corruptFolder(
   };
 }
 
-/** Returns the error that ends a node whose corrupt data cannot be replaced. */
+/** Returns the fatal error for a node whose corrupt data cannot be replaced. */
 export function notRepaired(corruption: SynodError, cause: unknown): SynodError {
   return new SynodError('corrupt', `${corruption.message} (not repaired from peers: ${(cause as Error).message})`, {
     cause,

@@ -44,7 +44,7 @@ export class Scrubber {
     }
   }
 
-  /** Waits for at most one period. Never resolves after `stop`. */
+  /** Waits for `delayUs`, but no longer than the scrub period. Never resolves after `stop`. */
   private pause(delayUs: number): Promise<void> {
     const { ports, periodUs } = this.options;
     return new Promise((resolve) => {

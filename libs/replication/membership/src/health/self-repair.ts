@@ -11,11 +11,11 @@ const SPARED_CHECKS = 5;
 /** Interval between repeated corruption warnings, counted in self-repair checks. */
 const REMINDER_CHECKS = 30;
 
-/** Importance of a node for the quorums of its groups. */
+/** Status of a node in its Paxos groups, used to decide when the node may repair itself. */
 export interface Standing {
   /** Whether each of the node's groups has a responsive majority without the node. */
   readonly canBeSpared: boolean;
-  /** Rank of the node among the nodes that may need a repair; negative after the node's removal. */
+  /** Position of this node in the order in which nodes repair themselves; negative if the node was removed. */
   readonly position: number;
 }
 
@@ -37,7 +37,7 @@ export interface SelfRepairOptions {
  * Invariant `withdraws-when-spared`: repairing one disk never makes the cluster lose its quorum.
  */
 export class SelfRepair {
-  /** Standing of this node; undefined until this node takes part in the cluster. */
+  /** Status of this node in its Paxos groups; undefined until the node takes part in the cluster. */
   membership: Standing | undefined;
   private firstCorruption: SynodError | undefined;
   private cancel: Cancel = () => undefined;

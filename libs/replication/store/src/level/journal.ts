@@ -10,15 +10,15 @@ const FRAGMENT = { whole: 1, first: 2, middle: 3, last: 4 } as const;
 /** Size of a batch's header: sequence number of its first change (8 bytes), number of changes (4). */
 const BATCH_HEADER_BYTES = 12;
 
-/** Position of the first hole in the journal. */
+/** Position of the first missing or damaged data in LevelDB's journal. */
 export interface JournalCut {
   readonly file: string;
   readonly offset: number;
 }
 
 /**
- * Cuts off the journal at its first hole. Must run before LevelDB opens the folder. LevelDB would skip the hole and apply the later
- * batches, which gives a state that never existed (invariant `store-is-a-prefix`).
+ * Truncates LevelDB's journal at the first missing or damaged batch. Must run before LevelDB opens the folder. Otherwise LevelDB would skip
+ * the gap and apply later batches, producing a state that never existed (invariant `store-is-a-prefix`).
  * @returns the position of the cut; undefined if the journal is intact
  */
 export async function cutJournal(disk: Disk): Promise<JournalCut | undefined> {

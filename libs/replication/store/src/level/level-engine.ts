@@ -30,7 +30,7 @@ const SETTINGS = {
 const CHECKSUM_BYTES = 4;
 /** Amount of data that a range read fetches from LevelDB at a time, in bytes. */
 const READ_AHEAD_BYTES = 64 << 10;
-/** Further read-ahead for each row of a range's limit. A caller that sets a limit reads all of these rows. */
+/** Extra bytes to read ahead per requested row, if a range read has a row limit. */
 const READ_AHEAD_ROW_BYTES = 128;
 /** Prefix of the watermark keys. The prefix sorts after every key that a caller can write. */
 const WATERMARKS = Buffer.alloc(STORE_KEY_BYTES_MAX + 1, 0xff);
@@ -38,13 +38,13 @@ const WATERMARK_BYTES = 6;
 const EMPTY = Buffer.alloc(0);
 
 /**
- * LevelDB with two safeguards.
+ * LevelDB with two checks for corruption.
  *
- * Invariant `rows-are-checked`: every row ends with a checksum of its key and value, and every read verifies the checksum. classic-level
- * never verifies LevelDB's block checksums, and a compaction gives damaged data a new, valid block checksum.
+ * Invariant `rows-are-checked`: every row ends with a checksum of its key and value, and every read verifies the checksum. LevelDB's own
+ * block checksums are not enough: classic-level never verifies them, and a compaction gives damaged data a new, valid checksum.
  *
- * Invariant `store-is-a-prefix`: each batch writes a numbered watermark and removes the previous watermark. Watermark 0 stays forever. A
- * lost batch therefore leaves a surplus watermark, or none with the number 0.
+ * Invariant `store-is-a-prefix`: each batch writes a numbered marker row (watermark) and deletes the previous watermark, except watermark
+ * 0. If a batch is lost, its deletion is lost too, so an extra watermark remains. If the first batch is lost, watermark 0 is missing.
  */
 export class LevelEngine implements Engine {
   private readonly db: ClassicLevel<Uint8Array, Buffer>;

@@ -19,7 +19,7 @@ import { mergedRange } from './merged-range';
 
 /** Amount of data that one scrub step verifies, in bytes. A step takes a few milliseconds. */
 const SCRUB_STEP_BYTES = 1 << 20;
-/** Fixed cost of verifying a row, expressed in bytes. */
+/** Overhead added to each row's size when measuring the work of a scrub, in bytes. */
 const SCRUB_ROW_BYTES = 1 << 10;
 const AFTER_ALL_KEYS = Buffer.alloc(STORE_KEY_BYTES_MAX + 1, 0xff);
 
@@ -119,7 +119,7 @@ export class LevelStore implements PointStore {
     return this.buffer.close();
   }
 
-  /** Verifies some rows by reading them. Returns the start of the next step; undefined after the last row. */
+  /** Reads one batch of rows to detect corruption. Returns the start key of the next batch; undefined after the last row. */
   private async checkRows(start: Buffer): Promise<Buffer | undefined> {
     let bytes = 0;
     for await (const { key, value } of this.engine.range({ start, end: AFTER_ALL_KEYS })) {

@@ -2,24 +2,30 @@ import { statfs } from 'node:fs/promises';
 import type { ClassicLevel } from 'classic-level';
 import type { PointReader } from '@synod/runtime';
 
-/** Number of removals for each removal whose row is measured. A prime, so that a repeating pattern of rows does not bias the sample. */
+/**
+ * Sampling interval: the size of every Nth deleted row is measured. N is prime, so that a repeating pattern of rows does not bias the
+ * sample.
+ */
 const REMOVALS_PER_SAMPLE = 17;
-/** Amount of removed data below which a compaction is never worth its fixed cost. */
+/** Minimum size of deleted data that justifies a compaction, in bytes. */
 const DEAD_BYTES_MIN = 4 << 20;
-/** Amount of removed data that starts a compaction, as a share of the store or of the free disk space, whichever is smaller. */
+/**
+ * Threshold of deleted data that triggers a compaction. It is a fraction of the store's size or of the free disk space, whichever is
+ * smaller.
+ */
 const DEAD_SHARE = 1 / 5;
-/** Share of the store that one step compacts. A step needs disk space for a copy of its rows. */
+/** Fraction of the store that one step compacts. Each step temporarily needs disk space for a copy of that fraction. */
 const STEP_SHARE = 1 / 8;
-/** Limits for the size of a step. Closing the store waits for the current step. */
+/** Minimum and maximum size of a compaction step. Large steps would delay closing the store, which waits for the current step. */
 const STEP_BYTES_MIN = 8 << 20;
 const STEP_BYTES_MAX = 128 << 20;
-/** Number of leading key bytes that determine the bounds of a step. */
+/** Length of the key prefixes that mark the start and end of a compaction step, in bytes. */
 const BOUND_BYTES = 24;
 const LAST_BOUND = (1n << BigInt(8 * BOUND_BYTES)) - 1n;
 
 /**
- * Returns the space of removed rows to the file system. By itself, LevelDB compacts only when a level outgrows its limit. A removal is
- * tiny, so the removed row could stay on disk forever.
+ * Frees the disk space of deleted rows by forcing compactions. LevelDB itself compacts only when a level grows too large. Deletion markers
+ * are tiny, so they might never trigger a compaction.
  */
 export class SpaceReclaimer {
   /** Estimated size of the rows that were removed since the last compaction began. */
@@ -28,7 +34,7 @@ export class SpaceReclaimer {
   private running: Promise<void> | undefined;
   private stopped = false;
 
-  /** @param unusedKey key that no row has, and that lies within the key range of every written batch */
+  /** @param unusedKey key that is never stored; it must lie within the key range of every written batch */
   constructor(
     private readonly db: ClassicLevel<Uint8Array, Buffer>,
     private readonly unusedKey: Uint8Array,
@@ -41,7 +47,7 @@ export class SpaceReclaimer {
     return REMOVALS_PER_SAMPLE * (2 * key.length + (rows.get(key)?.length ?? 0));
   }
 
-  /** Counts written removals, and compacts the store if they are worth it. Resolves when no compaction runs. */
+  /** Records the size of deleted data, and compacts the store if that would free enough space. Resolves once no compaction is running. */
   async reclaim(freedBytes: number): Promise<void> {
     this.deadBytes += freedBytes;
     if (freedBytes > 0) this.running ??= this.run().finally(() => (this.running = undefined));
@@ -84,7 +90,7 @@ export class SpaceReclaimer {
     }
   }
 
-  /** Finds the end of a step by bisecting the key space. */
+  /** Finds the end of the next key range to compact, by binary search. */
   private async endOfStep(start: bigint, stepBytes: number): Promise<bigint> {
     let [low, high] = [start, LAST_BOUND];
     while (high - low > 1n && (await this.sizeOf(start, high)) > 2 * stepBytes) {

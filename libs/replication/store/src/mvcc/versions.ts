@@ -50,13 +50,16 @@ export interface ScanPage {
 export interface VersionId {
   readonly key: Buffer;
   readonly version: bigint;
-  /** Whether the version is a small value that owns no further rows. Removing such a version needs no read. */
+  /** Whether the version is a small value with no extra rows in the store. If true, the version can be removed without reading it first. */
   readonly plain: boolean;
 }
 
 /** Part of a search for garbage. */
 export interface GarbagePage {
-  /** Versions that no read at or above the floor needs. The caller must remove the versions of all pages in order. */
+  /**
+   * Obsolete versions, invisible to all reads at or above the garbage-collection floor. The caller must remove them in the order returned,
+   * page after page.
+   */
   readonly garbage: readonly VersionId[];
   /** Number of versions examined. */
   readonly visited: number;
@@ -64,13 +67,16 @@ export interface GarbagePage {
   readonly young: number;
 }
 
-/** Location of a version's value. The row of a version contains the timestamp, one of these bytes, and any inline value. */
+/** Tag bytes that say where the value of a key version is stored. A version's row contains the timestamp, the tag, and any inline value. */
 const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
 /** Flag in the tag byte of a row that ends with a deadline. */
 const HAS_DEADLINE = 0x80;
 const TIMESTAMP_BYTES = 8;
 const HEADER_BYTES = TIMESTAMP_BYTES + 1;
-/** Maximum size of an inline value. An inline value is written twice. A separate value costs one more row and one more read. */
+/**
+ * Maximum size of a value that is stored inline, in the row of its version. The limit is a trade-off: inline values are written twice, but
+ * separately stored values need an extra row and an extra read.
+ */
 const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
 const VISITS_MAX = 20_000;
@@ -82,7 +88,10 @@ const VISITS_MAX = 20_000;
 export class Versions {
   private readonly keys: VersionKeys;
 
-  /** @param prefix first bytes of all store keys that hold the versions */
+  /**
+   * Creates an accessor for the stored versions of keys.
+   * @param prefix common prefix of the store keys that hold the versions
+   */
   constructor(prefix: Uint8Array) {
     this.keys = new VersionKeys(prefix);
   }
@@ -123,7 +132,7 @@ export class Versions {
     return reader.get(this.keys.newest(key).lend())?.readBigInt64BE();
   }
 
-  /** Returns the deadline of a key's newest version, without reading a large value. */
+  /** Returns the expiry timestamp of a key's newest version. Avoids loading the value if it is large. */
   newestDeadline(reader: PointReader, key: Uint8Array): bigint | undefined {
     const row = reader.get(this.keys.newest(key).lend());
     return row && deadlineOf(row);
@@ -156,13 +165,13 @@ export class Versions {
   }
 
   /**
-   * Searches the whole history for garbage. A read at or above `floor` needs only the newest version at or below `floor`, and does not need
-   * a deletion. Keeps no snapshot open between pages.
+   * Yields pages of versions that are safe to delete. Among a key's versions at or below `floor`, only the newest must stay. If that
+   * version is a tombstone, it is safe to delete too. Keeps no snapshot open between pages.
    */
   async *garbage(store: PointStore, floor: bigint, pageRows: number): AsyncGenerator<GarbagePage> {
-    /** Last key that had a version at or below the floor. */
+    /** Most recently scanned key with a version at or below the garbage-collection floor. */
     let covered: Buffer | undefined;
-    /** Deletion of that key. Removing the deletion before the older versions would bring an old value back. */
+    /** Tombstone of the key `covered`. It must be removed after the key's older versions, or an old value would reappear. */
     const deferred: VersionId[] = [];
     for (let range = this.keys.historyRange(); ;) {
       const rows = await readRange(store, { ...range, limit: pageRows });

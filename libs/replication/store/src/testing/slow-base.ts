@@ -5,7 +5,7 @@ import type { Memtable } from '../memtable';
 /** In-memory fake of the backing store for memtable flushes. The test completes or fails each write manually. */
 export class SlowBase implements StoreBase {
   readonly entries = new Map<string, Buffer>();
-  /** Number of memtables in each write so far. */
+  /** Sizes of the writes so far, each as a number of memtables. */
   readonly writes: number[] = [];
   private held: { readonly finish: () => void; readonly fail: (error: Error) => void }[] = [];
 

@@ -164,8 +164,8 @@ class Search<I, O> {
 }
 
 /**
- * Frontier of the linearizability search: the partial linearizations still to explore. Of two otherwise equal candidates, A subsumes B if A
- * needs only a subset of B's indeterminate operations.
+ * Frontier of the linearizability search: the partial linearizations still to explore. Candidate A makes an otherwise equal candidate B
+ * redundant if A uses a subset of B's operations with unknown outcomes.
  */
 class Frontier {
   private readonly cheapest = new Map<

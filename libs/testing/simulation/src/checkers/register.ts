@@ -64,8 +64,8 @@ export function checkRegisters(operations: readonly RegisterOperation[], stepsMa
 }
 
 /**
- * Prunes writes with an unknown outcome, to speed up the linearizability search. A write is dropped if no operation can have observed it.
- * An observed write takes the earliest end time of its observers.
+ * Simplifies writes with an unknown outcome, to speed up the linearizability search. Drops a write if no operation can have observed it. An
+ * observed write is treated as ending when its first observer ends.
  */
 export function pruned(operations: readonly RegisterOperation[]): RegisterOperation[] {
   const writes = new Map<string, number>();
