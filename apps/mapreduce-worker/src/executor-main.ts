@@ -1,9 +1,9 @@
 import { readCredentials } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
-import { Executor } from './executor/executor';
+import { Executor } from '@synod/engine';
 import { grpcShuffle } from './executor/grpc-shuffle';
-import type { ExecutorReport, Order } from './executor/orders';
+import type { ExecutorReport, Order } from '@synod/engine';
 import { StoreSnapshot } from './executor/store-snapshot';
 import { startWatchdog } from './executor/watchdog';
 

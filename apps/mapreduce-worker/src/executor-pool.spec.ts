@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { silentLog, systemClock, systemTimers } from '@synod/runtime';
 import { ExecutorPool, type ExecutorPoolOptions } from './executor-pool';
-import type { Order } from './executor/orders';
+import type { Order } from '@synod/engine';
 
 /** Source code of a fake executor. The attempt id selects its behaviour, such as `fail` or `hang`. */
 const EXECUTOR = `

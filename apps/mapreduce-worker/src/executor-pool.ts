@@ -1,7 +1,7 @@
 import type { AttemptId } from '@synod/mapreduce';
 import type { Cancel, Clock, Log, Timers } from '@synod/runtime';
 import { ExecutorProcess, type ExecutorOptions } from './executor-process';
-import type { ExecutorReport, Order } from './executor/orders';
+import type { ExecutorReport, Order } from '@synod/engine';
 
 /** Result of an attempt. */
 export type AttemptEnd = Exclude<ExecutorReport, { kind: 'ready' | 'progress' }> | { readonly kind: 'stopped' };

@@ -1,5 +1,5 @@
 import { fork, type ChildProcess } from 'node:child_process';
-import type { ExecutorReport, Order } from './executor/orders';
+import type { ExecutorReport, Order } from '@synod/engine';
 
 export interface ExecutorOptions {
   /** Path of the bundled `executor-main.js`. */

@@ -13,7 +13,7 @@ import {
 } from '@synod/runtime';
 import { BundleCache } from './bundle-cache';
 import type { AttemptEnd, ExecutorPool } from './executor-pool';
-import type { Order } from './executor/orders';
+import type { Order } from '@synod/engine';
 import { MapOutputs } from './map-outputs';
 import { MasterSession } from './master-session';
 import type { MasterMessage, WorkerMessage } from './session-protocol';

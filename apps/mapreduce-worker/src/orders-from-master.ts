@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { type mapreduceV1, required } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { Order, ProgramOrder, SplitOrder } from './executor/orders';
+import type { Order, ProgramOrder, SplitOrder } from '@synod/engine';
 
 /**
  * Converts a map task from the master into an executor instruction.

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type CallContext, formatAddress, GrpcChannels, GrpcServer } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
-import type { FetchedPiece } from './executor/fetch-outputs';
+import type { FetchedPiece } from '@synod/engine';
 import { grpcShuffle } from './executor/grpc-shuffle';
 import { MapOutputs } from './map-outputs';
 import { shuffleService } from './shuffle-service';

@@ -1,7 +1,7 @@
 import { serviceDefinition } from '@synod/messages';
 import type { GrpcChannels } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import type { FetchedPiece, ShuffleClient } from './fetch-outputs';
+import type { FetchedPiece, ShuffleClient } from '@synod/engine';
 
 /** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;

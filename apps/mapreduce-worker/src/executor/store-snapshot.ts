@@ -1,5 +1,5 @@
 import { connect, type ConnectOptions, SnapshotReader as KeyReader, type SynodClient } from '@synod/client';
-import type { SnapshotReader } from './snapshot-reader';
+import type { SnapshotReader } from '@synod/engine';
 
 /** Time limit for one read from the store. Long enough for the election of a new leader. */
 const READ_TIMEOUT_US = 20_000_000;

@@ -1,8 +1,8 @@
 import type { ExecutorReport, Order } from './orders';
-import type { Program } from './program';
-import type { SnapshotReader } from './snapshot-reader';
-import { Sorter } from './sorter';
-import { readSplit } from './split-input';
+import type { Program } from '../programs/program';
+import type { SnapshotReader } from '../input/snapshot-reader';
+import { Sorter } from '../shuffle/sorter';
+import { readSplit } from '../input/split-input';
 
 /** Size of a map task's sort buffer, in bytes. A full buffer spills to disk. */
 const SORT_BUFFER_BYTES = 32 * 1024 * 1024;

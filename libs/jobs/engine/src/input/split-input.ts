@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { type RecordChunk, recordChunks, type Separators } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import type { SplitOrder } from './orders';
+import type { SplitOrder } from '../tasks/orders';
 import type { SnapshotReader } from './snapshot-reader';
 
 const LIMITS = {

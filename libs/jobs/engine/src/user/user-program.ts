@@ -1,6 +1,6 @@
 import { type Emit, forEachLine, LINE_SEPARATORS, type MapReduceJob } from '@synod/mapreduce';
-import type { GroupFunction, GroupValues } from './pairs';
-import type { Program } from './program';
+import type { GroupFunction, GroupValues } from '../shuffle/pairs';
+import type { Program } from '../programs/program';
 
 /** Error in a user program. The message contains the position in the user's source file. */
 export class UserProgramError extends Error {

@@ -1,5 +1,5 @@
 import { WORD_SEPARATORS } from '@synod/mapreduce';
-import type { SplitOrder } from './orders';
+import type { SplitOrder } from '../tasks/orders';
 import type { SnapshotReader } from './snapshot-reader';
 import { readSplit } from './split-input';
 

@@ -1,10 +1,10 @@
-import { fetchOutputs, type ShuffleClient } from './fetch-outputs';
-import { FetchedRuns } from './fetched-runs';
+import { fetchOutputs, type ShuffleClient } from '../shuffle/fetch-outputs';
+import { FetchedRuns } from '../shuffle/fetched-runs';
 import type { ExecutorReport, Order } from './orders';
-import { forEachGroup, type EmitPair, type PairCursor } from './pairs';
-import { PartFile } from './part-file';
-import type { Program } from './program';
-import { Sorter } from './sorter';
+import { forEachGroup, type EmitPair, type PairCursor } from '../shuffle/pairs';
+import { PartFile } from '../output/part-file';
+import type { Program } from '../programs/program';
+import { Sorter } from '../shuffle/sorter';
 
 /** Memory for sorting the output of a reduce function. */
 const SORT_BUFFER_BYTES = 32 * 1024 * 1024;

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { SynodError } from '@synod/runtime';
-import { index, wordcount } from './built-in-programs';
-import { FetchFailedError, type FetchedPiece, type ShuffleClient } from './fetch-outputs';
+import { index, wordcount } from './programs/built-in-programs';
+import { FetchFailedError, type FetchedPiece, type ShuffleClient } from './shuffle/fetch-outputs';
 import { runLocally } from './testing/local-engine';
-import { userProgram } from './user-program';
+import { userProgram } from './user/user-program';
 
 /** Counts words in one process with simple data structures, for comparison with the engine. */
 function countSequentially(documents: Readonly<Record<string, Uint8Array | string>>): string[] {

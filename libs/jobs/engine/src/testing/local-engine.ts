@@ -2,11 +2,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { planSplits } from '@synod/mapreduce';
-import type { ShuffleClient } from '../fetch-outputs';
-import type { ExecutorReport } from '../orders';
-import type { Program } from '../program';
-import { runMap } from '../run-map';
-import { runReduce } from '../run-reduce';
+import type { ShuffleClient } from '../shuffle/fetch-outputs';
+import type { ExecutorReport } from '../tasks/orders';
+import type { Program } from '../programs/program';
+import { runMap } from '../tasks/run-map';
+import { runReduce } from '../tasks/run-reduce';
 
 export interface LocalJob {
   readonly program: Program;

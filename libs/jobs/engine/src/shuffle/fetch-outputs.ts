@@ -1,7 +1,7 @@
 import type { AttemptId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import type { FetchedRuns } from './fetched-runs';
-import type { SourceOrder } from './orders';
+import type { SourceOrder } from '../tasks/orders';
 
 /** Part of a map output that a reducer has received from a worker. */
 export interface FetchedPiece {

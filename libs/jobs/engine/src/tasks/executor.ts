@@ -1,13 +1,13 @@
 import { createRequire } from 'node:module';
 import { SynodError } from '@synod/runtime';
-import { index, wordcount } from './built-in-programs';
-import { FetchFailedError, type ShuffleClient } from './fetch-outputs';
+import { index, wordcount } from '../programs/built-in-programs';
+import { FetchFailedError, type ShuffleClient } from '../shuffle/fetch-outputs';
 import type { ExecutorReport, Order, ProgramOrder } from './orders';
-import type { Program } from './program';
+import type { Program } from '../programs/program';
 import { runMap } from './run-map';
 import { runReduce } from './run-reduce';
-import type { SnapshotReader } from './snapshot-reader';
-import { userProgram, UserProgramError } from './user-program';
+import type { SnapshotReader } from '../input/snapshot-reader';
+import { userProgram, UserProgramError } from '../user/user-program';
 
 /** Minimum time between two progress reports. */
 const PROGRESS_MS = 500;
