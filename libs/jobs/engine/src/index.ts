@@ -1,7 +1,17 @@
+// Jobs as users write them.
+export { defineJob } from './api/define-job';
+export type * from './api/job';
+// Settings, and the file formats that a planner must know.
+export { DEFAULT_SETTINGS, type JobSettings, parseSettings } from './settings/settings';
+export { fileFormat, partExtension } from './settings/file-formats';
+export { CsvScanner } from './input/csv';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor, type ExecutorPorts } from './tasks/executor';
-export type { ExecutorReport, Order, ProgramOrder, SplitOrder } from './tasks/orders';
+export type * from './tasks/orders';
+export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './tasks/failure';
+export { readPlace } from './tasks/place-file';
 // Port to the map outputs of other workers.
 export type { FetchedPiece, ShuffleClient } from './shuffle/fetch-outputs';
 // Ports to the store.
 export type { SnapshotReader } from './input/snapshot-reader';
+export type { Checkpoint, ResultSink } from './output/result-sink';

@@ -1,0 +1,28 @@
+import type { Counters } from '@synod/mapreduce';
+import type { BadRecord } from '../tasks/failure';
+
+/** Progress of a task, saved together with its results. A checkpoint is plain JSON, and only the engine interprets the fields. */
+export interface Checkpoint {
+  /** Position in the input of a map task, or the last key of a reduce task. */
+  readonly cursor: string;
+  readonly counters: Counters;
+  readonly skipped: readonly BadRecord[];
+}
+
+/** Destination of the final pairs of one attempt: an output file, or the store. */
+export interface ResultSink {
+  /** Last checkpoint that an earlier attempt of the task saved. The new attempt continues after the checkpoint. */
+  readonly resumed: Checkpoint | undefined;
+  /** Returns the reason why the output cannot hold a pair, or undefined. The engine blames the record that emitted the pair. */
+  refusal(key: Buffer, value: Buffer): string | undefined;
+  /** Copies a pair. */
+  add(key: Buffer, value: Buffer): void;
+  /** True if the sink needs a call of `save`. The engine asks after every record or key. */
+  readonly due: boolean;
+  /** Writes the pairs since the last call and the checkpoint, atomically. The write may continue after the promise resolves. */
+  save(checkpoint: Checkpoint): Promise<void>;
+  /** Saves a last time, and waits until all pairs are durable. */
+  finish(checkpoint: Checkpoint): Promise<void>;
+  /** Releases the sink's resources after success or failure. Waits for any unfinished write, and never fails. */
+  close(): Promise<void>;
+}

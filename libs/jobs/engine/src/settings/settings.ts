@@ -1,0 +1,90 @@
+import { SynodError } from '@synod/runtime';
+import type { Format, JobLimits } from '../api/job';
+import { aBoolean, aString, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
+
+/** Plain data that describes a job. The client reads the settings from the program, and sends them to masters and workers as JSON. */
+export interface JobSettings {
+  /** Format of the input. With `auto`, a file's extension decides, and each value in the store is one record. */
+  readonly format: Format | 'auto';
+  /** Character between the fields of CSV input. */
+  readonly delimiter: string;
+  readonly invalidUtf8: 'fail' | 'replace';
+  readonly outputFormat: Format;
+  readonly outputGzip: boolean;
+  /** True if the job has no reducer, so that map tasks write the results. */
+  readonly mapOnly: boolean;
+  /** True if `map` may return a promise. Such a map usually has side effects, and therefore gets no backup attempts. */
+  readonly asynchronous: boolean;
+  /** Maximum number of unfinished calls of `map` in one task. */
+  readonly concurrency: number;
+  /** Maximum calls of `map` per second. Each attempt uses the whole rate, so the scheduler runs one map attempt at a time. */
+  readonly rate?: number;
+  /** Number of failing records and keys that the whole job may skip. */
+  readonly skippedMax: number;
+  /** True if two attempts of one map task must produce the same output. */
+  readonly deterministic: boolean;
+  readonly limits: JobLimits;
+  /** Definition of a word, for the built-in programs `wordcount` and `index`. */
+  readonly words: 'unicode' | 'whitespace';
+  /** Search pattern of the built-in program `grep`. */
+  readonly pattern?: string;
+}
+
+/** Settings of built-in programs, and of programs without `defineJob`. */
+export const DEFAULT_SETTINGS: JobSettings = {
+  format: 'text',
+  delimiter: ',',
+  invalidUtf8: 'replace',
+  outputFormat: 'text',
+  outputGzip: false,
+  mapOnly: false,
+  asynchronous: false,
+  concurrency: 1,
+  skippedMax: 0,
+  deterministic: true,
+  limits: {},
+  words: 'unicode',
+};
+
+export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
+  format: oneOf('auto', 'text', 'jsonl', 'csv'),
+  delimiter: rule(
+    'a tab or one printable ASCII character other than a quote',
+    (value) => typeof value === 'string' && /^[\t !#-~]$/.test(value),
+  ),
+  invalidUtf8: oneOf('fail', 'replace'),
+  outputFormat: oneOf('text', 'jsonl', 'csv'),
+  outputGzip: aBoolean,
+  mapOnly: aBoolean,
+  asynchronous: aBoolean,
+  concurrency: wholeNumber(1, 10_000),
+  rate: positive,
+  // The journal holds every skipped record.
+  skippedMax: wholeNumber(0, 1_000),
+  deterministic: aBoolean,
+  limits: fields({
+    recordSeconds: positive,
+    taskSeconds: positive,
+    heapMb: wholeNumber(32, 2 ** 20),
+    memoryMb: positive,
+    diskMb: positive,
+    outputMb: positive,
+  }),
+  words: oneOf('unicode', 'whitespace'),
+  pattern: aString,
+};
+
+/**
+ * Checks settings in JSON form, and adds the defaults. An empty text means all defaults.
+ * @throws {SynodError} `invalid-argument`; the message names the field
+ */
+export function parseSettings(json: string): JobSettings {
+  let settings: unknown;
+  try {
+    settings = json === '' ? {} : JSON.parse(json);
+  } catch (error) {
+    throw new SynodError('invalid-argument', 'the settings of the job are not JSON', { cause: error });
+  }
+  fields(SETTING_RULES)(settings, 'settings');
+  return { ...DEFAULT_SETTINGS, ...(settings as Partial<JobSettings>) };
+}

@@ -1,0 +1,48 @@
+/** Record or key on which user code runs. */
+export interface Place {
+  /** Id of the record or key in skip lists. Empty for `combine`, whose failures cannot be skipped. */
+  readonly id: string;
+  readonly stage: 'map' | 'combine' | 'reduce';
+  /** File or store key that holds the record. Empty for `combine` and `reduce`. */
+  readonly document: string;
+  readonly offset: number;
+  /** First characters of the record or key. */
+  readonly preview: string;
+}
+
+/** Cause of a failed attempt. */
+export interface Failure {
+  /** Kind of fault. A `user` failure is repeated once, a `machine` failure is retried elsewhere, and an `input` failure ends the job. */
+  readonly kind: 'user' | 'machine' | 'input';
+  /** Complete description in one line, including the place and the source position. */
+  readonly message: string;
+  readonly place?: Place | undefined;
+  /** Position in the user's source code, as `file:line:column`. */
+  readonly source?: string | undefined;
+}
+
+/** Failure of user code on a known record or key. */
+export interface BadRecord extends Failure {
+  readonly kind: 'user';
+  readonly place: Place;
+}
+
+/** Error that ends an attempt with a known cause. */
+export class AttemptError extends Error {
+  constructor(readonly failure: Failure) {
+    super(failure.message);
+    this.name = 'AttemptError';
+  }
+}
+
+/**
+ * Describes a failure of user code.
+ * @param cause what happened, such as `RangeError: too large`
+ */
+export function badRecord(place: Place, cause: string, source?: string): BadRecord {
+  const preview = JSON.stringify(place.preview);
+  const where =
+    place.stage === 'map' ? `${preview} at byte ${place.offset} of ${place.document}` : `the key ${preview}`;
+  const message = `${place.stage} failed on ${where}: ${cause}${source === undefined ? '' : ` (${source})`}`;
+  return { kind: 'user', message, place, source };
+}

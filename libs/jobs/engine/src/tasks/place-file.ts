@@ -1,0 +1,36 @@
+import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
+import type { Place } from './failure';
+
+/**
+ * File whose first line names the record on which user code is running. The worker reads the file after an executor hangs or dies.
+ * Source: Dean & Ghemawat, OSDI 2004, §4.6. Differs from the paper: a file needs no signal handler, and therefore also works for SIGKILL.
+ */
+export class PlaceFile {
+  private readonly file: number;
+
+  constructor(path: string) {
+    this.file = openSync(path, 'w');
+  }
+
+  enter(place: Place): void {
+    writeSync(this.file, `${JSON.stringify(place)}\n`, 0);
+  }
+
+  /** Clears the place, so that a death outside user code blames no record. */
+  leave(): void {
+    writeSync(this.file, '\n', 0);
+  }
+
+  close(): void {
+    closeSync(this.file);
+  }
+}
+
+/** Returns the record on which a careful attempt stopped. Returns undefined if the file is missing or names no record. */
+export function readPlace(path: string): Place | undefined {
+  try {
+    return JSON.parse(readFileSync(path, 'utf8').split('\n', 1)[0] as string) as Place;
+  } catch {
+    return undefined;
+  }
+}
