@@ -1,4 +1,10 @@
-import { type JobId, type JobOutcome, JobScheduler, type SchedulerEffect, type SchedulerEvent } from '@synod/mapreduce';
+import {
+  type JobId,
+  type OldJobOutcome as JobOutcome,
+  JobScheduler,
+  type OldSchedulerEffect as SchedulerEffect,
+  type OldSchedulerEvent as SchedulerEvent,
+} from '@synod/mapreduce';
 import type { ErrorKind } from '@synod/runtime';
 import type { InputPlan, InputSnapshot, InputSplit } from './input-plan';
 import type { JobSpec } from './job-spec';

@@ -1,6 +1,12 @@
 import { required } from '@synod/messages';
 import { unreachable } from '@synod/invariant';
-import type { AttemptId, JobId, SchedulerEffect, SchedulerEvent, WorkerId } from '@synod/mapreduce';
+import type {
+  AttemptId,
+  JobId,
+  OldSchedulerEffect as SchedulerEffect,
+  OldSchedulerEvent as SchedulerEvent,
+  WorkerId,
+} from '@synod/mapreduce';
 import {
   type Cancel,
   type Clock,

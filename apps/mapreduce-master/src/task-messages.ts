@@ -1,6 +1,6 @@
 import type { mapreduceV1 } from '@synod/messages';
 import { invariant } from '@synod/invariant';
-import type { SchedulerEffect, WorkerId } from '@synod/mapreduce';
+import type { OldSchedulerEffect as SchedulerEffect, WorkerId } from '@synod/mapreduce';
 import type { Job } from './job';
 import type { WorkerSession } from './worker-session';
 

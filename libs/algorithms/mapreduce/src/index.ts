@@ -1,9 +1,42 @@
 // Ids of jobs, workers and attempts.
 export { attemptId, type AttemptId, type JobId, type TaskKind, type WorkerId } from './ids';
-// Scheduler of one job, as a state machine without I/O.
-export { JobScheduler, type JobPhase, type SchedulerOptions } from './scheduler';
-export type { JobOutcome, MapOutput, SchedulerEffect, SchedulerEvent } from './events';
-export type { AttemptResult, Task, TaskState } from './task-table';
+export {
+  compareRanks,
+  formatAttemptId,
+  parseAttemptId,
+  taskName,
+  type AttemptName,
+  type AttemptRank,
+} from './scheduler/attempt-id';
+// Scheduler of all jobs, as a state machine without I/O.
+export { Scheduler, TICK_MS, type SchedulerOptions } from './scheduler/scheduler';
+export type { AttemptReport, AttemptResult, JobOutcome, JobPlan, Payloads } from './scheduler/model';
+export type {
+  Assignment,
+  MapSource,
+  Registration,
+  SchedulerEffect,
+  SchedulerEvent,
+  WorkerEffect,
+} from './scheduler/events';
+export type { JournalEntry, JournalWrite } from './scheduler/journal';
+export {
+  SKIPPED_LISTED_MAX,
+  type JobPhase,
+  type JobView,
+  type MachineFault,
+  type TaskCounts,
+  type TaskView,
+  type WorkerView,
+} from './scheduler/views';
+// Scheduler of one job without a journal.
+export { JobScheduler } from './scheduler';
+export type {
+  JobOutcome as OldJobOutcome,
+  SchedulerEffect as OldSchedulerEffect,
+  SchedulerEvent as OldSchedulerEvent,
+} from './events';
+export type { Task } from './task-table';
 export { addCounters, type Counters } from './counters';
 // Input: documents, splits and records.
 export { everythingBelow, parseGlob, type Glob, type GlobSegment } from './glob';

@@ -1,0 +1,115 @@
+import type { AttemptId, JobId, WorkerId } from '../ids';
+import type { JournalWrite } from './journal';
+import type { AttemptReport, JobPlan, Payloads } from './model';
+
+/** State that a worker announces at the start of each session. */
+export interface Registration<P extends Payloads = Payloads> {
+  readonly worker: WorkerId;
+  /** Id of the worker's node. A node runs one worker at a time, so a registration ends any other worker of the node. */
+  readonly node: string;
+  /** Address from which reduce attempts fetch map outputs. */
+  readonly address: string;
+  readonly slots: number;
+  /** Attempts that are running or waiting for a slot. */
+  readonly running: readonly AttemptId[];
+  /** Map outputs on the worker's disk. */
+  readonly outputs: readonly AttemptId[];
+  /** Reports that no master has acknowledged. */
+  readonly reports: readonly AttemptReport<P>[];
+  /** Jobs that the worker has not forgotten. May omit the jobs of the attempts above. */
+  readonly jobs: readonly JobId[];
+}
+
+/** Input of the scheduler. The host passes on only the messages of a worker's latest session, in order. */
+export type SchedulerEvent<P extends Payloads = Payloads> =
+  /** Passage of time. The host sends a tick right after creating the scheduler, and then every `TICK_MS`. */
+  | { readonly kind: 'tick' }
+  /** All journal writes up to and including `position` are durable. */
+  | { readonly kind: 'journaled'; readonly position: number }
+
+  // Events of jobs.
+  /** A client has submitted a job. Without `plan`, a `plan` effect follows. A repeat only repeats the `accepted` effect. */
+  | {
+      readonly kind: 'submit';
+      readonly job: JobId;
+      readonly owner: string;
+      readonly spec: P['spec'];
+      readonly plan?: JobPlan<P> | undefined;
+    }
+  | { readonly kind: 'planned'; readonly job: JobId; readonly plan: JobPlan<P> }
+  | {
+      readonly kind: 'plan-failed' | 'commit-failed';
+      readonly job: JobId;
+      readonly cause: string;
+      readonly reason: string;
+    }
+  | { readonly kind: 'committed' | 'released'; readonly job: JobId }
+  /** Request to stop a job. Ignored after the commit has begun. The client gets its answer at the `ended` effect. */
+  | { readonly kind: 'cancel'; readonly job: JobId; readonly reason: string }
+
+  // Events of workers.
+  | ({ readonly kind: 'register' } & Registration<P>)
+  | { readonly kind: 'report'; readonly worker: WorkerId; readonly report: AttemptReport<P> }
+  /** An attempt has processed `fraction` of its input, from 0 to 1. */
+  | { readonly kind: 'progress'; readonly worker: WorkerId; readonly attempt: AttemptId; readonly fraction: number }
+  /** A session has broken. The worker keeps its tasks if it registers again within `RECONNECT_MS`. */
+  | { readonly kind: 'worker-disconnected'; readonly worker: WorkerId }
+  /** A worker is dead or has long been silent, and the host has closed its session. The worker may still register again. */
+  | { readonly kind: 'worker-lost'; readonly worker: WorkerId; readonly reason: string };
+
+/** Map outputs that a reduce attempt must fetch from one worker. */
+export interface MapSource {
+  readonly address: string;
+  readonly attempts: readonly AttemptId[];
+}
+
+/** Order to run an attempt. A worker without a free slot queues the attempt. */
+export interface Assignment<P extends Payloads = Payloads> {
+  readonly worker: WorkerId;
+  readonly job: JobId;
+  readonly attempt: AttemptId;
+  /** Index of the task. For a map, also the index of the split. */
+  readonly index: number;
+  /** Whether to save the position before each record, so that the worker can name the record after a crash or a hang. */
+  readonly careful: boolean;
+  /** Records that must not be passed to user code. */
+  readonly skip: readonly P['record'][];
+}
+
+/** Message to a worker. The host may drop the message only if the worker's session ends. */
+export type WorkerEffect<P extends Payloads = Payloads> =
+  | ({ readonly kind: 'assign-map' } & Assignment<P>)
+  | ({
+      readonly kind: 'assign-reduce';
+      readonly partitions: { readonly start: number; readonly end: number };
+      readonly sources: readonly MapSource[];
+    } & Assignment<P>)
+  /** Stops an attempt. The slot is free when the attempt's report arrives. */
+  | { readonly kind: 'stop'; readonly worker: WorkerId; readonly attempt: AttemptId }
+  /** Allows the worker to forget a report. */
+  | { readonly kind: 'acknowledge'; readonly worker: WorkerId; readonly attempt: AttemptId }
+  /** Deletes a map output. */
+  | { readonly kind: 'discard'; readonly worker: WorkerId; readonly attempt: AttemptId }
+  /** Stops all attempts of a job, and deletes their outputs and reports. Needs no answer. */
+  | { readonly kind: 'forget-job'; readonly worker: WorkerId; readonly job: JobId };
+
+/**
+ * Work for the host, to start at once: the scheduler itself holds back effects that depend on a journal write. The next master repeats an
+ * unanswered `plan`, `commit` or `release`, so these three must be idempotent.
+ */
+export type SchedulerEffect<P extends Payloads = Payloads> =
+  | WorkerEffect<P>
+  /** Writes to the journal, in order of `position`, and only while no master has a higher epoch. Answer: `journaled`. */
+  | { readonly kind: 'journal'; readonly position: number; readonly write: JournalWrite<P> }
+  /** Answers the client that submitted the job. */
+  | { readonly kind: 'accepted'; readonly job: JobId }
+  /** Divides the job's input. Answer: `planned` or `plan-failed`. */
+  | { readonly kind: 'plan'; readonly job: JobId }
+  /** Publishes the files of the attempts in `parts` atomically. Answer: `committed` or `commit-failed`. */
+  | { readonly kind: 'commit'; readonly job: JobId; readonly parts: readonly AttemptId[] }
+  /** Closes the job's output, and frees its staging folder, token and snapshot. Answer: `released`. */
+  | { readonly kind: 'release'; readonly job: JobId }
+  /** Notifies clients that the job's view now has an outcome. */
+  | { readonly kind: 'ended'; readonly job: JobId }
+  /** Notifies the host that an ended job has left the history. */
+  | { readonly kind: 'evicted'; readonly job: JobId };

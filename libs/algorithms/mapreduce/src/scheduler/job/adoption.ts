@@ -1,0 +1,74 @@
+import type { AttemptId, JobId, WorkerId } from '../../ids';
+import { parseAttemptId } from '../attempt-id';
+import type { Registration } from '../events';
+import type { WorkerName } from '../journal';
+import type { Payloads } from '../model';
+import type { Job } from './job';
+import { complete, currentTask } from './reports';
+import { completionOf, type Task } from './task-table';
+
+/** Running attempts and map outputs of one job on one worker. */
+export interface Holdings {
+  readonly running: ReadonlySet<AttemptId>;
+  readonly outputs: ReadonlySet<AttemptId>;
+}
+
+export const NO_HOLDINGS: Holdings = { running: new Set(), outputs: new Set() };
+
+/** Returns the holdings of every job that a registration mentions. */
+export function holdingsByJob(registration: Registration): Map<JobId, Holdings> {
+  const empty = (): Record<keyof Holdings, Set<AttemptId>> => ({ running: new Set(), outputs: new Set() });
+  const byJob = new Map(registration.jobs.map((job) => [job, empty()]));
+  const reported = registration.reports.map(({ attempt }) => attempt);
+  for (const [list, attempts] of [
+    ['running', registration.running],
+    ['outputs', registration.outputs],
+    [undefined, reported],
+  ] as const) {
+    for (const attempt of attempts) {
+      const job = parseAttemptId(attempt)?.job;
+      if (job === undefined) continue;
+      const holdings = byJob.get(job) ?? empty();
+      byJob.set(job, holdings);
+      if (list !== undefined) holdings[list].add(attempt);
+    }
+  }
+  return byJob;
+}
+
+/**
+ * Reschedules the attempts and map outputs that the job expects on a worker, but that the worker does not have (Dean & Ghemawat, §3.3).
+ * @returns the number of lost attempts and outputs
+ */
+export function rescheduleMissing<P extends Payloads>(job: Job<P>, worker: WorkerId, holdings: Holdings): number {
+  const { maps, reduces, shuffles } = job.state;
+  const attempts = [...maps.running.values(), ...reduces.running.values()].filter(
+    (attempt) => attempt.worker === worker && !holdings.running.has(attempt.id),
+  );
+  for (const attempt of attempts) job.state.table(attempt.task.kind).drop(attempt);
+  const held = shuffles ? [...(maps.doneBy.get(worker) ?? [])] : [];
+  const lost = held.filter((map) => !holdings.outputs.has(completionOf(map).attempt));
+  for (const map of lost) maps.loseOutput(map);
+  return attempts.length + lost.length;
+}
+
+/** Takes over the useful attempts and map outputs of a worker (invariant `finished-work-is-kept`). Stops the worker's other attempts. */
+export function adopt<P extends Payloads>(job: Job<P>, { worker, node }: WorkerName, holdings: Holdings): void {
+  const { outbox, nowMs } = job.context;
+  for (const output of holdings.outputs) {
+    const map = currentTask(job, output);
+    if (job.running && map?.completion?.attempt === output && !map.done) complete(job, map, map.completion);
+  }
+  for (const id of holdings.running) {
+    const task = currentTask(job, id);
+    if (task?.running.some((attempt) => attempt.id === id) === true) continue;
+    if (task === undefined || task.done || !hasRoom(job, task)) outbox.emit({ kind: 'stop', worker, attempt: id });
+    else job.state.table(task.kind).start({ id, task, worker, node, startedMs: nowMs, adopted: true, fraction: 0 });
+  }
+}
+
+/** Reports whether the plan allows one more attempt at a task. */
+function hasRoom<P extends Payloads>({ state: { plan, maps } }: Job<P>, task: Task<P>): boolean {
+  if (task.kind === 'map' && maps.running.size >= (plan?.mapsRunningMax ?? Infinity)) return false;
+  return task.running.length === 0 || plan?.backups[task.kind] === true;
+}

@@ -1,0 +1,93 @@
+import { invariant, unreachable } from '@synod/invariant';
+import type { JobId, TaskKind } from '../../ids';
+import type { Blame, Completion, JobEntry } from '../journal';
+import type { JobOutcome, JobPlan, Payloads } from '../model';
+import { sizeAt } from '../policies/partition-sizes';
+import { type Task, TaskTable } from './task-table';
+
+/** Stage in the life of a job. A job never returns to an earlier stage. */
+export type Stage<P extends Payloads> =
+  | { readonly kind: 'planning' | 'running' | 'committing' }
+  | { readonly kind: 'releasing'; readonly outcome: JobOutcome<P> };
+
+/** State of a job that follows from its journal entries. The live path and the replay after a takeover share `apply`. */
+export class JobState<P extends Payloads> {
+  readonly id: JobId;
+  stage: Stage<P> = { kind: 'planning' };
+  plan: JobPlan<P> | undefined;
+  maps = new TaskTable<P>('map', []);
+  reduces = new TaskTable<P>('reduce', []);
+  /** First partition of each reduce task. Empty until all maps have finished once. */
+  reduceStarts: readonly number[] = [];
+  /** Approximate size of each partition, summed over the maps. */
+  partitionBytes: number[] = [];
+  /** Sums over the latest completion of each task (invariant `counters-are-exact`; Dean & Ghemawat, §4.9). */
+  readonly counters = new Map<string, number>();
+  skippedCount = 0;
+  /** Number of skipped records that the completions describe. */
+  skippedListed = 0;
+
+  constructor(readonly submitted: JobEntry<P> & { kind: 'submitted' }) {
+    this.id = submitted.job;
+  }
+
+  /** Whether the job has a reduce phase. Otherwise the maps write the final output, which does not depend on any worker. */
+  get shuffles(): boolean {
+    return (this.plan?.partitions ?? 0) > 0;
+  }
+
+  table(kind: TaskKind): TaskTable<P> {
+    return kind === 'map' ? this.maps : this.reduces;
+  }
+
+  apply(entry: JobEntry<P>): void {
+    switch (entry.kind) {
+      case 'submitted':
+        return;
+      case 'planned':
+        this.plan = entry.plan;
+        this.maps = new TaskTable('map', entry.plan.splitBytes);
+        this.partitionBytes = new Array<number>(entry.plan.partitions).fill(0);
+        this.stage = { kind: 'running' };
+        return;
+      case 'reduces-planned':
+        this.reduceStarts = entry.starts;
+        this.reduces = new TaskTable('reduce', entry.bytes);
+        return;
+      case 'blamed':
+        return this.blame(this.table(entry.task).at(entry.index), entry.blame);
+      case 'completed':
+        return this.complete(this.table(entry.task).at(entry.index), entry.completion);
+      case 'commit-begun':
+        this.stage = { kind: 'committing' };
+        return;
+      case 'decided':
+        invariant(this.stage.kind !== 'releasing', 'job-outcome-is-final', () => this.id);
+        this.stage = { kind: 'releasing', outcome: entry.outcome };
+        return;
+      default:
+        return unreachable(entry);
+    }
+  }
+
+  private blame(task: Task<P>, blame: Blame<P>): void {
+    this.skippedCount += blame.skip.length - (task.blame?.skip.length ?? 0);
+    task.blame = blame;
+  }
+
+  private complete(task: Task<P>, completion: Completion<P>): void {
+    if (task.completion !== undefined) this.addToSums(task.completion, -1);
+    this.addToSums(completion, 1);
+    this.table(task.kind).complete(task, completion);
+  }
+
+  private addToSums({ counters, sizes, skipped, skippedCount }: Completion<P>, sign: 1 | -1): void {
+    for (const [name, value] of Object.entries(counters))
+      this.counters.set(name, (this.counters.get(name) ?? 0) + sign * value);
+    for (let partition = 0; partition < sizes.length; partition++) {
+      this.partitionBytes[partition] = (this.partitionBytes[partition] ?? 0) + sign * sizeAt(sizes, partition);
+    }
+    this.skippedCount += sign * skippedCount;
+    this.skippedListed += sign * skipped.length;
+  }
+}

@@ -1,0 +1,166 @@
+import { unreachable } from '@synod/invariant';
+import { parseAttemptId } from '../attempt-id';
+import type { JobEntry } from '../journal';
+import type { JobOutcome, JobPlan, Payloads } from '../model';
+import type { Outbox } from '../outbox';
+import { joinPartitions } from '../policies/partition-sizes';
+import { Penalties } from '../policies/penalties';
+import type { Roster } from '../roster';
+import type { MachineFault } from '../views';
+import type { JobState } from './job-state';
+import { completionOf, type TaskTable } from './task-table';
+
+/** Parts of the scheduler that all jobs share. */
+export interface Context<P extends Payloads> {
+  readonly epoch: number;
+  readonly outbox: Outbox<P>;
+  readonly roster: Roster<P>;
+  readonly describeSplit: (input: P['input'], index: number) => string;
+  /** Counter of the latest attempt that this master has assigned. */
+  counter: number;
+  nowMs: number;
+}
+
+/** Number of recent machine faults that the view of a job shows. */
+const FAULTS_KEPT = 8;
+
+/**
+ * A job that has not ended. Moves the job through its stages. The host's work for a stage begins only after the stage is durable.
+ *
+ *   planning → running → committing → releasing
+ *       └─────────┴── failed, cancelled ───┘
+ */
+export class Job<P extends Payloads> {
+  readonly penalties = new Penalties();
+  readonly faults: MachineFault[] = [];
+  faultCount = 0;
+  backupCount = 0;
+  lastTurn = 0;
+  /** Number of journal writes that must become durable before the next task of each kind starts. */
+  private readonly blockers = { map: 0, reduce: 0 };
+
+  constructor(
+    readonly state: JobState<P>,
+    readonly context: Context<P>,
+    private readonly origin: 'submitted' | 'inherited',
+  ) {}
+
+  get owner(): string {
+    return this.state.submitted.owner;
+  }
+
+  get running(): boolean {
+    return this.state.stage.kind === 'running';
+  }
+
+  get runningCount(): number {
+    return this.state.maps.running.size + this.state.reduces.running.size;
+  }
+
+  /** Returns the table whose tasks may start now, or undefined if the job must wait. */
+  startable(): TaskTable<P> | undefined {
+    const { maps, reduces, plan } = this.state;
+    const { roster } = this.context;
+    if (!this.running || (this.origin === 'inherited' && roster.adopting)) return undefined;
+    if (!maps.allDone)
+      return this.blockers.map === 0 && maps.running.size < (plan?.mapsRunningMax ?? Infinity) ? maps : undefined;
+    for (const holder of maps.doneBy.keys()) if (!roster.connected.has(holder)) return undefined;
+    return this.blockers.reduce === 0 ? reduces : undefined;
+  }
+
+  /** Applies an entry and writes it to the journal. */
+  record(entry: JobEntry<P>): void {
+    const { outbox } = this.context;
+    this.state.apply(entry);
+    outbox.put(entry);
+    // The next master adopts running attempts, so that master must know every entry from which an assignment was made.
+    const blocked = dependentTasks(entry);
+    if (blocked === undefined) return;
+    this.blockers[blocked]++;
+    outbox.whenDurable(() => this.blockers[blocked]--);
+  }
+
+  planned(plan: JobPlan<P>): void {
+    this.record({ kind: 'planned', job: this.state.id, plan });
+    this.proceed();
+  }
+
+  decide(outcome: JobOutcome<P>): void {
+    this.record({ kind: 'decided', job: this.state.id, outcome });
+    this.proceed();
+  }
+
+  cancel(reason: string): void {
+    // After the commit has begun, the output may already be visible.
+    if (this.running || this.state.stage.kind === 'planning') this.decide({ kind: 'cancelled', reason });
+  }
+
+  /** Starts the work of the current stage. Called after each change of stage, after each finished task, and after a takeover. */
+  proceed(): void {
+    const { id: job, stage, shuffles, maps, reduces } = this.state;
+    const { outbox } = this.context;
+    switch (stage.kind) {
+      case 'planning':
+        return outbox.emitWhenDurable({ kind: 'plan', job });
+      case 'running':
+        return this.endPhaseIfDone();
+      case 'committing': {
+        const parts = (shuffles ? reduces : maps).tasks.map((task) => completionOf(task).attempt);
+        return outbox.emitWhenDurable({ kind: 'commit', job, parts });
+      }
+      case 'releasing':
+        return outbox.whenDurable(() => this.release());
+      default:
+        return unreachable(stage);
+    }
+  }
+
+  noteFault(node: string, reason: string): void {
+    this.faultCount++;
+    if (this.faults.push({ node, reason, atMs: this.context.nowMs }) > FAULTS_KEPT) this.faults.shift();
+  }
+
+  private endPhaseIfDone(): void {
+    const { id: job, shuffles, maps, reduces, skippedCount, plan } = this.state;
+    if (plan === undefined) return;
+    if (skippedCount > plan.skipsMax) {
+      const reason = `user code failed on ${skippedCount} records, but the job may skip at most ${plan.skipsMax}`;
+      this.decide({ kind: 'failed', cause: 'too-many-skips', reason });
+    } else if (shuffles && reduces.tasks.length === 0) {
+      if (maps.allDone) this.planReduces(plan);
+    } else if ((shuffles ? reduces : maps).allDone) {
+      this.record({ kind: 'commit-begun', job });
+      this.proceed();
+    }
+  }
+
+  private planReduces({ reduceStarts }: JobPlan<P>): void {
+    const { id: job, partitionBytes } = this.state;
+    const { roster } = this.context;
+    // A new master does not yet know the slots of its workers.
+    const slots = Math.max(1, roster.slots, roster.names().length);
+    const starts = reduceStarts === 'by-size' ? joinPartitions(partitionBytes, slots) : reduceStarts;
+    const bytes = starts.map((start, task) => partitionBytes.slice(start, starts[task + 1]).reduce((a, b) => a + b, 0));
+    this.record({ kind: 'reduces-planned', job, starts, bytes });
+  }
+
+  private release(): void {
+    const { id: job, maps, reduces } = this.state;
+    const { outbox, roster } = this.context;
+    for (const table of [maps, reduces]) for (const attempt of table.running.values()) table.drop(attempt);
+    for (const { worker, busy } of roster.connected.values()) {
+      for (const attempt of busy) if (parseAttemptId(attempt)?.job === job) busy.delete(attempt);
+      outbox.emit({ kind: 'forget-job', worker, job });
+    }
+    outbox.emit({ kind: 'release', job });
+  }
+}
+
+/** Returns the kind of task whose assignments are made from an entry. */
+function dependentTasks(entry: JobEntry): 'map' | 'reduce' | undefined {
+  if (entry.kind === 'planned') return 'map';
+  if (entry.kind === 'blamed') return entry.task;
+  if (entry.kind === 'reduces-planned') return 'reduce';
+  if (entry.kind === 'completed' && entry.task === 'map') return 'reduce';
+  return undefined;
+}

@@ -1,0 +1,42 @@
+import type { Payloads } from '../model';
+import type { JobState } from './job-state';
+import type { TaskTable } from './task-table';
+
+/**
+ * Estimates how far a job is. The unit of work is one byte read by a task. While the maps run, the input of the reduces is extrapolated
+ * from the finished maps. The time left follows from the current speed, so time spent in the queue does not distort the estimate.
+ */
+export function estimateProgress<P extends Payloads>(
+  state: JobState<P>,
+  nowMs: number,
+): { progress: number; remainingMs: number | undefined } {
+  const maps = workOf(state.maps, nowMs);
+  const reduces = workOf(state.reduces, nowMs);
+  const shuffledBytes = state.partitionBytes.reduce((sum, bytes) => sum + bytes, 0);
+  const reduceBytes = reduces.total > 0 ? reduces.total : (shuffledBytes * maps.total) / Math.max(1, maps.done);
+  const total = maps.total + reduceBytes;
+  const processed = maps.done + maps.partial + reduces.done + reduces.partial;
+  const bytesPerMs = maps.bytesPerMs + reduces.bytesPerMs;
+  return {
+    progress: total === 0 ? 0 : processed / total,
+    remainingMs: bytesPerMs > 0 ? Math.round((total - processed) / bytesPerMs) : undefined,
+  };
+}
+
+function workOf<P extends Payloads>(
+  { tasks, pace }: TaskTable<P>,
+  nowMs: number,
+): Record<'total' | 'done' | 'partial' | 'bytesPerMs', number> {
+  const work = { total: 0, done: 0, partial: 0, bytesPerMs: 0 };
+  for (const { inputBytes, done, running } of tasks) {
+    const bytes = Math.max(1, inputBytes);
+    work.total += bytes;
+    if (done) work.done += bytes;
+    if (running.length === 0) continue;
+    const { fraction, startedMs, adopted } = running.reduce((a, b) => (b.fraction > a.fraction ? b : a));
+    const durationMs = fraction > 0 && !adopted ? (nowMs - startedMs) / fraction : pace.expectedMs(bytes);
+    work.partial += fraction * bytes;
+    work.bytesPerMs += bytes / Math.max(1, durationMs);
+  }
+  return work;
+}

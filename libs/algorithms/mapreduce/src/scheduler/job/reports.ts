@@ -1,0 +1,143 @@
+import { unreachable } from '@synod/invariant';
+import type { AttemptId } from '../../ids';
+import { compareRanks, parseAttemptId } from '../attempt-id';
+import type { Completion, WorkerName } from '../journal';
+import type { AttemptReport, AttemptResult, Payloads } from '../model';
+import { packSizes } from '../policies/partition-sizes';
+import { blameAfterError, SKIP_LIST_MAX } from '../policies/user-errors';
+import { SKIPPED_LISTED_MAX } from '../views';
+import type { Job } from './job';
+import type { Task } from './task-table';
+
+/** Applies the report of an attempt to a running job. The report may be a repeat, and an earlier master may have assigned the attempt. */
+export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, report: AttemptReport<P>): void {
+  const task = currentTask(job, report.attempt);
+  if (task === undefined) return;
+  const { nowMs } = job.context;
+  const table = job.state.table(task.kind);
+  const attempt = table.running.get(report.attempt);
+  if (attempt !== undefined) table.drop(attempt);
+  if (report.kind === 'finished') {
+    if (attempt?.adopted === false) table.pace.record(task.inputBytes, nowMs - attempt.startedMs);
+    return finish(job, task, from, report);
+  }
+  if (task.done) return;
+  switch (report.kind) {
+    case 'user-error':
+      return blameUser(job, task, report);
+    case 'input-error':
+      return job.decide({ kind: 'failed', cause: 'input', reason: report.reason, attempt: report.attempt });
+    case 'machine-fault':
+      job.penalties.faulted(from.worker, nowMs);
+      return job.noteFault(from.node, report.reason);
+    case 'fetch-failed':
+      job.penalties.faulted(from.worker, nowMs);
+      for (const source of report.sources) loseSource(job, source);
+      return job.noteFault(from.node, report.reason);
+    case 'stopped':
+      return;
+    default:
+      return unreachable(report);
+  }
+}
+
+/** Returns the task of an attempt. Returns undefined if the attempt was assigned before the task's latest error of user code. */
+export function currentTask<P extends Payloads>(job: Job<P>, attempt: AttemptId): Task<P> | undefined {
+  const name = parseAttemptId(attempt);
+  if (name === undefined) return undefined;
+  const task = job.state.table(name.kind).tasks[name.index];
+  return task?.blame !== undefined && compareRanks(name, task.blame.obsolete) <= 0 ? undefined : task;
+}
+
+/** Makes an attempt the result of its task, and stops the task's other attempts. */
+export function complete<P extends Payloads>(job: Job<P>, task: Task<P>, completion: Completion<P>): void {
+  job.record({ kind: 'completed', job: job.state.id, task: task.kind, index: task.index, completion });
+  stopAttempts(job, task);
+  job.proceed();
+}
+
+/** Deletes a map output, unless the output is the result of its task. Final outputs are deleted with the job's staging folder. */
+export function discardIfUnused<P extends Payloads>(job: Job<P>, { worker }: WorkerName, attempt: AttemptId): void {
+  if (!job.state.shuffles || parseAttemptId(attempt)?.kind !== 'map') return;
+  const { outbox } = job.context;
+  outbox.whenDurable(() => {
+    const task = currentTask(job, attempt);
+    if (task?.done !== true || task.completion?.attempt !== attempt) outbox.emit({ kind: 'discard', worker, attempt });
+  });
+}
+
+function finish<P extends Payloads>(
+  job: Job<P>,
+  task: Task<P>,
+  { worker, node }: WorkerName,
+  { attempt, result }: { readonly attempt: AttemptId; readonly result: AttemptResult<P> },
+): void {
+  const { plan, shuffles, skippedListed } = job.state;
+  const earlier = task.completion;
+  if (earlier?.attempt === attempt) return;
+  job.penalties.succeeded(worker);
+  const feedsReduces = shuffles && task.kind === 'map';
+  // Reduces may have read the earlier output. A mix of both outputs would match no sequential run (Dean & Ghemawat, §3.3).
+  if (feedsReduces && plan?.deterministic === true && earlier !== undefined && earlier.digest !== result.digest) {
+    const split = job.context.describeSplit(plan.input, task.index);
+    const reason =
+      `map is not deterministic: two attempts at ${split} gave different output; ` +
+      'remove clocks, random numbers and shared state from map, or set `deterministic: false`';
+    return job.decide({ kind: 'failed', cause: 'nondeterministic', reason, attempt });
+  }
+  if (task.done) return;
+  complete(job, task, {
+    attempt,
+    worker,
+    node,
+    counters: result.counters,
+    digest: result.digest,
+    sizes: feedsReduces ? packSizes(result.outputBytes) : '',
+    skippedCount: result.skippedCount,
+    skipped: result.skipped.slice(0, SKIPPED_LISTED_MAX - skippedListed + (earlier?.skipped.length ?? 0)),
+    attempts: Math.max(1, task.attempts),
+    outputsLost: task.outputsLost,
+  });
+}
+
+function blameUser<P extends Payloads>(
+  job: Job<P>,
+  task: Task<P>,
+  { attempt, record, reason }: AttemptReport<P> & { kind: 'user-error' },
+): void {
+  const { epoch, counter } = job.context;
+  const skipsMax = job.state.plan?.skipsMax ?? 0;
+  const blame = blameAfterError(task.blame, { record, skipsMax, obsolete: { epoch, counter } });
+  if (blame === undefined) {
+    const history =
+      task.blame?.skip.length === SKIP_LIST_MAX
+        ? `crashed on more than ${SKIP_LIST_MAX} records`
+        : `failed ${(task.blame?.errors ?? 0) + 1} times`;
+    return job.decide({
+      kind: 'failed',
+      cause: 'user',
+      reason: `${task.kind} task ${task.index} ${history}: ${reason}`,
+      attempt,
+      record,
+    });
+  }
+  job.record({ kind: 'blamed', job: job.state.id, task: task.kind, index: task.index, blame });
+  stopAttempts(job, task);
+  job.proceed();
+}
+
+/** Gives up a map output that a reduce could not fetch, so that the map runs again. */
+function loseSource<P extends Payloads>(job: Job<P>, source: AttemptId): void {
+  const map = currentTask(job, source);
+  if (map?.kind !== 'map' || !map.done || map.completion?.attempt !== source) return;
+  job.state.maps.loseOutput(map);
+  job.penalties.unreachable(map.completion.worker, job.context.nowMs);
+  discardIfUnused(job, map.completion, source);
+}
+
+function stopAttempts<P extends Payloads>(job: Job<P>, task: Task<P>): void {
+  for (const attempt of task.running) {
+    job.state.table(task.kind).drop(attempt);
+    job.context.outbox.emit({ kind: 'stop', worker: attempt.worker, attempt: attempt.id });
+  }
+}

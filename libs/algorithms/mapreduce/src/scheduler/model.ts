@@ -1,0 +1,71 @@
+import type { Counters } from '../counters';
+import type { AttemptId } from '../ids';
+
+/** Types of the data that the scheduler stores for its host and never interprets. All values must survive JSON. */
+export interface Payloads {
+  /** Description of a job. Kept after the job's end, so it should be small. */
+  readonly spec: unknown;
+  /** Splits and other data that only tasks need. Dropped at the job's end. */
+  readonly input: unknown;
+  /** Description of an input record or a reduce key on which user code failed. */
+  readonly record: unknown;
+}
+
+/** Division of a job into tasks, and the rules for running the tasks. */
+export interface JobPlan<P extends Payloads = Payloads> {
+  readonly input: P['input'];
+  /** Size of each split; estimates are enough. Each split has one map task. */
+  readonly splitBytes: readonly number[];
+  /** Number of partitions that each map writes; 0 for a job without a reduce phase. */
+  readonly partitions: number;
+  /** Either `by-size`, or the first partition of each reduce task in ascending order, beginning with 0. */
+  readonly reduceStarts: 'by-size' | readonly number[];
+  /** Whether two attempts of one map must have the same output. Ignored for a job without a reduce phase. */
+  readonly deterministic: boolean;
+  /** Whether a slow task may get a second, concurrent attempt. */
+  readonly backups: { readonly map: boolean; readonly reduce: boolean };
+  /** Maximum number of records that the job may skip; 0 to fail on the first bad record. */
+  readonly skipsMax: number;
+  /** Maximum number of concurrent map attempts. To limit the rate of a whole job, give each attempt the rate divided by this number. */
+  readonly mapsRunningMax?: number | undefined;
+}
+
+/** Result of a successful attempt. */
+export interface AttemptResult<P extends Payloads = Payloads> {
+  readonly counters: Counters;
+  /** Size of each partition of a map output. Ignored for a task that writes the job's final output. */
+  readonly outputBytes: readonly number[];
+  /** Digest of a map output. */
+  readonly digest: string;
+  /** Number of records skipped because user code threw. Excludes the skip list of the assignment. */
+  readonly skippedCount: number;
+  /** The first of the records in `skippedCount`. */
+  readonly skipped: readonly P['record'][];
+}
+
+/** Final report of an attempt. A worker repeats the report in each registration until a master acknowledges it. */
+export type AttemptReport<P extends Payloads = Payloads> = { readonly attempt: AttemptId } & (
+  | { readonly kind: 'finished'; readonly result: AttemptResult<P> }
+  /** User code threw, hung, exited or exceeded a limit. `record` is present if the worker knows the record at fault. */
+  | { readonly kind: 'user-error'; readonly reason: string; readonly record?: P['record'] | undefined }
+  /** The job cannot succeed: for example, an input file is invalid, or the attempt alone would exceed `skipsMax`. */
+  | { readonly kind: 'input-error'; readonly reason: string }
+  /** The attempt failed through no fault of the job: for example, the disk is full, or a newer attempt has claimed the output. */
+  | { readonly kind: 'machine-fault'; readonly reason: string }
+  /** A reduce attempt could not fetch the map outputs in `sources`. */
+  | { readonly kind: 'fetch-failed'; readonly reason: string; readonly sources: readonly AttemptId[] }
+  | { readonly kind: 'stopped' }
+);
+
+/** Final outcome of a job. */
+export type JobOutcome<P extends Payloads = Payloads> =
+  | { readonly kind: 'succeeded' }
+  | { readonly kind: 'cancelled'; readonly reason: string }
+  | {
+      readonly kind: 'failed';
+      /** `user`, `input`, `nondeterministic`, `too-many-skips`, or the cause in a `plan-failed` or `commit-failed` event. */
+      readonly cause: string;
+      readonly reason: string;
+      readonly attempt?: AttemptId | undefined;
+      readonly record?: P['record'] | undefined;
+    };

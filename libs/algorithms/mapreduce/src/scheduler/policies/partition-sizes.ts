@@ -1,0 +1,55 @@
+/**
+ * Sizes of the partitions of one map output, as one letter or digit for each partition (Dean & Ghemawat, §3.5). The scale is logarithmic:
+ * a size below 16 GiB is off by at most a quarter. Zero is exact.
+ */
+export type PackedSizes = string;
+
+const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
+const GROWTH = 1.5;
+const BYTES_BY_CHAR_CODE = Float64Array.from({ length: 128 }, (_, code) => {
+  const level = DIGITS.indexOf(String.fromCharCode(code));
+  return level > 0 ? Math.round(GROWTH ** (level - 1)) : 0;
+});
+
+export function packSizes(sizes: readonly number[]): PackedSizes {
+  const levelOf = (bytes: number): number => (bytes < 1 ? 0 : 1 + Math.round(Math.log(bytes) / Math.log(GROWTH)));
+  return sizes.map((bytes) => DIGITS[levelOf(bytes)] ?? 'z').join('');
+}
+
+/** Returns the approximate size of one partition. */
+export function sizeAt(sizes: PackedSizes, partition: number): number {
+  return BYTES_BY_CHAR_CODE[sizes.charCodeAt(partition)] ?? 0;
+}
+
+/** Reports whether any partition from `start` up to but excluding `end` has data. */
+export function hasData(sizes: PackedSizes, start: number, end: number): boolean {
+  for (let partition = start; partition < end; partition++) if (sizeAt(sizes, partition) > 0) return true;
+  return false;
+}
+
+/** Input size below which a further reduce task costs more time than it saves. */
+const REDUCE_BYTES_MIN = 2 ** 20;
+/** Preferred upper limit for the input of a reduce task. A failure then wastes only seconds. */
+const REDUCE_BYTES_MAX = 64 * 2 ** 20;
+
+/**
+ * Joins neighbouring partitions into reduce tasks of similar size. Aims at a multiple of `slots` tasks, so that no slot idles at the end.
+ * @returns the first partition of each task
+ */
+export function joinPartitions(partitionBytes: readonly number[], slots: number): number[] {
+  const total = partitionBytes.reduce((sum, bytes) => sum + bytes, 0);
+  const waves = Math.ceil(total / (slots * REDUCE_BYTES_MAX));
+  const tasks = Math.min(waves * slots, Math.floor(total / REDUCE_BYTES_MIN));
+  const starts = [0];
+  let bytesBefore = 0;
+  let lastShare = 0;
+  for (const [partition, bytes] of partitionBytes.entries()) {
+    if (bytes === 0) continue;
+    // Cut the data into equal shares. A partition belongs to the share that contains its middle.
+    const share = Math.floor(((bytesBefore + bytes / 2) / total) * tasks);
+    if (share > lastShare && bytesBefore > 0) starts.push(partition);
+    lastShare = share;
+    bytesBefore += bytes;
+  }
+  return starts;
+}

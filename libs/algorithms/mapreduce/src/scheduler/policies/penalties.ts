@@ -1,0 +1,46 @@
+import type { WorkerId } from '../../ids';
+
+/** Pause after a machine fault. Each further fault in a row doubles the pause. */
+const BACK_OFF = { firstMs: 50, maxMs: 5_000 };
+/** Time for which a job avoids a worker after a failed fetch from that worker. Each further failure doubles the time. */
+const AVOIDANCE = { firstMs: 1_000, maxMs: 3_600_000 };
+
+interface Penalty {
+  readonly durationMs: number;
+  readonly untilMs: number;
+}
+
+/** Keeps the tasks of one job away from faulty workers. A worker with a full disk fails fast, and would otherwise attract every task. */
+export class Penalties {
+  private readonly paused = new Map<WorkerId, Penalty>();
+  /** Workers whose map outputs could not be fetched. A success does not clear this penalty, because their maps do succeed. */
+  private readonly avoided = new Map<WorkerId, Penalty>();
+
+  faulted(worker: WorkerId, nowMs: number): void {
+    this.paused.set(worker, escalate(this.paused.get(worker), BACK_OFF, nowMs));
+  }
+
+  unreachable(worker: WorkerId, nowMs: number): void {
+    this.avoided.set(worker, escalate(this.avoided.get(worker), AVOIDANCE, nowMs));
+  }
+
+  succeeded(worker: WorkerId): void {
+    this.paused.delete(worker);
+  }
+
+  /** Returns the workers that may get a task now. If the job avoids all workers, uses the worker whose penalty ends first. */
+  eligible<W extends { readonly worker: WorkerId }>(workers: readonly W[], nowMs: number): readonly W[] {
+    if (this.paused.size + this.avoided.size === 0) return workers;
+    const awake = workers.filter(({ worker }) => (this.paused.get(worker)?.untilMs ?? 0) <= nowMs);
+    const avoidedUntil = ({ worker }: W): number => this.avoided.get(worker)?.untilMs ?? 0;
+    const limitMs = Math.max(nowMs, Math.min(...awake.map(avoidedUntil)));
+    return awake.filter((worker) => avoidedUntil(worker) <= limitMs);
+  }
+}
+
+function escalate(last: Penalty | undefined, { firstMs, maxMs }: typeof BACK_OFF, nowMs: number): Penalty {
+  // One incident often fails several attempts at once.
+  if (last !== undefined && nowMs < last.untilMs) return last;
+  const durationMs = last === undefined ? firstMs : Math.min(2 * last.durationMs, maxMs);
+  return { durationMs, untilMs: nowMs + durationMs };
+}

@@ -1,0 +1,240 @@
+import { unreachable } from '@synod/invariant';
+import type { JobId, WorkerId } from '../ids';
+import { parseAttemptId } from './attempt-id';
+import { backUpStraggler, fillSlots } from './dispatch';
+import type { Registration, SchedulerEffect, SchedulerEvent } from './events';
+import { History } from './history';
+import { adopt, holdingsByJob, NO_HOLDINGS, rescheduleMissing } from './job/adoption';
+import { type Context, Job } from './job/job';
+import { JobState, type Stage } from './job/job-state';
+import { jobView, skippedRecords, taskViews } from './job/job-view';
+import { applyReport, discardIfUnused } from './job/reports';
+import { inReplayOrder, type JournalEntry, runningPrefix } from './journal';
+import type { AttemptReport, JobPlan, Payloads } from './model';
+import { Outbox } from './outbox';
+import { Roster, type Worker } from './roster';
+import type { JobView, TaskView } from './views';
+
+/** Interval between `tick` events. Ticks drive only timeouts, back-offs and backups; a job without faults needs none. */
+export const TICK_MS = 100;
+
+export interface SchedulerOptions<P extends Payloads> {
+  /** Epoch of this master. Higher than the epoch of every earlier master. */
+  readonly epoch: number;
+  /** Entries of the journal in any order, read after `epoch` has fenced off the earlier masters. */
+  readonly journal: Iterable<JournalEntry<P>>;
+  readonly nowMs: number;
+  /** Names a split in an error message. */
+  readonly describeSplit: (input: P['input'], index: number) => string;
+}
+
+/**
+ * Scheduler of all jobs and workers for one epoch of a master. A state machine without I/O.
+ * Source: Dean & Ghemawat, "MapReduce", OSDI 2004, §3.2 to §3.6, §4.6 and §4.9.
+ * Differs from the paper: a job survives its master. The next master replays the journal and adopts the attempts that workers still run.
+ */
+export class Scheduler<P extends Payloads = Payloads> {
+  private readonly outbox = new Outbox<P>();
+  private readonly roster = new Roster(this.outbox);
+  private readonly history = new History(this.outbox);
+  private readonly jobs = new Map<JobId, Job<P>>();
+  private readonly context: Context<P>;
+
+  /** Replays the journal. The first `step` returns the effects that resume the jobs. */
+  constructor({ epoch, journal, nowMs, describeSplit }: SchedulerOptions<P>) {
+    this.context = { epoch, outbox: this.outbox, roster: this.roster, describeSplit, counter: 0, nowMs };
+    for (const entry of inReplayOrder(journal)) this.replay(entry);
+    for (const job of this.jobs.values()) {
+      const lost = [...job.state.maps.doneBy.keys()].filter((worker) => !this.roster.has(worker));
+      if (job.running) for (const worker of lost) rescheduleMissing(job, worker, NO_HOLDINGS);
+      job.proceed();
+    }
+  }
+
+  /**
+   * Handles an event, and then fills free slots.
+   * @param nowMs monotonic time. Should be close to the wall clock, because the elapsed time of a job spans masters.
+   */
+  step(event: SchedulerEvent<P>, nowMs: number): readonly SchedulerEffect<P>[] {
+    this.context.nowMs = nowMs;
+    this.handle(event);
+    if (event.kind !== 'progress') fillSlots(this.jobs, this.context);
+    if (event.kind === 'tick') for (const job of this.jobs.values()) backUpStraggler(job);
+    return this.outbox.take();
+  }
+
+  /** Returns the state of a job at the last step. Takes time in proportion to the job's tasks. */
+  view(id: JobId): JobView<P> | undefined {
+    const job = this.jobs.get(id);
+    return job === undefined ? this.history.jobs.get(id)?.view : jobView(job);
+  }
+
+  /** Returns the states of all jobs, oldest first. */
+  views(): JobView<P>[] {
+    const ended = [...this.history.jobs.values()].map(({ view }) => view);
+    return [...ended, ...[...this.jobs.values()].map(jobView)].sort((a, b) => a.submittedMs - b.submittedMs);
+  }
+
+  /** Returns the maps and then the reduces of a job. Empty if the job ended under an earlier master. */
+  tasks(id: JobId): readonly TaskView[] {
+    const job = this.jobs.get(id);
+    return job === undefined ? (this.history.jobs.get(id)?.tasks ?? []) : taskViews(job.state);
+  }
+
+  /** Returns up to `SKIPPED_LISTED_MAX` of the records that a job has skipped. */
+  skipped(id: JobId): readonly P['record'][] {
+    const job = this.jobs.get(id);
+    return job === undefined ? (this.history.jobs.get(id)?.skipped ?? []) : skippedRecords(job.state);
+  }
+
+  spec(id: JobId): P['spec'] | undefined {
+    return (this.jobs.get(id)?.state.submitted ?? this.history.jobs.get(id)?.view)?.spec;
+  }
+
+  /** Returns the plan of a job that has not ended. */
+  plan(id: JobId): JobPlan<P> | undefined {
+    return this.jobs.get(id)?.state.plan;
+  }
+
+  /** Returns the connected workers. */
+  workers(): Worker[] {
+    return [...this.roster.connected.values()];
+  }
+
+  private handle(event: SchedulerEvent<P>): void {
+    const { nowMs } = this.context;
+    switch (event.kind) {
+      case 'tick':
+        for (const { worker } of this.roster.overdue(nowMs)) this.lose(worker, 'it did not reconnect');
+        return;
+      case 'journaled':
+        return this.outbox.journaled(event.position);
+      case 'submit':
+        return this.submit(event);
+      case 'planned':
+        return this.inStage('planning', event.job)?.planned(event.plan);
+      case 'plan-failed':
+        return this.inStage('planning', event.job)?.decide({
+          kind: 'failed',
+          cause: event.cause,
+          reason: event.reason,
+        });
+      case 'committed':
+        return this.inStage('committing', event.job)?.decide({ kind: 'succeeded' });
+      case 'commit-failed':
+        return this.inStage('committing', event.job)?.decide({
+          kind: 'failed',
+          cause: event.cause,
+          reason: event.reason,
+        });
+      case 'cancel':
+        return this.jobs.get(event.job)?.cancel(event.reason);
+      case 'released':
+        return this.end(event.job);
+      case 'register':
+        return this.register(event);
+      case 'report':
+        return this.report(event.worker, event.report);
+      case 'progress':
+        return this.progress(event);
+      case 'worker-disconnected':
+        return this.roster.disconnect(event.worker, nowMs);
+      case 'worker-lost':
+        return this.lose(event.worker, event.reason);
+      default:
+        return unreachable(event);
+    }
+  }
+
+  private replay(entry: JournalEntry<P>): void {
+    if (entry.kind === 'roster') return this.roster.inherit(entry.workers, this.context.nowMs);
+    if (entry.kind === 'ended') return this.history.remember(entry, []);
+    if (entry.kind !== 'submitted') return this.jobs.get(entry.job)?.state.apply(entry);
+    // The previous master may have stopped between ending a job and erasing the job's other entries.
+    if (this.history.jobs.has(entry.job)) return this.outbox.erase(runningPrefix(entry.job));
+    this.jobs.set(entry.job, new Job(new JobState(entry), this.context, 'inherited'));
+  }
+
+  private inStage(stage: Stage<P>['kind'], id: JobId | undefined): Job<P> | undefined {
+    const job = id === undefined ? undefined : this.jobs.get(id);
+    return job?.state.stage.kind === stage ? job : undefined;
+  }
+
+  private submit({ job: id, owner, spec, plan }: SchedulerEvent<P> & { kind: 'submit' }): void {
+    if (!this.jobs.has(id) && !this.history.jobs.has(id)) {
+      const entry = { kind: 'submitted', job: id, owner, spec, atMs: this.context.nowMs } as const;
+      const job = new Job(new JobState<P>(entry), this.context, 'submitted');
+      this.jobs.set(id, job);
+      job.record(entry);
+      if (plan === undefined) job.proceed();
+      else job.planned(plan);
+    }
+    this.outbox.emitWhenDurable({ kind: 'accepted', job: id });
+  }
+
+  private end(id: JobId): void {
+    const job = this.jobs.get(id);
+    if (job?.state.stage.kind !== 'releasing') return;
+    const { outcome } = job.state.stage;
+    const last = jobView(job);
+    const view = {
+      ...last,
+      phase: 'ended',
+      outcome,
+      progress: outcome.kind === 'succeeded' ? 1 : last.progress,
+    } as const;
+    this.jobs.delete(id);
+    this.history.add({ kind: 'ended', job: id, view, skipped: skippedRecords(job.state) }, taskViews(job.state));
+    // Clients need not wait for the new entry: the outcome was durable before the release began.
+    this.outbox.emit({ kind: 'ended', job: id });
+  }
+
+  private register(registration: Registration<P>): void {
+    for (const { worker, node } of this.roster.names()) {
+      if (node === registration.node && worker !== registration.worker) this.lose(worker, 'it restarted');
+    }
+    const from = this.roster.connect(registration);
+    for (const report of registration.reports) this.report(from.worker, report);
+    const byJob = holdingsByJob(registration);
+    for (const [id, job] of this.jobs)
+      if (job.running) rescheduleMissing(job, from.worker, byJob.get(id) ?? NO_HOLDINGS);
+    for (const [id, holdings] of byJob) {
+      const job = this.inStage('running', id);
+      if (job === undefined) {
+        for (const attempt of holdings.running) from.busy.delete(attempt);
+        this.outbox.emitWhenDurable({ kind: 'forget-job', worker: from.worker, job: id });
+      } else {
+        adopt(job, from, holdings);
+        for (const output of holdings.outputs) discardIfUnused(job, from, output);
+      }
+    }
+  }
+
+  private report(worker: WorkerId, report: AttemptReport<P>): void {
+    const from = this.roster.connected.get(worker);
+    if (from === undefined) return;
+    const { attempt } = report;
+    from.busy.delete(attempt);
+    const job = this.inStage('running', parseAttemptId(attempt)?.job);
+    if (job !== undefined) {
+      applyReport(job, from, report);
+      if (report.kind === 'finished') discardIfUnused(job, from, attempt);
+    }
+    this.outbox.emitWhenDurable({ kind: 'acknowledge', worker, attempt });
+  }
+
+  private progress(event: SchedulerEvent<P> & { kind: 'progress' }): void {
+    const name = parseAttemptId(event.attempt);
+    const attempt = name && this.jobs.get(name.job)?.state.table(name.kind).running.get(event.attempt);
+    if (attempt?.worker === event.worker && event.fraction >= 0) attempt.fraction = Math.min(1, event.fraction);
+  }
+
+  private lose(worker: WorkerId, reason: string): void {
+    const name = this.roster.remove(worker);
+    if (name === undefined) return;
+    for (const job of this.jobs.values()) {
+      if (job.running && rescheduleMissing(job, worker, NO_HOLDINGS) > 0)
+        job.noteFault(name.node, `the worker is lost: ${reason}`);
+    }
+  }
+}
