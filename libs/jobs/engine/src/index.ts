@@ -15,3 +15,6 @@ export type { FetchedPiece, ShuffleClient } from './shuffle/fetch-outputs';
 // Ports to the store.
 export type { SnapshotReader } from './input/snapshot-reader';
 export type { Checkpoint, ResultSink } from './output/result-sink';
+// Bundling of a user's program, for the client.
+export { type PreparedProgram, prepareProgram } from './bundle/prepare-program';
+export { userSource } from './user/errors';

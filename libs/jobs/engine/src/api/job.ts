@@ -108,7 +108,7 @@ export type JobDefinition<Data = unknown> = JobParts &
 
 /** Job without `defineJob`. Every input is read as lines of text, and invalid UTF-8 is replaced. */
 export interface PlainJob {
-  map(record: JobRecord & { readonly line: string }, emit: Emit): void;
+  map(record: Pick<JobRecord, 'document' | 'offset' | 'bytes'> & { readonly line: string }, emit: Emit): void;
   readonly reduce: Reduce;
   readonly combine?: Combine;
 }

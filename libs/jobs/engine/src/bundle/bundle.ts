@@ -1,0 +1,56 @@
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import type * as Esbuild from 'esbuild';
+import { SynodError } from '@synod/runtime';
+
+/** Content of `synod/jobs` inside a bundle. A program thus needs no installed package, and does not carry a copy of the engine. */
+const JOBS_MODULE = `
+export const defineJob = (job) => ({ ...job, [Symbol.for('synod.job')]: true });
+export const runLocal = () => { throw new Error('runLocal is for tests, and cannot run inside a job'); };
+`;
+
+const jobsModule: Esbuild.Plugin = {
+  name: 'synod/jobs',
+  setup(build) {
+    build.onResolve({ filter: /^synod\/jobs$/ }, () => ({ path: '/node_modules/synod/jobs', namespace: 'synod' }));
+    build.onLoad({ filter: /./, namespace: 'synod' }, () => ({ contents: JOBS_MODULE }));
+  },
+};
+
+/**
+ * Bundles a program (a `.ts`, `.js` or `.mjs` file) and all its imports into one CommonJS module.
+ * @throws {SynodError} `invalid-argument` with file and line if the program does not compile
+ */
+export async function bundleProgram(file: string): Promise<Uint8Array> {
+  if (!existsSync(file)) throw new SynodError('invalid-argument', `the program ${file} does not exist`);
+  // Load esbuild on first use, because only a client that submits a program needs it.
+  const { build } = createRequire(__filename)('esbuild') as typeof Esbuild;
+  try {
+    const { outputFiles } = await build({
+      entryPoints: [path.resolve(file)],
+      absWorkingDir: process.cwd(),
+      bundle: true,
+      write: false,
+      platform: 'node',
+      format: 'cjs',
+      target: 'node20',
+      plugins: [jobsModule],
+      // With a source map, errors show lines of the user's source file.
+      sourcemap: 'inline',
+      sourcesContent: false,
+      sourceRoot: path.join(process.cwd(), '/'),
+      logLevel: 'silent',
+    });
+    return outputFiles[0]?.contents ?? new Uint8Array();
+  } catch (error) {
+    throw new SynodError('invalid-argument', compileError(file, error), { cause: error });
+  }
+}
+
+function compileError(file: string, error: unknown): string {
+  const [first] = (error as Partial<Esbuild.BuildFailure>).errors ?? [];
+  if (first === undefined) return `${file} cannot be bundled: ${(error as Error).message}`;
+  const { location, text } = first;
+  return location === null ? `${file}: ${text}` : `${location.file}:${location.line}:${location.column + 1}: ${text}`;
+}

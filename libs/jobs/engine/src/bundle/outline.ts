@@ -1,0 +1,84 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { Worker } from 'node:worker_threads';
+import { SynodError } from '@synod/runtime';
+import { describeThrown } from '../user/errors';
+
+const HEAP_MB = 1_024;
+
+/** Default export of a program, in a form that can leave its thread. */
+interface Outline {
+  /** True for a result of `defineJob`. */
+  readonly defined: boolean;
+  /** Constructor name of each field that is a function, such as `AsyncFunction`. */
+  readonly functions: Readonly<Record<string, string>>;
+  readonly data: object;
+}
+
+/** Source code of the thread that loads a bundle and posts its outline. */
+const LOADER = `
+const { parentPort, workerData } = require('node:worker_threads');
+process.setSourceMapsEnabled(true);
+const loaded = require(workerData);
+const job = Object(loaded?.default ?? loaded);
+const outline = { defined: Symbol.for('synod.job') in job, functions: {}, data: {} };
+for (const name of outline.defined ? Object.keys(job) : ['map', 'combine', 'reduce']) {
+  if (typeof job[name] === 'function') outline.functions[name] = job[name].constructor.name;
+  else outline.data[name] = job[name];
+}
+parentPort.postMessage(outline);
+`;
+
+const EMPTY_FUNCTIONS: Readonly<Record<string, unknown>> = {
+  Function() {},
+  async AsyncFunction() {},
+  *GeneratorFunction() {},
+  async *AsyncGeneratorFunction() {},
+};
+
+/**
+ * Loads a bundle in a short-lived thread, so that the program's timers, loops and exits cannot affect the caller.
+ * @returns a copy of the default export whose functions are empty
+ * @throws {SynodError} `invalid-argument` if the program throws, exits or exceeds the time limit
+ */
+export async function outlineOf(bundle: Uint8Array, timeoutMs: number): Promise<unknown> {
+  const folder = mkdtempSync(path.join(tmpdir(), 'synod-program-'));
+  try {
+    const file = path.join(folder, 'program.cjs');
+    writeFileSync(file, bundle);
+    const { defined, functions, data } = await load(file, timeoutMs);
+    const emptied = Object.entries(functions).map(([name, kind]) => [name, EMPTY_FUNCTIONS[kind]] as const);
+    return { ...data, ...Object.fromEntries(emptied), ...(defined && { [Symbol.for('synod.job')]: true }) };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function load(file: string, timeoutMs: number): Promise<Outline> {
+  const thread = new Worker(LOADER, {
+    eval: true,
+    workerData: file,
+    // An executor has no other variables either. A program that needs one therefore fails here, before the job starts.
+    env: { PATH: process.env['PATH'] },
+    execArgv: [],
+    stdout: true,
+    stderr: true,
+    resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
+  });
+  let timer: NodeJS.Timeout;
+  return new Promise<Outline>((resolve, reject) => {
+    const fail = (reason: string): void =>
+      reject(new SynodError('invalid-argument', `the program does not load: ${reason}`));
+    timer = setTimeout(() => fail(`its top-level code still ran after ${timeoutMs / 1_000} s`), timeoutMs);
+    thread.once('message', resolve);
+    thread.once('exit', (code) => fail(`its top-level code exited with code ${code}`));
+    thread.on('error', (error) => {
+      const { text, source } = describeThrown(error);
+      fail(source === undefined ? text : `${text} (${source})`);
+    });
+  }).finally(() => {
+    clearTimeout(timer);
+    void thread.terminate();
+  });
+}

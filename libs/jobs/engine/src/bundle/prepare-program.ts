@@ -1,0 +1,29 @@
+import path from 'node:path';
+import { SynodError } from '@synod/runtime';
+import { describeJob, type JobDescription } from '../settings/definition';
+import { bundleProgram } from './bundle';
+import { outlineOf } from './outline';
+
+/** Time limit for the top-level code of a program. */
+const LOAD_TIMEOUT_MS = 20_000;
+
+/** User program that is ready for submission. */
+export interface PreparedProgram extends JobDescription {
+  /** Name of the program's source file, for job lists and error messages. */
+  readonly name: string;
+  /** Source text of a CommonJS module that imports only Node's built-in modules. */
+  readonly bundle: Uint8Array;
+}
+
+/**
+ * Bundles a program and reads its settings. The client does so because a master never runs user code.
+ * @throws {SynodError} `invalid-argument` with one line if the program does not compile, does not load, or is not a valid job
+ */
+export async function prepareProgram(file: string, loadTimeoutMs = LOAD_TIMEOUT_MS): Promise<PreparedProgram> {
+  const bundle = await bundleProgram(file);
+  try {
+    return { name: path.basename(file), bundle, ...describeJob(await outlineOf(bundle, loadTimeoutMs)) };
+  } catch (error) {
+    throw error instanceof SynodError ? new SynodError(error.kind, `${file}: ${error.message}`) : error;
+  }
+}

@@ -1,0 +1,128 @@
+import { types } from 'node:util';
+import { SynodError } from '@synod/runtime';
+import type { JobDefinition, PlainJob } from '../api/job';
+import { aBoolean, aFunction, aString, fields, oneOf, rule, type Rule } from './rules';
+import { type JobSettings, parseSettings, SETTING_RULES } from './settings';
+
+/** Plain data of a job definition. Paths are as the user wrote them. */
+export interface JobDescription {
+  readonly settings: JobSettings;
+  readonly input?: { readonly files: string } | { readonly store: string };
+  readonly output?: { readonly folder: string } | { readonly store: string };
+}
+
+const SKIPPED_MAX_DEFAULT = 100;
+const REDUCERS: readonly unknown[] = ['sum', 'count', 'min', 'max', 'distinct'];
+const { delimiter, invalidUtf8, outputFormat: format, concurrency, rate, skippedMax, limits } = SETTING_RULES;
+const aPath = rule('a path', (value) => typeof value === 'string' && value !== '');
+
+const anInput: Rule = (input, path) => {
+  fields({ files: aPath, store: aString, format, delimiter, invalidUtf8 })(input, path);
+  exactlyOne(input, path, 'files', 'store');
+};
+
+const anOutput: Rule = (output, path) => {
+  if (typeof output === 'string') return aPath(output, path);
+  fields({ folder: aPath, store: aString, format, gzip: aBoolean })(output, path);
+  if (exactlyOne(output, path, 'folder', 'store') === 'store') fields({ store: aString })(output, path);
+};
+
+const aJob = fields({
+  input: anInput,
+  map: aFunction,
+  mapBatch: aFunction,
+  combine: aFunction,
+  reduce: rule(
+    `a function or one of ${REDUCERS.join(', ')}`,
+    (it) => typeof it === 'function' || REDUCERS.includes(it),
+  ),
+  output: anOutput,
+  concurrency,
+  rate,
+  onError: oneOf('fail', 'skip'),
+  maxSkipped: skippedMax,
+  deterministic: aBoolean,
+  limits,
+});
+
+/** Returns true for a result of `defineJob`. */
+export function isDefined(exported: unknown): boolean {
+  return typeof exported === 'object' && exported !== null && Symbol.for('synod.job') in exported;
+}
+
+/**
+ * Checks the default export of a program. Converts a program without `defineJob` into a definition.
+ * @throws {SynodError} `invalid-argument`; the message names the field
+ */
+export function checkedDefinition(exported: unknown): JobDefinition {
+  if (!isDefined(exported)) return definitionOfPlain(exported);
+  aJob(exported, 'job');
+  exactlyOne(exported, 'job', 'map', 'mapBatch');
+  const job = exported as JobDefinition;
+  for (const name of ['map', 'mapBatch', 'combine', 'reduce'] as const) {
+    if (types.isGeneratorFunction(job[name])) refuse(`job.${name} must call emit, and must not be a generator`);
+    if (name !== 'map' && types.isAsyncFunction(job[name])) refuse(`job.${name} must not be async; only map may be`);
+  }
+  if (job.combine !== undefined && typeof job.reduce !== 'function') refuse('job.combine needs a function as reduce');
+  if (job.mapBatch !== undefined && isAsynchronous(job)) refuse('concurrency and rate apply to map, not to mapBatch');
+  if (job.maxSkipped !== undefined && job.onError !== 'skip') refuse("job.maxSkipped needs onError: 'skip'");
+  return job;
+}
+
+/** Checks the default export of a program, and returns its plain data. */
+export function describeJob(exported: unknown): JobDescription {
+  const job = checkedDefinition(exported);
+  if (!isDefined(exported)) return { settings: parseSettings('') };
+  const { format = 'auto', invalidUtf8 = 'fail', delimiter, ...input } = job.input ?? {};
+  const output = typeof job.output === 'string' ? { folder: job.output } : job.output;
+  const files = output !== undefined && 'folder' in output ? output : undefined;
+  const settings: { [Name in keyof JobSettings]?: JobSettings[Name] | undefined } = {
+    format,
+    delimiter,
+    invalidUtf8,
+    outputFormat: files?.format,
+    outputGzip: files?.gzip,
+    mapOnly: job.reduce === undefined,
+    asynchronous: isAsynchronous(job),
+    concurrency: job.concurrency,
+    rate: job.rate,
+    skippedMax: job.onError === 'skip' ? (job.maxSkipped ?? SKIPPED_MAX_DEFAULT) : 0,
+    deterministic: job.deterministic,
+    limits: job.limits,
+  };
+  return {
+    settings: parseSettings(JSON.stringify(settings)),
+    ...(job.input && { input: input as NonNullable<JobDescription['input']> }),
+    ...(output && { output: files === undefined ? output : { folder: files.folder } }),
+  };
+}
+
+function isAsynchronous(job: JobDefinition): boolean {
+  return types.isAsyncFunction(job.map) || job.concurrency !== undefined || job.rate !== undefined;
+}
+
+function definitionOfPlain(exported: unknown): JobDefinition {
+  const job = (exported ?? {}) as PlainJob;
+  const remedy = "write `export default defineJob({ map, … })`, with defineJob from 'synod/jobs'";
+  for (const name of ['map', 'reduce', 'combine'] as const) {
+    if (name === 'combine' && job.combine === undefined) continue;
+    if (typeof job[name] !== 'function') refuse(`the default export has no ${name} function; ${remedy}`);
+    if (types.isAsyncFunction(job[name])) refuse(`${name} must be synchronous; for an async map, ${remedy}`);
+  }
+  return {
+    map: ({ document, offset, value, bytes, emit }) => job.map({ document, offset, line: value, bytes }, emit),
+    reduce: (key, values, emit, count) => job.reduce(key, values, emit, count),
+    ...(job.combine && { combine: job.combine.bind(job) }),
+  };
+}
+
+/** Checks that an object has exactly one of two fields, and returns the name of that field. */
+function exactlyOne(object: unknown, path: string, first: string, second: string): string {
+  const present = [first, second].filter((name) => (object as Record<string, unknown>)[name] !== undefined);
+  if (present.length === 2) refuse(`${path} has both ${first} and ${second}; keep one`);
+  return present[0] ?? refuse(`${path} has no ${first} and no ${second}; add one`);
+}
+
+function refuse(message: string): never {
+  throw new SynodError('invalid-argument', message);
+}

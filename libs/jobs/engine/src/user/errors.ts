@@ -1,0 +1,32 @@
+import { inspect, types } from 'node:util';
+
+/** Maximum length of an error text. Failures are journaled, so they must stay small. */
+const TEXT_CHARACTERS_MAX = 300;
+const FRAME = /^\s*at (?:async )?(?:.*? \()?(?:file:\/\/)?(.+):(\d+:\d+)\)?$/gm;
+/** Source files of the engine, as a source map names them. */
+const ENGINE_SOURCE = /\/libs\/jobs\/(?!.*\.spec\.ts$)/;
+
+/** Returns the innermost position of user code in a stack trace, as `file:line:column`. Prefers the user's own files to packages. */
+export function userSource(stack: string): string | undefined {
+  const positions = [...stack.matchAll(FRAME)]
+    .filter(([, file = '']) => !file.startsWith('node:') && file !== __filename && !ENGINE_SOURCE.test(file))
+    .map(([, file, position]) => `${file}:${position}`);
+  return positions.find((position) => !position.includes('/node_modules/')) ?? positions[0];
+}
+
+/** Describes a value that user code threw. `text` is one line. */
+export function describeThrown(thrown: unknown): { text: string; source: string | undefined } {
+  if (!isError(thrown)) return { text: oneLine(inspect(thrown, { depth: 1 })), source: undefined };
+  // `fetch` says only "fetch failed", and keeps the reason in the cause.
+  const cause = isError(thrown.cause) ? `: ${thrown.cause.message}` : '';
+  return { text: oneLine(`${thrown.name}: ${thrown.message}${cause}`), source: userSource(String(thrown.stack)) };
+}
+
+function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value);
+}
+
+function oneLine(text: string): string {
+  const line = text.slice(0, TEXT_CHARACTERS_MAX).replace(/[\s\p{Cc}\p{Cs}]+/gu, ' ');
+  return text.length > TEXT_CHARACTERS_MAX ? `${line}…` : line;
+}
