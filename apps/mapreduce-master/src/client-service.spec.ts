@@ -30,6 +30,8 @@ describe('a job as it was asked for', () => {
     output: '/out/',
     reducers: 0,
     splitBytes: '0',
+    storeOutput: null,
+    settings: '',
   } as const;
 
   it('has its defaults', () => {

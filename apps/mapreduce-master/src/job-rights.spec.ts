@@ -77,7 +77,14 @@ const as = (commonName: string) =>
   ({ commonName, peer: '10.0.0.1:1', signal: new AbortController().signal }) as CallContext;
 
 async function submit(user: string, prefix = 'docs/', output = path.join(folder, user)): Promise<{ jobId: string }> {
-  const program = { program: 'builtIn', builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', reducers: 0, splitBytes: '0' } as const;
+  const program = {
+    program: 'builtIn',
+    builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT',
+    reducers: 0,
+    splitBytes: '0',
+    storeOutput: null,
+    settings: '',
+  } as const;
   const spec = { ...program, input: 'store', store: { prefix: Buffer.from(prefix) }, output } as const;
   const { jobId = '' } = await service.SubmitJob({ requestId: 'same', spec }, as(user));
   await time.settle();
@@ -101,7 +108,9 @@ describe('the master of a secure cluster', () => {
   it('treats the job of another user as unknown, except for an operator', async () => {
     const job = await submit('ann');
     const unknown = { kind: 'not-found' };
-    await expect(service.GetJob({ ...job, withTasks: false }, as('bob'))).rejects.toMatchObject(unknown);
+    await expect(service.GetJob({ ...job, withTasks: false, withSkipped: false }, as('bob'))).rejects.toMatchObject(
+      unknown,
+    );
     await expect(service.WatchJob(job, as('bob'))[Symbol.asyncIterator]().next()).rejects.toMatchObject(unknown);
     await expect(service.CancelJob(job, as('bob'))).rejects.toMatchObject(unknown);
     expect(await service.CancelJob(job, as('olga'))).toMatchObject({ job: { reason: 'cancelled by user olga' } });
@@ -135,7 +144,19 @@ describe('the master of a secure cluster', () => {
   ])('lets only worker w1 register as w1: %j', (certified, workerCount) => {
     const connection = { send: () => true, close: () => undefined, caller: { peer: '', node: certified } };
     const session = acceptCertifiedWorker(node, { note: () => undefined }, connection);
-    session.receive({ body: 'register', register: { nodeId: 'w1', address: 'w1:1', slots: 1 } });
+    session.receive({
+      body: 'register',
+      register: {
+        nodeId: 'w1',
+        address: 'w1:1',
+        slots: 1,
+        incarnation: '',
+        running: [],
+        outputs: [],
+        reports: [],
+        jobs: [],
+      },
+    });
     expect(node.workers()).toHaveLength(workerCount);
   });
 });

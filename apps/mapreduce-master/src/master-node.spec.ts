@@ -85,7 +85,19 @@ class ScriptedWorker {
       },
       close: () => (this.closed = true),
     });
-    this.say({ body: 'register', register: { nodeId, address: `${nodeId}:1`, slots } });
+    this.say({
+      body: 'register',
+      register: {
+        nodeId,
+        address: `${nodeId}:1`,
+        slots,
+        incarnation: '',
+        running: [],
+        outputs: [],
+        reports: [],
+        jobs: [],
+      },
+    });
   }
 
   say(message: WorkerMessage): void {

@@ -247,6 +247,9 @@ export class MasterNode {
         session.running.delete(required(message.attemptStopped, 'attempt_stopped').attempt);
         return this.dispatchSoon();
       case 'heartbeat':
+      case 'hello':
+      case 'logs':
+      case 'report':
       case 'register':
       case undefined:
         return;

@@ -65,12 +65,23 @@ class MasterDouble implements Transport {
       jobId: 'j',
       partitions: 1,
       token: '',
+      settings: '',
+      storeOutput: null,
       program: 'builtIn',
       builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT',
     } as const;
     this.say({
       body: 'runMap',
-      runMap: { attempt, program, split: 'files', files: { folder: Buffer.from('/'), ranges: [] } },
+      runMap: {
+        attempt,
+        program,
+        boundaries: [],
+        outputFile: '',
+        careful: false,
+        skip: [],
+        split: 'files',
+        files: { folder: Buffer.from('/'), ranges: [] },
+      },
     });
   }
 

@@ -40,6 +40,8 @@ function programOrder(program: mapreduceV1.JobProgram__Output, bundle: string | 
       return { kind: 'built-in', name: 'wordcount' };
     case 'BUILT_IN_PROGRAM_INDEX':
       return { kind: 'built-in', name: 'index' };
+    case 'BUILT_IN_PROGRAM_GREP':
+    case 'BUILT_IN_PROGRAM_SORT':
     case 'BUILT_IN_PROGRAM_UNSPECIFIED':
       throw new SynodError(
         'unimplemented',

@@ -295,6 +295,8 @@ function jobProbes({ jobId, mapAttempt, bundleSha256, output }: Fixtures) {
         WatchJob: only(JOB_VIEWERS, { jobId }),
         CancelJob: only(JOB_VIEWERS, { jobId: absent }),
         ListJobs: only(JOB_VIEWERS, {}),
+        RetryJob: only(['ann', 'root'], { jobId: absent }),
+        GetJobLogs: only(JOB_VIEWERS, { jobId }),
       },
     },
     'synod.mapreduce.v1.Master': {
@@ -305,6 +307,7 @@ function jobProbes({ jobId, mapAttempt, bundleSha256, output }: Fixtures) {
           ...only([], register('mapreduce-worker-1')),
         ],
         GetBundle: only(['stolenWorkerKey'], { sha256: bundleSha256 }),
+        FollowLeader: only(['master'], {}),
       },
     },
     'synod.mapreduce.v1.Shuffle': { at: 'mapreduce-worker', methods: { Fetch: only(['jobOfAnn'], { sources }) } },
