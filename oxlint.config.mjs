@@ -108,7 +108,7 @@ const UNWANTED = [
 ];
 
 export default {
-  ignorePatterns: ['**/gen/**', '**/testdata/**', '**/*.{js,cjs,mjs}'],
+  ignorePatterns: ['**/gen/**', '**/assembly/**', '**/testdata/**', '**/*.{js,cjs,mjs}'],
   plugins: ['typescript'],
   env: { node: true },
   categories: { correctness: 'error' },

@@ -8,7 +8,7 @@ export const WORKSPACE = path.resolve(import.meta.dirname, '../..');
 
 /** Files and folders that bundles depend on. */
 const SOURCES = ['apps', 'libs', 'protos', 'tools', 'package-lock.json', 'tsconfig.base.json'];
-/** Pattern for paths that never trigger a rebuild. `gen` is among them because it is generated from `protos`. */
+/** Pattern for paths that never trigger a rebuild. `gen` is among them because it is generated from other sources. */
 const UNBUNDLED = /^(e2e|gen|node_modules)$|\.spec\.ts$/;
 
 /**
@@ -29,9 +29,10 @@ export function ensureBuilt(projects) {
   }
 }
 
-/** Generates code from the files in `protos`. Does nothing if the generated code is up to date. */
+/** Generates code from the files in `protos`, and compiles the WebAssembly kernel. Does nothing if the generated code is up to date. */
 export function ensureGenerated() {
   step(['tools/contracts/generate.mjs']);
+  step(['tools/build/compile-kernel.mjs']);
 }
 
 /** Returns the path of a project's stamp file. Its modification time marks the start of the last build. */

@@ -41,7 +41,8 @@ afterEach(() => rmSync(folder, { recursive: true }));
 async function fetch(partition: number, ...sources: { attempt: string; offset: number }[]): Promise<FetchedPiece[]> {
   const pieces: FetchedPiece[] = [];
   const { signal } = new AbortController();
-  for await (const piece of grpcShuffle(channels).fetch(address, { partition, sources }, signal)) pieces.push(piece);
+  const request = { partitions: { start: partition, end: partition + 1 }, sources, acceptsFiles: false };
+  for await (const piece of grpcShuffle(channels).fetch(address, request, signal)) pieces.push(piece);
   return pieces;
 }
 
@@ -54,6 +55,19 @@ describe('the shuffle', () => {
       [75_712, true],
     ]);
     expect(served).toBe(600_000);
+  });
+
+  it('tells a reducer on the same machine where a range of partitions is', async () => {
+    const request = {
+      partitions: { start: 0, end: 3 },
+      sources: [{ attempt: 'j-m00000.1', offset: 7 }],
+      acceptsFiles: true,
+    };
+    const pieces = [];
+    for await (const piece of grpcShuffle(channels).fetch(address, request, new AbortController().signal))
+      pieces.push(piece);
+    expect(pieces).toMatchObject([{ file: { path: file, start: 7, end: 600_003 }, last: true }]);
+    expect(served).toBe(0);
   });
 
   it('continues at an offset', async () => {
@@ -81,7 +95,11 @@ describe('the shuffle', () => {
 
   it('that nobody serves is unavailable, not silence', async () => {
     const { signal } = new AbortController();
-    const nobody = grpcShuffle(channels).fetch('127.0.0.1:1', { partition: 0, sources: [] }, signal);
+    const nobody = grpcShuffle(channels).fetch(
+      '127.0.0.1:1',
+      { partitions: { start: 0, end: 1 }, sources: [], acceptsFiles: false },
+      signal,
+    );
     await expect(nobody[Symbol.asyncIterator]().next()).rejects.toMatchObject({ kind: 'unavailable' });
   });
 });
@@ -90,7 +108,7 @@ describe('the shuffle of a secure cluster', () => {
   async function fetchWith(token: string | undefined, attempt: string): Promise<unknown[]> {
     outputs.add('held', { path: file, offsets: [600_000, 600_003], token: 'job:right' });
     const { Fetch } = shuffleService(outputs, () => undefined, { note: () => undefined });
-    const request = { partition: 0, sources: [{ attempt, offset: '0' }] };
+    const request = { partition: 0, partitionCount: 1, hostName: '', sources: [{ attempt, offset: '0' }] };
     const pieces = [];
     for await (const piece of Fetch?.(request, { token } as CallContext) ?? []) pieces.push(piece);
     return pieces;

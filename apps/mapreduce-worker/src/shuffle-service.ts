@@ -1,10 +1,12 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { open } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
 import type { mapreduceV1 } from '@synod/messages';
 import { isJobToken } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
 import { type RefusalLog, SynodError } from '@synod/runtime';
-import type { MapOutput, MapOutputs } from './map-outputs';
+import type { MapOutputs } from './map-outputs';
 
 const MESSAGE_BYTES = 256 * 1024;
 const SOURCES_MAX = 1_000;
@@ -23,7 +25,7 @@ export function shuffleService(
   refusals?: Pick<RefusalLog, 'note'>,
 ): ServiceHandlers<'synod.mapreduce.v1.Shuffle'> {
   return {
-    async *Fetch({ partition, sources }, { token, peer, method }) {
+    async *Fetch({ partition, partitionCount, sources, hostName }, { token, peer, method }) {
       if (refusals !== undefined && !isJobToken(token ?? '')) {
         refusals.note('unauthenticated', { method, peer });
         throw new SynodError('unauthenticated', 'only the tasks of a job may fetch map outputs');
@@ -31,11 +33,22 @@ export function shuffleService(
       if (sources.length > SOURCES_MAX) {
         throw new SynodError('invalid-argument', `${sources.length} sources in one request; at most ${SOURCES_MAX}`);
       }
+      const isLocal = hostName === hostname();
       for (const [sourceIndex, source] of sources.entries()) {
         const output = outputs.find(source.attempt);
         const allowed = refusals === undefined || isSameSecret(token, output?.token);
         if (!allowed && output !== undefined) refusals.note('permission-denied', { method, peer });
-        for await (const piece of pieces(allowed ? output : undefined, partition, Number(source.offset))) {
+        const [start, end] = [output?.offsets[partition], output?.offsets[partition + Math.max(partitionCount, 1)]];
+        if (!allowed || output === undefined || start === undefined || end === undefined) {
+          yield { ...MISSING, sourceIndex };
+          continue;
+        }
+        const file = { path: resolve(output.path), start: start + Number(source.offset), end };
+        if (isLocal) {
+          yield { file, last: true, sourceIndex };
+          continue;
+        }
+        for await (const piece of pieces(file.path, file.start, file.end)) {
           served(piece.data.length);
           yield { ...piece, sourceIndex };
         }
@@ -49,20 +62,14 @@ function isSameSecret(given = '', expected = ''): boolean {
   return timingSafeEqual(digest(given), digest(expected));
 }
 
-async function* pieces(
-  output: MapOutput | undefined,
-  partition: number,
-  offset: number,
-): AsyncGenerator<Piece & { data: Buffer }> {
-  const [start, end] = [output?.offsets[partition], output?.offsets[partition + 1]];
-  const file =
-    output === undefined || end === undefined ? undefined : await open(output.path, 'r').catch(() => undefined);
-  if (file === undefined || start === undefined || end === undefined) {
+async function* pieces(path: string, start: number, end: number): AsyncGenerator<Piece & { data: Buffer }> {
+  const file = await open(path, 'r').catch(() => undefined);
+  if (file === undefined) {
     yield MISSING;
     return;
   }
   try {
-    for (let at = start + offset; ;) {
+    for (let at = start; ;) {
       const wanted = Math.max(0, Math.min(MESSAGE_BYTES, end - at));
       const data = Buffer.allocUnsafe(wanted);
       const { bytesRead } = await file.read(data, 0, wanted, at).catch(() => ({ bytesRead: -1 }));

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { serviceDefinition } from '@synod/messages';
 import type { GrpcChannels } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
@@ -11,20 +12,26 @@ export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClie
   const metadata = token === undefined ? {} : { token };
   const { Fetch } = serviceDefinition('synod.mapreduce.v1.Shuffle');
   return {
-    async *fetch(address, { partition, sources }, signal): AsyncGenerator<FetchedPiece> {
+    async *fetch(address, { partitions, sources, acceptsFiles }, signal): AsyncGenerator<FetchedPiece> {
       const silence = new AbortController();
       const either = AbortSignal.any([signal, silence.signal]);
       const timer = setTimeout(() => silence.abort(), SILENCE_MS);
       try {
-        const request = { partition, sources: [...sources] };
+        const request = {
+          partition: partitions.start,
+          partitionCount: partitions.end - partitions.start,
+          sources: [...sources],
+          hostName: acceptsFiles ? hostname() : '',
+        };
         const pieces = channels.callServerStream(address, Fetch, request, {
           signal: either,
           idempotent: true,
           metadata,
         });
-        for await (const { sourceIndex, data, last, missing } of pieces) {
+        for await (const { sourceIndex, data, file, last, missing } of pieces) {
+          const local = file ? { path: file.path, start: Number(file.start), end: Number(file.end) } : undefined;
+          yield { index: sourceIndex, data, file: local, last, missing };
           timer.refresh();
-          yield { index: sourceIndex, data, last, missing };
         }
       } catch (error) {
         if (!silence.signal.aborted) throw error;

@@ -49,7 +49,14 @@ export {
   type RecordChunk,
   type RecordLimits,
 } from './records';
-export { forEachLine, forEachWord, LINE_SEPARATORS, WORD_SEPARATORS, type Separators } from './separators';
+export {
+  firstSeparator,
+  forEachLine,
+  forEachWord,
+  LINE_SEPARATORS,
+  WORD_SEPARATORS,
+  type Separators,
+} from './separators';
 // Output: partitions and file names.
 export { hashKey, partitionOf } from './partition';
 export { escapeDocumentName } from './document-name';

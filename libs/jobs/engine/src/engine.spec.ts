@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { SynodError } from '@synod/runtime';
 import { index, wordcount } from './programs/built-in-programs';
-import { FetchFailedError, type FetchedPiece, type ShuffleClient } from './shuffle/fetch-outputs';
+import { FetchFailedError, type FetchedPiece, type ShuffleClient } from './old-shuffle/fetch-outputs';
 import { runLocally } from './testing/local-engine';
 import { userProgram } from './user/user-program';
 

@@ -11,7 +11,7 @@ export type * from './tasks/orders';
 export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './tasks/failure';
 export { readPlace } from './tasks/place-file';
 // Port to the map outputs of other workers.
-export type { FetchedPiece, ShuffleClient } from './shuffle/fetch-outputs';
+export type { FetchedPiece, ShuffleClient } from './shuffle/shuffle-client';
 // Ports to the store.
 export type { SnapshotReader } from './input/snapshot-reader';
 export type { Checkpoint, ResultSink } from './output/result-sink';

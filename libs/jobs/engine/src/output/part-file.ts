@@ -1,6 +1,6 @@
 import { closeSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
 import path from 'node:path';
-import { writeAll } from '../shuffle/run-file';
+import { writeAll } from '../old-shuffle/run-file';
 
 const BUFFER_BYTES = 256 * 1024;
 const TAB = 0x09;

@@ -1,6 +1,6 @@
 import { escapeDocumentName, forEachWord, WORD_SEPARATORS } from '@synod/mapreduce';
-import { readCount, writeCount } from '../shuffle/pair-buffer';
-import type { GroupValues } from '../shuffle/pairs';
+import { readCount, writeCount } from '../old-shuffle/pair-buffer';
+import type { GroupValues } from '../old-shuffle/pairs';
 import type { Program } from './program';
 
 /** Program that counts how often each word occurs. */

@@ -1,6 +1,6 @@
 import type { RecordChunk, Separators } from '@synod/mapreduce';
-import type { Folding } from '../shuffle/pair-buffer';
-import type { EmitPair, GroupFunction } from '../shuffle/pairs';
+import type { Folding } from '../old-shuffle/pair-buffer';
+import type { EmitPair, GroupFunction } from '../old-shuffle/pairs';
 
 /** Receives the pairs that a map function emits. Copies their bytes immediately. */
 export interface PairSink {

@@ -1,32 +1,10 @@
+import { closeSync, openSync } from 'node:fs';
 import type { AttemptId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
-import type { FetchedRuns } from './fetched-runs';
 import type { SourceOrder } from '../tasks/orders';
-
-/** Part of a map output that a reducer has received from a worker. */
-export interface FetchedPiece {
-  /** Index of the map output in `sources`. */
-  readonly index: number;
-  readonly data: Uint8Array;
-  readonly last: boolean;
-  readonly missing: boolean;
-}
-
-/** Client that a reducer uses to fetch map outputs from workers. */
-export interface ShuffleClient {
-  /**
-   * Streams one partition from each requested map output, resuming at the given byte offsets.
-   * @throws {SynodError} if the connection breaks or stalls, or if `signal` aborts
-   */
-  fetch(
-    address: string,
-    request: {
-      readonly partition: number;
-      readonly sources: readonly { readonly attempt: AttemptId; readonly offset: number }[];
-    },
-    signal: AbortSignal,
-  ): AsyncIterable<FetchedPiece>;
-}
+import { BlockDecoder, readBlocks, storedSize } from './run-file';
+import type { LocalFile, PartitionRange, ShuffleClient } from './shuffle-client';
+import type { Sorter } from './sorter';
 
 /** Error of a reduce attempt that could not fetch some map outputs. */
 export class FetchFailedError extends Error {
@@ -39,6 +17,9 @@ export class FetchFailedError extends Error {
   }
 }
 
+/** Error from reading a map output directly. The worker may run in another container, or under another account. */
+class UnreadableFileError extends Error {}
+
 /** Limit on consecutive failed fetches from one worker. At the limit, the reduce attempt fails. */
 const FAILURES_MAX = 3;
 /** Retry delay, long enough to outlast a brief network fault. */
@@ -50,25 +31,26 @@ const SOURCES_PER_REQUEST = 500;
 
 export interface FetchOptions {
   readonly shuffle: ShuffleClient;
-  readonly runs: FetchedRuns;
+  readonly sorter: Pick<Sorter, 'addBlock'>;
   readonly progress: (bytes: number) => void;
   readonly pause: (ms: number) => Promise<void>;
 }
 
 /**
- * Downloads one partition of every map output. After a broken connection, the download resumes where it stopped.
+ * Adds some partitions of every map output to a sorter, each block exactly once. After a fault, the download resumes behind the last
+ * intact block.
  * @returns the number of bytes fetched
  * @throws {FetchFailedError} lists the outputs that could not be fetched
  */
 export async function fetchOutputs(
-  partition: number,
+  partitions: PartitionRange,
   sources: readonly SourceOrder[],
   options: FetchOptions,
 ): Promise<number> {
   let bytes = 0;
   const abort = new AbortController();
   const fetched = (count: number): void => options.progress((bytes += count));
-  const queue = sources.map((source) => new WorkerFetch(partition, source, options, abort.signal, fetched));
+  const queue = sources.map((source) => new WorkerFetch(partitions, source, options, abort.signal, fetched));
   let failure: unknown;
   const drain = async (): Promise<void> => {
     try {
@@ -76,7 +58,7 @@ export async function fetchOutputs(
     } catch (error) {
       failure ??= error;
       queue.length = 0;
-      abort.abort(); // The others end too, so that nothing of this attempt goes on behind the next one's back.
+      abort.abort(); // No download may outlive the attempt.
     }
   };
   await Promise.all(Array.from({ length: WORKERS_AT_ONCE }, drain));
@@ -86,14 +68,15 @@ export async function fetchOutputs(
 
 /** Fetches all required map outputs from one worker. */
 class WorkerFetch {
+  /** Map outputs that are not complete yet, in the order of their download. */
   private readonly wanted: AttemptId[];
-  /** Partly fetched map outputs, by map attempt. */
-  private readonly partial = new Map<AttemptId, { pieces: Uint8Array[]; bytes: number }>();
+  /** Number of bytes of the first wanted output that are already in the sorter. */
+  private offset = 0;
+  private acceptsFiles = true;
   private failures = 0;
-  private damaged: AttemptId | undefined;
 
   constructor(
-    private readonly partition: number,
+    private readonly partitions: PartitionRange,
     private readonly source: SourceOrder,
     private readonly options: FetchOptions,
     private readonly signal: AbortSignal,
@@ -107,6 +90,10 @@ class WorkerFetch {
       try {
         await this.request(this.wanted.slice(0, SOURCES_PER_REQUEST));
       } catch (error) {
+        if (error instanceof UnreadableFileError && this.acceptsFiles) {
+          this.acceptsFiles = false;
+          continue;
+        }
         if (!(error instanceof SynodError)) throw error;
         if (++this.failures >= FAILURES_MAX || this.signal.aborted) {
           throw new FetchFailedError(this.lost(error), `worker ${this.source.address}: ${error.message}`);
@@ -121,35 +108,55 @@ class WorkerFetch {
    * unfetched outputs.
    */
   private lost(error: SynodError): AttemptId[] {
-    return error.kind === 'corrupt' && this.damaged !== undefined ? [this.damaged] : [...this.wanted];
+    return error.kind === 'corrupt' ? this.wanted.slice(0, 1) : [...this.wanted];
   }
 
   private async request(attempts: readonly AttemptId[]): Promise<void> {
-    const sources = attempts.map((attempt) => ({ attempt, offset: this.partial.get(attempt)?.bytes ?? 0 }));
-    const before = this.wanted.length;
-    const request = { partition: this.partition, sources };
-    for await (const piece of this.options.shuffle.fetch(this.source.address, request, this.signal)) {
-      const attempt = attempts[piece.index];
-      if (attempt === undefined) throw new SynodError('corrupt', 'the shuffle answered with a source not asked for');
-      if (piece.missing)
-        throw new FetchFailedError([attempt], `worker ${this.source.address} does not hold ${attempt}`);
-      const partial = this.partial.get(attempt) ?? { pieces: [], bytes: 0 };
-      this.partial.set(attempt, partial);
-      partial.pieces.push(piece.data);
-      partial.bytes += piece.data.length;
-      this.fetched(piece.data.length);
-      if (piece.last) this.complete(attempt, Buffer.concat(partial.pieces));
+    const { address } = this.source;
+    const sources = attempts.map((attempt, index) => ({ attempt, offset: index === 0 ? this.offset : 0 }));
+    const request = { partitions: this.partitions, sources, acceptsFiles: this.acceptsFiles };
+    let decoder: BlockDecoder | undefined;
+    for await (const { index, data, file, last, missing } of this.options.shuffle.fetch(
+      address,
+      request,
+      this.signal,
+    )) {
+      const attempt = attempts[index];
+      if (attempt === undefined || attempt !== this.wanted[0]) {
+        throw new SynodError('corrupt', 'the shuffle answered with the wrong source');
+      }
+      if (missing) throw new FetchFailedError([attempt], `worker ${address} does not hold ${attempt}`);
+      decoder ??= new BlockDecoder(attempt);
+      decoder.extend(data.length).set(data);
+      this.add(file === undefined ? decoder.blocks() : localBlocks(file));
+      if (!last) continue;
+      decoder.end();
+      decoder = undefined;
+      this.wanted.shift();
+      this.offset = this.failures = 0;
     }
-    if (this.wanted.length === before)
+    if (this.wanted[0] === attempts[0])
       throw new SynodError('unavailable', 'the stream ended before anything was complete');
   }
 
-  private complete(attempt: AttemptId, run: Buffer): void {
-    this.partial.delete(attempt); // If it is damaged it is fetched from its beginning.
-    this.damaged = attempt;
-    this.options.runs.add(run, `${attempt} from ${this.source.address}`);
-    this.damaged = undefined;
-    this.wanted.splice(this.wanted.indexOf(attempt), 1);
-    this.failures = 0;
+  private add(blocks: Iterable<Buffer>): void {
+    for (const block of blocks) {
+      this.options.sorter.addBlock(block);
+      this.offset += storedSize(block);
+      this.failures = 0;
+      this.fetched(storedSize(block));
+    }
+  }
+}
+
+function* localBlocks(location: LocalFile): Generator<Buffer> {
+  let file: number | undefined;
+  try {
+    file = openSync(location.path, 'r');
+    yield* readBlocks(file, location, location.path);
+  } catch (cause) {
+    throw new UnreadableFileError(location.path, { cause });
+  } finally {
+    if (file !== undefined) closeSync(file);
   }
 }

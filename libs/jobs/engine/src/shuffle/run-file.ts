@@ -1,97 +1,60 @@
-import { closeSync, openSync, readSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32, SynodError } from '@synod/runtime';
-import type { PairCursor } from './pairs';
 
-/**
- * A run contains the sorted pairs of one partition. The pairs are stored in blocks. A run file contains the runs of all partitions, one
- * after another. Format of a block (numbers are big-endian):
- *
- * | offset | size | content |
- * | --- | --- | --- |
- * | 0 | 1 | kind of the block, always 1 |
- * | 1 | 3 | zeros |
- * | 4 | 4 | size of the payload |
- * | 8 | 4 | number of pairs |
- * | 12 | 4 | CRC-32 of the payload |
- * | 16 | varies | payload with the pairs |
- *
- * Format of a pair: length of the key (varint), length of the value (varint), key, value.
- */
-const BLOCK_KIND = 1;
-const BLOCK_HEADER_BYTES = 16;
-/** Size at which the writer ends a block and starts the next one. */
-const BLOCK_BYTES = 128 * 1024;
+/** A run file is a sequence of the kernel's blocks. Each block follows its size and its CRC-32, in four big-endian bytes each. */
+const HEADER_BYTES = 8;
+/** Size of the write buffer. The many small partitions of a small task then take one system call. */
+const BUFFER_BYTES = 32 * 1024;
 
-/** Writes sorted key-value pairs to a file. */
-export class RunWriter {
-  private block = Buffer.allocUnsafe(BLOCK_BYTES * 2);
-  private used = BLOCK_HEADER_BYTES;
-  private pairsInBlock = 0;
-  private written = 0;
-  pairs = 0;
+/** Part of a run file that consists of whole blocks. */
+export interface Extent {
+  readonly start: number;
+  readonly end: number;
+}
 
-  private constructor(private readonly file: number) {}
+/** New run file. It is never synced, because a lost map output is computed again. */
+export class RunFile {
+  size = 0;
+  private readonly file: number;
+  private readonly buffer = Buffer.allocUnsafe(BUFFER_BYTES);
+  private buffered = 0;
 
-  static create(path: string): RunWriter {
-    return new RunWriter(openSync(path, 'wx'));
+  constructor(private readonly path: string) {
+    this.file = openSync(path, 'wx+');
   }
 
-  /** Completes the current partition. @returns the offset at which the next partition starts */
-  endPartition(): number {
-    this.closeBlock();
-    return this.written;
-  }
-
-  add(key: Uint8Array, value: Uint8Array): void {
-    this.makeRoom(key.length + value.length + 10);
-    this.varint(key.length);
-    this.varint(value.length);
-    this.block.set(key, this.used);
-    this.block.set(value, this.used + key.length);
-    this.used += key.length + value.length;
-    this.pairsInBlock++;
-    if (this.used >= BLOCK_BYTES) this.closeBlock();
-  }
-
-  addAll(cursor: PairCursor): void {
-    while (cursor.advance()) {
-      const { bytes, keyStart, keyEnd, valueStart, valueEnd } = cursor;
-      this.add(bytes.subarray(keyStart, keyEnd), bytes.subarray(valueStart, valueEnd));
+  append(block: Uint8Array): void {
+    if (block.length === 0) return;
+    if (this.buffered + HEADER_BYTES > BUFFER_BYTES) this.flush();
+    this.buffer.writeUInt32BE(block.length, this.buffered);
+    this.buffered = this.buffer.writeUInt32BE(crc32(block), this.buffered + 4);
+    if (this.buffered + block.length <= BUFFER_BYTES) {
+      this.buffer.set(block, this.buffered);
+      this.buffered += block.length;
+    } else {
+      this.flush();
+      writeAll(this.file, block);
     }
+    this.size += storedSize(block);
+  }
+
+  flush(): void {
+    writeAll(this.file, this.buffer.subarray(0, this.buffered));
+    this.buffered = 0;
+  }
+
+  read(extent: Extent): Iterable<Buffer> {
+    this.flush();
+    return readBlocks(this.file, extent, this.path);
   }
 
   close(): void {
     closeSync(this.file);
   }
 
-  private makeRoom(bytes: number): void {
-    if (this.used + bytes <= this.block.length) return;
-    const larger = Buffer.allocUnsafe(this.used + bytes);
-    this.block.copy(larger, 0, 0, this.used);
-    this.block = larger;
-  }
-
-  private varint(value: number): void {
-    let rest = value;
-    while (rest > 127) {
-      this.block[this.used++] = (rest & 127) | 128;
-      rest >>>= 7;
-    }
-    this.block[this.used++] = rest;
-  }
-
-  private closeBlock(): void {
-    if (this.pairsInBlock === 0) return;
-    const payload = this.block.subarray(BLOCK_HEADER_BYTES, this.used);
-    this.block.writeUInt32BE(BLOCK_KIND * 2 ** 24, 0);
-    this.block.writeUInt32BE(payload.length, 4);
-    this.block.writeUInt32BE(this.pairsInBlock, 8);
-    this.block.writeUInt32BE(crc32(payload), 12);
-    writeAll(this.file, this.block.subarray(0, this.used));
-    this.written += this.used;
-    this.pairs += this.pairsInBlock;
-    this.pairsInBlock = 0;
-    this.used = BLOCK_HEADER_BYTES;
+  remove(): void {
+    this.close();
+    rmSync(this.path, { force: true });
   }
 }
 
@@ -99,110 +62,76 @@ export function writeAll(file: number, bytes: Uint8Array): void {
   for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done);
 }
 
-interface BlockHeader {
-  readonly length: number;
-  readonly pairs: number;
-  readonly crc: number;
-}
-
-function blockHeader(bytes: Buffer, offset: number, where: string): BlockHeader {
-  const kind = bytes[offset];
-  if (kind !== BLOCK_KIND) throw new SynodError('corrupt', `${where}: a block of unknown kind ${String(kind)}`);
-  return {
-    length: bytes.readUInt32BE(offset + 4),
-    pairs: bytes.readUInt32BE(offset + 8),
-    crc: bytes.readUInt32BE(offset + 12),
-  };
+/** Returns the number of bytes that a block takes in a run file. */
+export function storedSize(block: Uint8Array): number {
+  return HEADER_BYTES + block.length;
 }
 
 /**
- * Validates all blocks of a sorted run in memory.
- * @param where source of the run, for the error message
- * @throws {SynodError} `corrupt` if a block is incomplete or damaged; the message contains the offset
+ * Reads and checks the blocks in a part of an open run file. Each block is valid until the next is requested.
+ * @throws {SynodError} `corrupt` if a block is damaged or incomplete
  */
-export function checkRun(bytes: Buffer, where: string): void {
-  for (let at = 0; at < bytes.length;) {
-    if (bytes.length - at < BLOCK_HEADER_BYTES)
-      throw new SynodError('corrupt', `${where}: a block is cut off at byte ${at}`);
-    const { length, crc } = blockHeader(bytes, at, where);
-    const start = at + BLOCK_HEADER_BYTES;
-    if (bytes.length - start < length) throw new SynodError('corrupt', `${where}: a block is cut off at byte ${at}`);
-    if (crc32(bytes.subarray(start, start + length)) !== crc) {
-      throw new SynodError('corrupt', `${where}: the checksum of the block at byte ${at} does not match`);
+export function* readBlocks(file: number, { start, end }: Extent, name: string): Generator<Buffer> {
+  const decoder = new BlockDecoder(name);
+  for (let at = start; at < end;) {
+    const space = decoder.extend(Math.min(end - at, Math.max(decoder.missingBytes + HEADER_BYTES, BUFFER_BYTES)));
+    if (readSync(file, space, 0, space.length, at) < space.length) throw damaged(name, 'the file is truncated');
+    at += space.length;
+    yield* decoder.blocks();
+  }
+  decoder.end();
+}
+
+/** Finds and checks the blocks in bytes of a run file that arrive in pieces of any size. */
+export class BlockDecoder {
+  private buffer = Buffer.alloc(0);
+  /** Range of the buffer that is not decoded yet. */
+  private start = 0;
+  private filled = 0;
+
+  /** @param name source of the bytes, for error messages */
+  constructor(private readonly name: string) {}
+
+  /** Number of bytes that the next header or block lacks. Zero or less means that the block is complete. */
+  get missingBytes(): number {
+    const present = this.filled - this.start;
+    return HEADER_BYTES + (present < HEADER_BYTES ? 0 : this.buffer.readUInt32BE(this.start)) - present;
+  }
+
+  /** Returns space for the next piece. The caller must fill the space. Earlier blocks become invalid. */
+  extend(size: number): Buffer {
+    if (this.filled + size > this.buffer.length) {
+      const rest = this.buffer.subarray(this.start, this.filled);
+      if (rest.length + size > this.buffer.length) this.buffer = Buffer.allocUnsafe(2 * rest.length + size);
+      this.filled = rest.copy(this.buffer);
+      this.start = 0;
     }
-    at = start + length;
+    return this.buffer.subarray(this.filled, (this.filled += size));
+  }
+
+  /**
+   * Returns the blocks that are now complete.
+   * @throws {SynodError} `corrupt` if a block is damaged
+   */
+  *blocks(): Generator<Buffer> {
+    while (this.missingBytes <= 0) {
+      const { buffer, start } = this;
+      this.start += HEADER_BYTES + buffer.readUInt32BE(start);
+      const block = buffer.subarray(start + HEADER_BYTES, this.start);
+      // A range of zeros would otherwise pass as empty blocks with the right checksum.
+      if (block.length === 0 || crc32(block) !== buffer.readUInt32BE(start + 4)) {
+        throw damaged(this.name, 'the checksum of a block does not match');
+      }
+      yield block;
+    }
+  }
+
+  /** @throws {SynodError} `corrupt` if the last block is incomplete */
+  end(): void {
+    if (this.start < this.filled) throw damaged(this.name, 'a block is cut off');
   }
 }
 
-/** Returns a cursor over a sorted run in memory. The caller must have validated the run with `checkRun`. */
-export function memoryRun(bytes: Buffer): PairCursor {
-  let at = 0;
-  return new RunCursor(() => {
-    if (at === bytes.length) return undefined;
-    const start = at + BLOCK_HEADER_BYTES;
-    at = start + bytes.readUInt32BE(at + 4);
-    return bytes.subarray(start, at);
-  });
-}
-
-/** Returns a cursor over the bytes from `start` to `end` of an open run file. Reads and checks one block at a time. */
-export function fileRun(file: number, name: string, start: number, end: number): PairCursor {
-  const header = Buffer.allocUnsafe(BLOCK_HEADER_BYTES);
-  let at = start;
-  return new RunCursor(() => {
-    if (at >= end) return undefined;
-    readExactly(file, header, at, name);
-    const { length, crc } = blockHeader(header, 0, name);
-    const payload = Buffer.allocUnsafe(length);
-    readExactly(file, payload, at + BLOCK_HEADER_BYTES, name);
-    if (crc32(payload) !== crc) {
-      throw new SynodError('corrupt', `${name}: the checksum of the block at byte ${at} does not match`);
-    }
-    at += BLOCK_HEADER_BYTES + length;
-    return payload;
-  });
-}
-
-function readExactly(file: number, into: Buffer, offset: number, name: string): void {
-  for (let done = 0; done < into.length;) {
-    const count = readSync(file, into, done, into.length - done, offset + done);
-    if (count === 0) throw new SynodError('corrupt', `${name}: the file ends at byte ${offset + done}, inside a block`);
-    done += count;
-  }
-}
-
-/** Iterates over the pairs of consecutive blocks. */
-class RunCursor implements PairCursor {
-  bytes: Buffer = Buffer.alloc(0);
-  keyStart = 0;
-  keyEnd = 0;
-  valueStart = 0;
-  valueEnd = 0;
-
-  constructor(private readonly nextBlock: () => Buffer | undefined) {}
-
-  advance(): boolean {
-    let at = this.valueEnd;
-    if (at === this.bytes.length) {
-      const block = this.nextBlock();
-      if (block === undefined) return false;
-      this.bytes = block;
-      at = 0;
-    }
-    let keyLength = 0;
-    let valueLength = 0;
-    let byte = 0;
-    for (let shift = 0; shift === 0 || byte > 127; shift += 7) {
-      byte = this.bytes[at++] as number;
-      keyLength |= (byte & 127) << shift;
-    }
-    for (let shift = 0; shift === 0 || byte > 127; shift += 7) {
-      byte = this.bytes[at++] as number;
-      valueLength |= (byte & 127) << shift;
-    }
-    this.keyStart = at;
-    this.keyEnd = this.valueStart = at + keyLength;
-    this.valueEnd = this.valueStart + valueLength;
-    return true;
-  }
+function damaged(name: string, problem: string): SynodError {
+  return new SynodError('corrupt', `${name}: ${problem}`);
 }

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { SynodError } from '@synod/runtime';
 import { index, wordcount } from '../programs/built-in-programs';
-import { FetchFailedError, type ShuffleClient } from '../shuffle/fetch-outputs';
+import { FetchFailedError, type ShuffleClient } from '../old-shuffle/fetch-outputs';
 import type { ExecutorReport, Order, ProgramOrder } from './orders';
 import type { Program } from '../programs/program';
 import { runMap } from './run-map';

@@ -1,7 +1,7 @@
 import type { ExecutorReport, Order } from './orders';
 import type { Program } from '../programs/program';
 import type { SnapshotReader } from '../input/snapshot-reader';
-import { Sorter } from '../shuffle/sorter';
+import { Sorter } from '../old-shuffle/sorter';
 import { readSplit } from '../input/split-input';
 
 /** Size of a map task's sort buffer, in bytes. A full buffer spills to disk. */

@@ -1,10 +1,10 @@
-import { fetchOutputs, type ShuffleClient } from '../shuffle/fetch-outputs';
-import { FetchedRuns } from '../shuffle/fetched-runs';
+import { fetchOutputs, type ShuffleClient } from '../old-shuffle/fetch-outputs';
+import { FetchedRuns } from '../old-shuffle/fetched-runs';
 import type { ExecutorReport, Order } from './orders';
-import { forEachGroup, type EmitPair, type PairCursor } from '../shuffle/pairs';
+import { forEachGroup, type EmitPair, type PairCursor } from '../old-shuffle/pairs';
 import { PartFile } from '../output/part-file';
 import type { Program } from '../programs/program';
-import { Sorter } from '../shuffle/sorter';
+import { Sorter } from '../old-shuffle/sorter';
 
 /** Memory for sorting the output of a reduce function. */
 const SORT_BUFFER_BYTES = 32 * 1024 * 1024;

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { planSplits } from '@synod/mapreduce';
-import type { ShuffleClient } from '../shuffle/fetch-outputs';
+import type { ShuffleClient } from '../old-shuffle/fetch-outputs';
 import type { ExecutorReport } from '../tasks/orders';
 import type { Program } from '../programs/program';
 import { runMap } from '../tasks/run-map';
@@ -100,7 +100,7 @@ function sortBuffer({ sortBufferBytes }: LocalJob): { sortBufferBytes?: number }
 
 function shuffleOf(runs: ReadonlyMap<string, HeldRun>): ShuffleClient {
   return {
-    async *fetch(_address, { partition, sources }) {
+    async *fetch(_address, { partitions: { start: partition }, sources }) {
       for (const [index, { attempt, offset }] of sources.entries()) {
         const run = runs.get(attempt);
         if (run === undefined) {

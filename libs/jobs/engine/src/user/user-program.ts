@@ -1,5 +1,5 @@
 import { type Emit, forEachLine, LINE_SEPARATORS, type MapReduceJob } from '@synod/mapreduce';
-import type { GroupFunction, GroupValues } from '../shuffle/pairs';
+import type { GroupFunction, GroupValues } from '../old-shuffle/pairs';
 import type { Program } from '../programs/program';
 
 /** Error in a user program. The message contains the position in the user's source file. */

@@ -1,0 +1,104 @@
+// Writes the content of the table as blocks. A map task orders the keys by partition only. A reduce task sorts the keys.
+import { BLOCK_BYTES, BlockReader, writePair } from './block';
+import { compare, equal, partitionHash } from './bytes';
+import { Fold, fold, foldsNumbers } from './fold';
+import { input, output, Region } from './memory';
+import { Item, ITEM_BYTES, itemAt, setItem, sortByBytes, sortByRank } from './sort';
+import { keyCount, slotAt, slotCount, Value } from './table';
+
+/** Items of all keys. The rank is the key's partition, and the payload is the key's list of values. */
+let keys = changetype<Region>(0);
+/** Items of the current key's values. The payload is the number of repeats. */
+let values = changetype<Region>(0);
+let scratch = changetype<Region>(0);
+/** Offsets of the next items to write. */
+let nextKey: usize = 0;
+let nextValue: usize = 0;
+
+/** Sorts the keys, and puts them all into partition 0. */
+export function orderByKey(): void {
+  listKeys();
+  sortByBytes(keys, scratch);
+  for (let at = keys.start; at < keys.start + keys.size; at += ITEM_BYTES) itemAt(at).rank = 0;
+}
+
+/** Partitions by range if `input` contains a block with the boundaries as keys. Partitions by hash if `input` is empty. */
+export function orderByPartition(count: u32): void {
+  const boundaries = Region.create();
+  const reader = BlockReader.create();
+  reader.open(input);
+  while (reader.next()) setItem(boundaries.extend(ITEM_BYTES), reader.key, reader.keySize, 0);
+  listKeys();
+  for (let at = keys.start; at < keys.start + keys.size; at += ITEM_BYTES) {
+    const key = itemAt(at);
+    key.rank = boundaries.size > 0 ? rangeOf(key, boundaries) : partitionHash(key.start, key.size) % count;
+  }
+  sortByRank(keys, scratch, count);
+}
+
+/** Writes the next block of a partition to `output`. Returns the number of pairs, which is 0 at the end of the partition. */
+export function drainBlock(partition: u32): u32 {
+  let pairs: u32 = 0;
+  for (output.size = 0; nextKey < keys.size && output.size < BLOCK_BYTES; pairs++) {
+    const key = itemAt(keys.start + nextKey);
+    if (key.rank != partition) break;
+    if (nextValue == 0) listValues(changetype<Value>(key.payload));
+    writeNextValue(key);
+    if (nextValue < values.size) continue;
+    nextKey += ITEM_BYTES;
+    nextValue = 0;
+  }
+  return pairs;
+}
+
+function listKeys(): void {
+  keys = Region.create();
+  values = Region.create();
+  scratch = Region.create();
+  nextKey = nextValue = 0;
+  let item = keys.renew(keyCount * ITEM_BYTES);
+  for (let index: u32 = 0; index < slotCount; index++) {
+    const slot = slotAt(index);
+    if (slot.isFree) continue;
+    setItem(item, slot.key, slot.keySize, changetype<u32>(slot.values));
+    item += ITEM_BYTES;
+  }
+}
+
+/** Returns the number of boundaries that are less than or equal to a key. */
+function rangeOf(key: Item, boundaries: Region): u32 {
+  let low: u32 = 0;
+  let high = u32(boundaries.size / ITEM_BYTES);
+  while (low < high) {
+    const middle = (low + high) / 2;
+    const boundary = itemAt(boundaries.start + middle * ITEM_BYTES);
+    if (compare(boundary.start, boundary.size, key.start, key.size) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Fills `values` in byte order. Starts from the order of arrival, which is often sorted already. */
+function listValues(newest: Value): void {
+  let size: usize = 0;
+  for (let value: Value | null = newest; value != null; value = value.next) size += ITEM_BYTES;
+  let item = values.renew(size) + size;
+  for (let value: Value | null = newest; value != null; value = value.next) {
+    item -= ITEM_BYTES;
+    if (foldsNumbers()) setItem(item, changetype<usize>(value), sizeof<f64>(), 1);
+    else setItem(item, value.start, value.size, value.repeats);
+  }
+  if (size > ITEM_BYTES) sortByBytes(values, scratch);
+}
+
+/** Writes the next value of a key. Equal strings become one pair. */
+function writeNextValue(key: Item): void {
+  const value = itemAt(values.start + nextValue);
+  let repeats = value.payload;
+  for (nextValue += ITEM_BYTES; nextValue < values.size && !foldsNumbers(); nextValue += ITEM_BYTES) {
+    const other = itemAt(values.start + nextValue);
+    if (!equal(value.start, value.size, other.start, other.size) || repeats > u32.MAX_VALUE - other.payload) break;
+    repeats += other.payload;
+  }
+  writePair(key.start, key.size, value.start, value.size, fold == Fold.Distinct ? 1 : repeats);
+}

@@ -1,0 +1,7 @@
+// Functions that JavaScript calls. `../src/instance.ts` declares their types.
+export { allocatedBytes, outputSize, outputStart, reserveInput } from './memory';
+export { addBlock, addedDigest, addedPairs, startTable, useValue } from './fold';
+export { addLines, addUnicodeWords, addWhitespaceWords } from './words';
+export { drainBlock, orderByKey, orderByPartition } from './drain';
+export { mergeBlock, startMerge } from './merge';
+export { endLines, formatLines, formattedKeys, formattedLines, formattedPairs, openBlock, startLines } from './lines';

@@ -1,0 +1,151 @@
+// A hash table from keys to lists of values, with linear probing (Knuth, TAOCP vol. 3, §6.4, algorithm L).
+import { equal, hashBytes, hashVector, loadPrefix } from './bytes';
+import { allocateCopy, allocateZeroed, recycle } from './memory';
+
+const SLOT_BYTES: u32 = 32;
+const CACHE_LINE_BYTES: u32 = 64;
+const SHORT_KEY_BYTES_MAX: usize = 15;
+const FREE: u8 = 0;
+const LONG_KEY: u8 = 0xff;
+
+/** Element of a key's list of values. A value is a byte string or a number. */
+@unmanaged
+export class Value {
+  start: usize;
+  size: usize;
+  /** Number of times that the value occurs. 0 marks the empty list of a new key. */
+  repeats: u32;
+  next: Value | null;
+
+  /** A number takes the place of `start` and `size`. */
+  @inline get number(): f64 {
+    return load<f64>(changetype<usize>(this));
+  }
+
+  @inline set number(number: f64) {
+    store<f64>(changetype<usize>(this), number);
+  }
+}
+
+/**
+ * Entry of the table: 16 bytes for the key, then the first `Value`. A short key lies in the slot itself, in place of the three fields of a
+ * long key. Counting a word therefore takes one vector comparison, and touches one cache line.
+ */
+@unmanaged
+export class Slot {
+  longStart: usize;
+  longSize: usize;
+  longHash: u32;
+
+  /** Last byte of the key's vector: `FREE`, `LONG_KEY`, or the size of a short key plus one. */
+  @inline get tag(): u8 {
+    return load<u8>(changetype<usize>(this), 15);
+  }
+
+  @inline get vector(): v128 {
+    return v128.load(changetype<usize>(this));
+  }
+
+  @inline set vector(vector: v128) {
+    v128.store(changetype<usize>(this), vector);
+  }
+
+  @inline get isFree(): bool {
+    return this.tag == FREE;
+  }
+
+  @inline get key(): usize {
+    return this.tag == LONG_KEY ? this.longStart : changetype<usize>(this);
+  }
+
+  @inline get keySize(): usize {
+    return this.tag == LONG_KEY ? this.longSize : usize(this.tag) - 1;
+  }
+
+  @inline get values(): Value {
+    return changetype<Value>(changetype<usize>(this) + 16);
+  }
+}
+
+let slots: usize = 0;
+let multiplier: u32 = 1;
+/** Number of slots, a power of two. */
+export let slotCount: u32 = 0;
+export let keyCount: u32 = 0;
+/** Hash of the last key that was passed to `valuesOf`. */
+export let keyHash: u64 = 0;
+
+export function createTable(seed: u32): void {
+  multiplier = (seed * 0x9e3779b2) | 1;
+  keyCount = 0;
+  allocateSlots(16);
+}
+
+/** Returns a slot. The index wraps around at the end of the table. */
+export function slotAt(index: u32): Slot {
+  return changetype<Slot>(slots + (index & (slotCount - 1)) * SLOT_BYTES);
+}
+
+/** Returns the list of a key's values, and inserts the key if it is new. The result is valid until the next call. */
+export function valuesOf(key: usize, size: usize): Value {
+  if (keyCount * 8 >= slotCount * 5) grow();
+  if (size > SHORT_KEY_BYTES_MAX) return valuesOfLongKey(key, size);
+  const vector = i8x16.replace_lane(loadPrefix(key, size), 15, i8(size + 1));
+  keyHash = hashVector(0, vector);
+  let index = firstIndex(u32(keyHash));
+  while (true) {
+    const slot = slotAt(index++);
+    if (!v128.any_true(v128.xor(slot.vector, vector))) return slot.values;
+    if (!slot.isFree) continue;
+    slot.vector = vector;
+    keyCount++;
+    return slot.values;
+  }
+}
+
+function valuesOfLongKey(key: usize, size: usize): Value {
+  keyHash = hashBytes(key, size);
+  const hash = u32(keyHash);
+  let index = firstIndex(hash);
+  while (true) {
+    const slot = slotAt(index++);
+    if (slot.tag == LONG_KEY && slot.longHash == hash && equal(slot.longStart, slot.longSize, key, size))
+      return slot.values;
+    if (!slot.isFree) continue;
+    slot.vector = i8x16.splat(LONG_KEY);
+    slot.longStart = allocateCopy(key, size);
+    slot.longSize = size;
+    slot.longHash = hash;
+    keyCount++;
+    return slot.values;
+  }
+}
+
+/** Returns the index at which probing starts. The high bits decide, so `grow` writes the new table from front to back. */
+function firstIndex(hash: u32): u32 {
+  return u32((u64(hash * multiplier) * slotCount) >> 32);
+}
+
+function grow(): void {
+  const old = slots;
+  const oldBytes = slotCount * SLOT_BYTES;
+  allocateSlots(2 * slotCount);
+  for (let at = old; at < old + oldBytes; at += SLOT_BYTES) {
+    const slot = changetype<Slot>(at);
+    if (slot.isFree) continue;
+    let index = firstIndex(slot.tag == LONG_KEY ? slot.longHash : u32(hashVector(0, slot.vector)));
+    while (!slotAt(index).isFree) index++;
+    slotAt(index).vector = slot.vector;
+    copyValue(slotAt(index).values, slot.values);
+  }
+  recycle(old, oldBytes);
+}
+
+function allocateSlots(count: u32): void {
+  slots = (allocateZeroed(count * SLOT_BYTES + CACHE_LINE_BYTES) + CACHE_LINE_BYTES - 1) & ~(CACHE_LINE_BYTES - 1);
+  slotCount = count;
+}
+
+export function copyValue(target: Value, source: Value): void {
+  v128.store(changetype<usize>(target), v128.load(changetype<usize>(source)));
+}

@@ -1,0 +1,5 @@
+export { BlockWriter } from './block';
+export { type Fold, partitionCount, type Partitioning, Table, type WordRule } from './table';
+export { mergeRuns } from './merge';
+export { Groups } from './groups';
+export { formatLines, type Layout, type Lines } from './lines';
