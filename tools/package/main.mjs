@@ -23,6 +23,12 @@ const ENTRIES = {
     names: ['connect', 'SynodError'],
     types: ['libs/runtime/src/errors.ts', 'libs/cluster/sdk/src/api', 'libs/cluster/sdk/src/connect.ts'],
   },
+  jobs: {
+    file: 'jobs.cjs',
+    source: 'libs/jobs/engine/src/jobs.ts',
+    names: ['defineJob', 'runLocal'],
+    types: ['libs/jobs/engine/src/api', 'libs/jobs/engine/src/local/run-local.ts'],
+  },
   testing: {
     // This module starts `main.js` in its own folder.
     file: 'programs/cli/testing.cjs',

@@ -33,7 +33,7 @@ function createExecutor(token: string | undefined): Executor {
   const credentials = token === undefined ? password : { token };
   const store = new StoreSnapshot({ endpoints, credentials, ...(tls && { tls }) });
   const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
-  return new Executor({ report, shuffle: grpcShuffle(channels, token), snapshot: () => store });
+  return new Executor({ report, shuffle: grpcShuffle(channels, token), store });
 }
 
 function report(message: ExecutorReport): void {

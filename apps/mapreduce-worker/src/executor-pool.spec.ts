@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { silentLog, systemClock, systemTimers } from '@synod/runtime';
 import { ExecutorPool, type ExecutorPoolOptions } from './executor-pool';
-import type { Order } from '@synod/engine';
+import { DEFAULT_SETTINGS, type Order } from '@synod/engine';
 
 /** Source code of a fake executor. The attempt id selects its behaviour, such as `fail` or `hang`. */
 const EXECUTOR = `
@@ -11,11 +11,11 @@ const { appendFileSync } = require('node:fs');
 process.on('message', (order) => {
   const what = order.attempt.split('-')[0];
   appendFileSync(__dirname + '/started', process.pid + ' ' + order.attempt + '\\n');
-  const finished = { kind: 'map-finished', counters: {}, offsets: [0] };
+  const finished = { kind: 'finished', counters: {}, offsets: [0] };
   if (what === 'finish') process.send(finished);
-  if (what === 'fail') process.send({ kind: 'failed', reason: 'no', fatal: false });
+  if (what === 'fail') process.send({ kind: 'failed', failure: { kind: 'user', message: 'no' } });
   if (what === 'exit') { console.error('TypeError: boom'); process.exit(3); }
-  if (what === 'blab') process.send({ kind: 'failed', reason: 'got ' + order.token, fatal: false });
+  if (what === 'blab') process.send({ kind: 'failed', failure: { kind: 'user', message: 'got ' + order.token } });
   if (what === 'dump') throw new Error('got ' + order.token);
   if (what === 'hang') for (;;) {}
   if (what === 'progress') { process.send({ kind: 'progress', records: 7 }); }
@@ -46,9 +46,10 @@ function order(attempt: string, bundle?: string): Order {
     kind: 'map',
     attempt,
     program: bundle === undefined ? { kind: 'built-in', name: 'wordcount' } : { kind: 'user', path: bundle },
-    partitions: 1,
+    settings: DEFAULT_SETTINGS,
+    scratchPrefix: '',
     split: { kind: 'files', folder: Buffer.from('/'), ranges: [] },
-    runFile: '/nowhere',
+    output: { kind: 'file', path: '/nowhere' },
   };
 }
 
@@ -66,7 +67,7 @@ describe('the executors of a worker', () => {
   it('run attempts one after the other in one process', async () => {
     open();
     const ends = await Promise.all(['finish-1', 'finish-2', 'finish-3'].map((attempt) => pool.run(order(attempt))));
-    expect(ends.map(({ kind }) => kind)).toEqual(['map-finished', 'map-finished', 'map-finished']);
+    expect(ends.map(({ kind }) => kind)).toEqual(['finished', 'finished', 'finished']);
     expect(new Set(started().map(([pid]) => pid)).size).toBe(1);
     expect(started().map(([, attempt]) => attempt)).toEqual(['finish-1', 'finish-2', 'finish-3']);
   });
@@ -86,13 +87,12 @@ describe('the executors of a worker', () => {
 
   it('are replaced when an attempt fails, and when they die, with the last error as the reason', async () => {
     open();
-    expect(await pool.run(order('fail-1'))).toEqual({ kind: 'failed', reason: 'no', fatal: false });
+    expect(await pool.run(order('fail-1'))).toEqual({ kind: 'failed', failure: { kind: 'user', message: 'no' } });
     expect(await pool.run(order('exit-1'))).toEqual({
       kind: 'failed',
-      reason: 'the executor exited with code 3: TypeError: boom',
-      fatal: false,
+      failure: { kind: 'user', message: 'the executor exited with code 3: TypeError: boom' },
     });
-    expect(await pool.run(order('finish-1'))).toMatchObject({ kind: 'map-finished' });
+    expect(await pool.run(order('finish-1'))).toMatchObject({ kind: 'finished' });
     expect(new Set(started().map(([pid]) => pid)).size).toBe(3);
   });
 
@@ -115,7 +115,7 @@ describe('the executors of a worker', () => {
   it.each(['blab', 'dump'])('keep the token of a job out of failure texts (%s)', async (attempt) => {
     open();
     const end = await pool.run({ ...order(attempt), token: 'job:secret' });
-    expect(end).toMatchObject({ reason: expect.stringMatching(/got \[token\]$/) as string });
+    expect(end).toMatchObject({ failure: { message: expect.stringMatching(/got \[token\]$/) as string } });
   });
 
   it('are replaced after their number of attempts', async () => {
@@ -133,14 +133,14 @@ describe('the executors of a worker', () => {
     expect(await waiting).toEqual({ kind: 'stopped' });
     pool.stop('hang-1');
     expect(await running).toEqual({ kind: 'stopped' });
-    expect(await pool.run(order('finish-3'))).toMatchObject({ kind: 'map-finished' });
+    expect(await pool.run(order('finish-3'))).toMatchObject({ kind: 'finished' });
   });
 
   it('kill an attempt that shows no progress', async () => {
     open({ noProgressMs: 300 });
     expect(await pool.run(order('hang-1'))).toMatchObject({
       kind: 'failed',
-      reason: expect.stringContaining('no progress for 0.3 s') as string,
+      failure: { message: expect.stringContaining('no progress for 0.3 s') as string },
     });
   });
 

@@ -165,7 +165,7 @@ export class ExecutorPool {
 
   private exited(slot: Slot, how: string): void {
     slot.ready = false;
-    this.end(slot, { kind: 'failed', reason: how, fatal: false });
+    this.end(slot, { kind: 'failed', failure: { kind: 'user', message: how } });
     if (this.closed) return;
     if (slot.attempts === 0) this.ports.log.error('an executor does not start; trying again', { how });
     this.ports.timers.after(slot.attempts > 0 ? 0 : RESTART_US, () => {
@@ -184,7 +184,7 @@ export class ExecutorPool {
         if (slot.job === undefined || silentUs < noProgressMs * 1_000) continue;
         const reason = `no progress for ${noProgressMs / 1_000} s; the executor was killed`;
         this.ports.log.warn('an attempt is stuck', { attempt: slot.job.order.attempt, reason });
-        this.kill(slot, { kind: 'failed', reason, fatal: false });
+        this.kill(slot, { kind: 'failed', failure: { kind: 'user', message: reason } });
       }
     });
   }

@@ -50,7 +50,11 @@ export class ExecutorProcess {
     }
     this.child.on('message', (message) => {
       const said = message as ExecutorReport;
-      report(said.kind === 'failed' ? { ...said, reason: this.redacted(said.reason) } : said);
+      report(
+        said.kind === 'failed'
+          ? { ...said, failure: { ...said.failure, message: this.redacted(said.failure.message) } }
+          : said,
+      );
     });
     this.child.on('error', (error) => this.end(`the executor could not be run: ${error.message}`, exited));
     // Wait for `close` instead of `exit`, because `close` comes after all output has been read.

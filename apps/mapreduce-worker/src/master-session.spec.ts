@@ -125,8 +125,8 @@ afterEach(() => {
 async function finish(attempt: string): Promise<void> {
   await time.settle();
   const { order, end } = pool.running.get(attempt) ?? {};
-  if (order?.kind === 'map') writeFileSync(order.runFile, 'run');
-  end?.({ kind: 'map-finished', counters: {}, offsets: [0, 3] });
+  if (order?.output.kind === 'shuffle') writeFileSync(order.output.runFile, 'run');
+  end?.({ kind: 'finished', counters: {}, skipped: [], run: { offsets: [0, 3], digest: '' } });
   await time.settle();
 }
 
@@ -164,7 +164,7 @@ describe('a session with a master', () => {
     await time.settle();
     const late = pool.running.get('j-m00000.1');
     master.breakOff();
-    late?.end({ kind: 'map-finished', counters: {}, offsets: [0, 3] });
+    late?.end({ kind: 'finished', counters: {}, skipped: [], run: { offsets: [0, 3], digest: '' } });
     await time.advance(300_000);
     expect(master.ends).toEqual([]);
     expect(outputs.size).toBe(0);

@@ -112,7 +112,7 @@ export class MasterSession {
       // After an error such as a full disk, only the attempt fails, because another worker may succeed. Any other error is a bug and ends
       // the process.
       if (!(error instanceof SynodError) && !isSystemError(error)) throw error;
-      this.answer(task.attempt, { kind: 'failed', reason: error.message, fatal: false });
+      this.answer(task.attempt, { kind: 'failed', failure: { kind: 'user', message: error.message } });
     });
   }
 
@@ -130,15 +130,15 @@ export class MasterSession {
     const end = await this.parts.pool.run({ ...order, token });
     if (!this.attempts.has(task.attempt)) return;
     // Make the output available before reporting it, because a reducer may request the output immediately.
-    if (end.kind === 'map-finished' && order.kind === 'map') {
-      this.parts.outputs.add(task.attempt, { path: order.runFile, offsets: end.offsets, token });
+    if (end.kind === 'finished' && end.run && order.output.kind === 'shuffle') {
+      this.parts.outputs.add(task.attempt, { path: order.output.runFile, offsets: end.run.offsets, token });
     }
     this.answer(task.attempt, end);
   }
 
   private answer(attempt: AttemptId, end: AttemptEnd): void {
     if (!this.attempts.has(attempt)) return;
-    if (end.kind !== 'map-finished') this.drop(attempt);
+    if (end.kind !== 'finished' || !end.run) this.drop(attempt);
     this.say(messageOf(attempt, end));
   }
 
@@ -200,14 +200,14 @@ export class MasterSession {
 
 function messageOf(attempt: AttemptId, end: AttemptEnd): WorkerMessage {
   switch (end.kind) {
-    case 'map-finished': {
-      const outputBytes = end.offsets.slice(1).map((offset, partition) => offset - (end.offsets[partition] as number));
+    case 'finished': {
+      const offsets = end.run?.offsets ?? [0, end.counters['output-bytes'] ?? 0];
+      const outputBytes = offsets.slice(1).map((offset, partition) => offset - (offsets[partition] as number));
       return { attemptFinished: { attempt, counters: end.counters, outputBytes } };
     }
-    case 'reduce-finished':
-      return { attemptFinished: { attempt, counters: end.counters, outputBytes: [end.bytes] } };
+
     case 'failed':
-      return { attemptFailed: { attempt, reason: end.reason, fatal: end.fatal } };
+      return { attemptFailed: { attempt, reason: end.failure.message, fatal: end.failure.kind === 'input' } };
     case 'fetch-failed':
       return { fetchFailed: { attempt, sources: [...end.sources], reason: end.reason } };
     case 'stopped':

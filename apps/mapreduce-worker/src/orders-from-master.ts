@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { type mapreduceV1, required } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import type { Order, ProgramOrder, SplitOrder } from '@synod/engine';
+import { type Order, parseSettings, type ProgramOrder, type SplitOrder } from '@synod/engine';
 
 /**
  * Converts a map task from the master into an executor instruction.
@@ -14,9 +14,10 @@ export function mapOrder(task: mapreduceV1.RunMap__Output, bundle: string | unde
     kind: 'map',
     attempt: task.attempt,
     program: programOrder(program, bundle),
-    partitions: program.partitions,
+    settings: parseSettings(program.settings),
+    scratchPrefix: path.join(scratch, 'map'),
     split: splitOrder(task),
-    runFile: path.join(scratch, 'output.run'),
+    output: { kind: 'shuffle', partitions: program.partitions, runFile: path.join(scratch, 'output.run') },
   };
 }
 
@@ -25,10 +26,11 @@ export function reduceOrder(task: mapreduceV1.RunReduce__Output, bundle: string 
     kind: 'reduce',
     attempt: task.attempt,
     program: programOrder(required(task.program, 'program'), bundle),
-    partition: task.partition,
+    settings: parseSettings(required(task.program, 'program').settings),
+    partitions: { start: task.partition, end: task.partition + 1 },
     sources: task.sources,
     scratchPrefix: path.join(scratch, 'reduce'),
-    outputFile: task.outputFile,
+    output: { kind: 'file', path: task.outputFile },
   };
 }
 

@@ -1,23 +1,24 @@
-import { connect, type ConnectOptions, SnapshotReader as KeyReader, type SynodClient } from '@synod/client';
-import type { SnapshotReader } from '@synod/engine';
-
-/** Time limit for one read from the store. Long enough for the election of a new leader. */
-const READ_TIMEOUT_US = 20_000_000;
+import { connect, type ConnectOptions, type SynodClient } from '@synod/client';
+import type { RowPage, SplitOrder, StorePort } from '@synod/engine';
 
 /** Reader of the cluster's store. Connects on the first read. */
-export class StoreSnapshot implements SnapshotReader {
+export class StoreSnapshot implements StorePort {
   private client: Promise<SynodClient> | undefined;
 
   constructor(private readonly options: ConnectOptions) {}
 
-  async values(keys: readonly Buffer[], readTs: bigint): Promise<readonly (Buffer | undefined)[]> {
-    const { routing, router } = await this.connected();
-    const found = await new KeyReader(routing, router).read(keys, readTs, READ_TIMEOUT_US);
-    return found.map(({ value }) => value);
+  async *pages({ start, end, readTs }: SplitOrder & { kind: 'store' }): AsyncIterable<RowPage> {
+    for await (const { key, value } of (await this.connected()).kv.rows({
+      start: Buffer.from(start),
+      end: Buffer.from(end),
+      readTs,
+    })) {
+      yield { bytes: Buffer.concat([key, value]), bounds: [0, key.length, key.length, key.length + value.length] };
+    }
   }
 
-  async *rows(range: Parameters<SnapshotReader['rows']>[0]): ReturnType<SnapshotReader['rows']> {
-    yield* (await this.connected()).kv.rows(range);
+  openSink(): never {
+    throw new Error('this worker cannot write into the store');
   }
 
   private connected(): Promise<SynodClient> {

@@ -61,5 +61,3 @@ export {
 export { hashKey, partitionOf } from './partition';
 export { escapeDocumentName } from './document-name';
 export { partName } from './part-name';
-// Types for the code of users.
-export type { Emit, MapRecord, MapReduceJob } from './job-api';

@@ -61,7 +61,8 @@ export function* recordChunks(
     if (skipping) {
       from = firstSeparator(buffer, 0, filled, table) + 1;
       if (from === 0) {
-        if (count === 0) return;
+        // A range in the middle of a giant record has no record of its own.
+        if (count === 0 || base + filled >= range.end) return;
         base += filled;
         filled = 0;
         continue;

@@ -1,20 +1,20 @@
 // Jobs as users write them.
-export { defineJob } from './api/define-job';
-export type * from './api/job';
+export * from './jobs';
 // Settings, and the file formats that a planner must know.
 export { DEFAULT_SETTINGS, type JobSettings, parseSettings } from './settings/settings';
 export { fileFormat, partExtension } from './settings/file-formats';
 export { CsvScanner } from './input/csv';
 // Attempts: the orders that an executor runs, and its reports.
-export { Executor, type ExecutorPorts } from './tasks/executor';
+export { Executor } from './tasks/executor';
+export type { ExecutorPorts } from './tasks/context';
 export type * from './tasks/orders';
 export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './tasks/failure';
+export { describeThrown, userSource } from './user/errors';
 export { readPlace } from './tasks/place-file';
 // Port to the map outputs of other workers.
 export type { FetchedPiece, ShuffleClient } from './shuffle/shuffle-client';
 // Ports to the store.
-export type { SnapshotReader } from './input/snapshot-reader';
+export type { RowPage, StorePort } from './tasks/store-port';
 export type { Checkpoint, ResultSink } from './output/result-sink';
 // Bundling of a user's program, for the client.
 export { type PreparedProgram, prepareProgram } from './bundle/prepare-program';
-export { userSource } from './user/errors';

@@ -35,7 +35,7 @@ export interface AttemptResult<P extends Payloads = Payloads> {
   readonly counters: Counters;
   /** Size of each partition of a map output. Ignored for a task that writes the job's final output. */
   readonly outputBytes: readonly number[];
-  /** Digest of a map output. */
+  /** Digest of a map output. An empty digest is never compared. */
   readonly digest: string;
   /** Number of records skipped because user code threw. Excludes the skip list of the assignment. */
   readonly skippedCount: number;

@@ -1,79 +1,82 @@
-import { closeSync, openSync, readSync } from 'node:fs';
-import { type RecordChunk, recordChunks, type Separators } from '@synod/mapreduce';
-import { SynodError } from '@synod/runtime';
+import type { Separators } from '@synod/mapreduce';
+import type { Attempt } from '../tasks/attempt';
 import type { SplitOrder } from '../tasks/orders';
-import type { SnapshotReader } from './snapshot-reader';
+import type { RowPage, StorePort } from '../tasks/store-port';
+import { type Block, Document, type Input, type InputBlock, withoutFirstBytes } from './block';
+import { FileInput } from './file-input';
+import { takePreamble } from './preamble';
 
-const LIMITS = {
-  /** Number of bytes in one read from a file. */
-  blockBytes: 1024 * 1024,
-  /** Maximum size of a record. An executor keeps a whole record in memory. */
-  recordBytesMax: 128 * 1024 * 1024,
-};
+export interface InputContext {
+  readonly attempt: Attempt;
+  readonly separators: Separators;
+  readonly store: StorePort;
+  /** Position of the first record to yield. An earlier attempt has saved the results of all records before the position. */
+  readonly resumeAt: number;
+}
 
-/** Maximum number of keys in one read. */
-const KEYS_AT_ONCE = 16;
+/** Result of one read from a file or from the store. */
+interface Read {
+  readonly group: readonly Block[];
+  /** Share of the split that has been read, up to 1. The share is 0 if the size of the split is unknown. */
+  readonly shareRead: number;
+}
 
-type Visit = (document: Buffer, chunk: RecordChunk) => void;
+/** Reads the input of a map attempt, without byte order marks and CSV headers. */
+export async function* readSplit(split: SplitOrder, context: InputContext): Input {
+  const { attempt, resumeAt } = context;
+  let inputBytes = 0;
+  let position = 0;
+  for await (const { group, shareRead } of split.kind === 'files'
+    ? fileBlocks(split, context)
+    : storeBlocks(split, context)) {
+    const blocks: InputBlock[] = [];
+    for (const raw of group) {
+      inputBytes += raw.bytes.length;
+      const block = raw.offset === 0 ? takePreamble(raw, attempt.settings) : raw;
+      if (block.bytes.length === 0 && block.document.format !== 'value') continue;
+      const start = position;
+      position += Math.max(1, block.bytes.length);
+      if (position <= resumeAt) continue;
+      const { document, offset, bytes } = start < resumeAt ? withoutFirstBytes(block, resumeAt - start) : block;
+      blocks.push({ document, offset, bytes, position: Math.max(start, resumeAt) });
+    }
+    if (shareRead > 0) attempt.progress.total = position / shareRead;
+    yield blocks;
+    attempt.progress.report();
+  }
+  attempt.counters['map-input-bytes'] = inputBytes;
+}
 
-/** Reads the input of a map attempt. Each chunk contains complete records of one document. */
-export async function readSplit(
-  split: SplitOrder,
-  separators: Separators,
-  snapshot: () => SnapshotReader,
-  visit: Visit,
-): Promise<void> {
-  switch (split.kind) {
-    case 'files':
-      for (const range of split.ranges) readFileRange(Buffer.from(split.folder), range, separators, visit);
-      return;
-    case 'store':
-      return readRows(split, snapshot(), visit);
+async function* fileBlocks(
+  { folder, ranges }: SplitOrder & { kind: 'files' },
+  { attempt, separators }: InputContext,
+): AsyncGenerator<Read> {
+  const totalBytes = ranges.reduce((sum, { start, end }) => sum + end - start, 0);
+  let finishedBytes = 0;
+  for (const range of ranges) {
+    const file = new FileInput(folder, range, separators, attempt.settings);
+    for await (const block of file.blocks()) {
+      yield { group: [block], shareRead: (finishedBytes + file.bytesRead) / totalBytes };
+    }
+    finishedBytes += range.end - range.start;
   }
 }
 
-function readFileRange(
-  folder: Buffer,
-  range: (SplitOrder & { kind: 'files' })['ranges'][number],
-  separators: Separators,
-  visit: Visit,
-): void {
-  const document = Buffer.from(range.document);
-  // Use bytes for the path, because a file name need not be valid UTF-8.
-  const file = openSync(Buffer.concat([folder, document]), 'r');
-  try {
-    const source = {
-      read: (offset: number, into: Uint8Array) => readSync(file, into, 0, into.length, offset),
-    };
-    for (const chunk of recordChunks(source, range, separators, LIMITS)) visit(document, chunk);
-  } finally {
-    closeSync(file);
+async function* storeBlocks(
+  split: SplitOrder & { kind: 'store' },
+  { attempt, store }: InputContext,
+): AsyncGenerator<Read> {
+  const { format } = attempt.settings;
+  for await (const page of store.pages(split)) {
+    yield { group: rowBlocks(page, format === 'auto' ? 'value' : format), shareRead: 0 };
   }
 }
 
-/** Reads input from the store. Each value is one document. */
-async function readRows(split: SplitOrder & { kind: 'store' }, reader: SnapshotReader, visit: Visit): Promise<void> {
-  const { readTs, start, end, keys } = split;
-  if (keys.length > 0)
-    return readKeys(
-      keys.map((key) => Buffer.from(key)),
-      readTs,
-      reader,
-      visit,
-    );
-  for await (const { key, value } of reader.rows({ start: Buffer.from(start), end: Buffer.from(end), readTs })) {
-    if (value.length > 0) visit(key, { offset: 0, bytes: value });
+function rowBlocks({ bytes, bounds }: RowPage, format: Document['format']): Block[] {
+  const blocks: Block[] = [];
+  for (let at = 0; at < bounds.length; at += 4) {
+    const document = new Document(bytes.subarray(bounds[at], bounds[at + 1]), format);
+    blocks.push({ document, offset: 0, bytes: bytes.subarray(bounds[at + 2], bounds[at + 3]) });
   }
-}
-
-async function readKeys(keys: readonly Buffer[], readTs: bigint, reader: SnapshotReader, visit: Visit): Promise<void> {
-  for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
-    const some = keys.slice(at, at + KEYS_AT_ONCE);
-    const values = await reader.values(some, readTs);
-    some.forEach((key, index) => {
-      const value = values[index];
-      if (value === undefined) throw new SynodError('corrupt', `the snapshot has lost the key ${key.toString()}`);
-      if (value.length > 0) visit(key, { offset: 0, bytes: value });
-    });
-  }
+  return blocks;
 }

@@ -1,56 +1,75 @@
-import { closeSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { writeAll } from '../old-shuffle/run-file';
+import { gzipSync } from 'node:zlib';
+import type { JobSettings } from '../settings/settings';
+import { LINE_FORMATS, type LineFormat } from './line-formats';
+import type { ResultSink } from './result-sink';
 
 const BUFFER_BYTES = 256 * 1024;
-const TAB = 0x09;
-const NEWLINE = 0x0a;
 
-/**
- * Writes the output file of a reduce attempt, with one line `key<TAB>value` for each pair. The output is visible to users only after the
- * master has moved the file.
- */
-export class PartFile {
+/** Output file of one attempt, with one line for each pair. Users see the file only after the master has moved it. */
+export class PartFile implements ResultSink {
+  // Every attempt writes its own file from the start, so there are no checkpoints.
+  readonly resumed = undefined;
+  readonly due = false;
+  private readonly format: LineFormat;
   private readonly file: number;
   private readonly buffer = Buffer.allocUnsafe(BUFFER_BYTES);
-  private used = 0;
-  lines = 0;
-  bytes = 0;
+  private used: number;
 
-  constructor(private readonly name: string) {
+  constructor(
+    private readonly name: string,
+    private readonly settings: JobSettings,
+  ) {
     // Create only the last folder of the path. If its parent folder is gone, the job has ended and nothing may be written.
     mkdirSync(path.dirname(name));
     this.file = openSync(name, 'wx');
+    this.format = LINE_FORMATS[settings.outputFormat];
+    this.used = this.buffer.write(this.format.header);
   }
 
-  add(key: Uint8Array, value: Uint8Array): void {
-    const length = key.length + value.length + 2;
-    if (length > BUFFER_BYTES - this.used) this.flush();
-    if (length > BUFFER_BYTES) {
-      writeAll(this.file, Buffer.concat([key, Buffer.of(TAB), value, Buffer.of(NEWLINE)]));
-    } else {
-      this.buffer.set(key, this.used);
-      this.buffer[this.used + key.length] = TAB;
-      this.buffer.set(value, this.used + key.length + 1);
-      this.buffer[this.used + length - 1] = NEWLINE;
-      this.used += length;
-    }
-    this.lines++;
-    this.bytes += length;
+  refusal(key: Buffer, value: Buffer): string | undefined {
+    return this.format.refusal(key, value);
   }
 
-  /** Writes the remaining data, and makes the file durable. */
-  finish(): void {
+  add(key: Buffer, value: Buffer): void {
+    for (const piece of this.format.line(key, value)) this.append(piece);
+  }
+
+  /** Adds bytes that are already formatted. */
+  append(bytes: Uint8Array): void {
+    if (bytes.length > BUFFER_BYTES - this.used) this.flush();
+    if (bytes.length > BUFFER_BYTES) return this.write(bytes);
+    this.buffer.set(bytes, this.used);
+    this.used += bytes.length;
+  }
+
+  async save(): Promise<void> {
+    this.flush();
+  }
+
+  async finish(): Promise<void> {
     this.flush();
     fsyncSync(this.file);
-    closeSync(this.file);
     const folder = openSync(path.dirname(this.name), 'r');
-    fsyncSync(folder);
-    closeSync(folder);
+    try {
+      fsyncSync(folder);
+    } finally {
+      closeSync(folder);
+    }
+  }
+
+  async close(): Promise<void> {
+    closeSync(this.file);
   }
 
   private flush(): void {
-    writeAll(this.file, this.buffer.subarray(0, this.used));
+    this.write(this.buffer.subarray(0, this.used));
     this.used = 0;
+  }
+
+  private write(bytes: Uint8Array): void {
+    // A gzip file may consist of several members (RFC 1952, §2.2).
+    writeFileSync(this.file, this.settings.outputGzip ? gzipSync(bytes) : bytes);
   }
 }

@@ -1,26 +1,30 @@
-import type { RecordChunk, Separators } from '@synod/mapreduce';
-import type { Folding } from '../old-shuffle/pair-buffer';
-import type { EmitPair, GroupFunction } from '../old-shuffle/pairs';
+import type { Fold } from '@synod/kernel';
+import type { Separators } from '@synod/mapreduce';
+import type { Input } from '../input/block';
+import type { Results } from '../output/results';
+import type { Collector, Combiner } from '../shuffle/collector';
+import type { Sorter } from '../shuffle/sorter';
+import type { Attempt } from '../tasks/attempt';
 
-/** Receives the pairs that a map function emits. Copies their bytes immediately. */
-export interface PairSink {
-  add(keyBytes: Uint8Array, keyStart: number, keyEnd: number, value: Uint8Array): void;
-  /** Adds `count` to a key's running total. Requires a program with `folding: 'count'`. */
-  addCount(keyBytes: Uint8Array, keyStart: number, keyEnd: number, count: number): void;
-}
+/** Built-in program or user program, in the form that the engine runs. */
+export type Program = MapOnlyProgram | MapReduceProgram;
 
-/** MapReduce program in the form that the engine runs. Keys and values are bytes. */
-export interface Program {
+/** Program whose map tasks write the results. */
+export interface MapOnlyProgram {
+  readonly kind: 'map-only';
   /** Bytes that separate records. A document can be split only at these bytes. */
   readonly separators: Separators;
-  readonly folding: Folding;
-  /**
-   * Runs the map function on a chunk of complete records from one document.
-   * @returns the number of emitted pairs
-   */
-  map(document: Buffer, chunk: RecordChunk, sink: PairSink): number;
-  readonly combine: GroupFunction | undefined;
-  readonly reduce: (key: Buffer, values: Parameters<GroupFunction>[1], emit: EmitPair) => void;
-  /** Whether `reduce` emits only its input key. If so, the output is already sorted. */
-  readonly keepsKeys: boolean;
+  /** Maps a whole split. Saves the input position whenever the results are due. */
+  map(input: Input, results: Results, attempt: Attempt): Promise<void>;
+}
+
+export interface MapReduceProgram {
+  readonly kind: 'map-reduce';
+  readonly separators: Separators;
+  readonly fold: Fold;
+  combiner?(attempt: Attempt): Combiner | undefined;
+  /** Maps a whole split. */
+  map(input: Input, collector: Collector, attempt: Attempt): Promise<void>;
+  /** Reduces all keys in a filled sorter. */
+  reduce(sorter: Sorter, results: Results, attempt: Attempt): Promise<void>;
 }

@@ -1,93 +1,67 @@
-import { createRequire } from 'node:module';
-import { SynodError } from '@synod/runtime';
-import { index, wordcount } from '../programs/built-in-programs';
-import { FetchFailedError, type ShuffleClient } from '../old-shuffle/fetch-outputs';
-import type { ExecutorReport, Order, ProgramOrder } from './orders';
+import { type ErrorKind, SynodError } from '@synod/runtime';
+import type { JobLimits } from '../api/job';
+import { builtInProgram } from '../programs/built-in-programs';
 import type { Program } from '../programs/program';
+import { FetchFailedError } from '../shuffle/fetch-outputs';
+import { loadBundle, userProgram } from '../user/user-program';
+import { Attempt } from './attempt';
+import type { ExecutorPorts } from './context';
+import { AttemptError, type Failure } from './failure';
+import type { ExecutorReport, Finished, Order } from './orders';
 import { runMap } from './run-map';
 import { runReduce } from './run-reduce';
-import type { SnapshotReader } from '../input/snapshot-reader';
-import { userProgram, UserProgramError } from '../user/user-program';
 
-/** Minimum time between two progress reports. */
-const PROGRESS_MS = 500;
+/** Kinds of error that another machine would meet too. */
+const PERMANENT: readonly ErrorKind[] = ['invalid-argument', 'permission-denied', 'expired'];
+const MESSAGE_CHARACTERS_MAX = 1_000;
 
-export interface ExecutorPorts {
-  readonly report: (report: ExecutorReport) => void;
-  readonly shuffle: ShuffleClient;
-  /** Returns the reader for the store. */
-  readonly snapshot: () => SnapshotReader;
-}
-
-/** Runs one attempt at a time, and reports its result. Only this class runs user code. */
+/** Runs one attempt at a time, and reports its end. */
 export class Executor {
-  private readonly programs = new Map<string, Program>();
-
   constructor(private readonly ports: ExecutorPorts) {}
 
+  /** Runs an attempt. The promise never rejects, because a failure is a report too. */
   async run(order: Order): Promise<void> {
-    this.ports.report(await this.attempt(order));
-  }
-
-  private async attempt(order: Order): Promise<ExecutorReport> {
-    const { shuffle, snapshot } = this.ports;
-    const progress = this.progress();
+    let report: ExecutorReport;
     try {
-      const program = this.program(order.program);
-      if (order.kind === 'map') return await runMap(order, { program, snapshot, progress });
-      return await runReduce(order, { program, shuffle, progress, pause });
+      report = await runAttempt(order, programOf(order), this.ports);
     } catch (error) {
-      return failure(error);
+      report =
+        error instanceof FetchFailedError
+          ? { kind: 'fetch-failed', sources: error.sources, reason: firstLine(error) }
+          : { kind: 'failed', failure: failureOf(error) };
     }
-  }
-
-  private program(order: ProgramOrder): Program {
-    if (order.kind === 'built-in') return order.name === 'wordcount' ? wordcount : index;
-    const program = this.programs.get(order.path) ?? userProgram(load(order.path));
-    this.programs.set(order.path, program);
-    return program;
-  }
-
-  private progress(): (records: number) => void {
-    let saidMs = 0;
-    return (records) => {
-      const nowMs = performance.now();
-      if (nowMs - saidMs < PROGRESS_MS) return;
-      saidMs = nowMs;
-      this.ports.report({ kind: 'progress', records });
-    };
+    this.ports.report(report);
   }
 }
 
-/**
- * Loads a user program.
- * @throws {UserProgramError} if the program does not load
- */
-function load(path: string): unknown {
+/** Runs an attempt of a loaded program. */
+export async function runAttempt(order: Order, program: Program, ports: ExecutorPorts): Promise<Finished> {
+  const attempt = new Attempt(order, ports.report);
   try {
-    const module = createRequire(__filename)(path) as { default?: unknown } | null;
-    return module !== null && typeof module === 'object' && 'default' in module ? module.default : module;
-  } catch (error) {
-    const reason = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    throw new UserProgramError(`the program does not load: ${firstLine(reason)}`, true, { cause: error });
+    const context = { memoryBytes: tableBytes(order.settings.limits), ...ports, program, attempt };
+    return await (order.kind === 'map' ? runMap(order, context) : runReduce(order, context));
+  } finally {
+    attempt.placeFile?.close();
   }
 }
 
-function failure(error: unknown): ExecutorReport {
-  if (error instanceof FetchFailedError) {
-    return { kind: 'fetch-failed', sources: error.sources, reason: firstLine(error.message) };
-  }
-  const denied = error instanceof SynodError && error.kind === 'permission-denied';
-  const fatal = denied || (error instanceof UserProgramError && error.fatal);
-  const named = error instanceof UserProgramError || error instanceof SynodError;
-  const reason = error instanceof Error ? (named ? error.message : `${error.name}: ${error.message}`) : String(error);
-  return { kind: 'failed', reason: firstLine(reason), fatal };
+/** Returns the size of a table under a tight memory limit. A task needs two tables, space for sorting, and the heap of user code. */
+function tableBytes({ memoryMb = Infinity }: JobLimits): number | undefined {
+  return memoryMb < 1_024 ? (memoryMb * 2 ** 20) / 8 : undefined;
 }
 
-function firstLine(text: string): string {
-  return (text.split('\n', 1)[0] as string).slice(0, 1_000);
+function programOf({ program, settings }: Order): Program {
+  return program.kind === 'built-in' ? builtInProgram(program.name, settings) : userProgram(loadBundle(program.path));
 }
 
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
+/** Classifies an error. Errors of user code and of the input are marked where they occur, so the rest are faults of machines. */
+function failureOf(error: unknown): Failure {
+  if (error instanceof AttemptError) return error.failure;
+  const permanent = error instanceof SynodError && PERMANENT.includes(error.kind);
+  return { kind: permanent ? 'input' : 'machine', message: firstLine(error) };
+}
+
+function firstLine(error: unknown): string {
+  const text = (error as Partial<Error> | undefined)?.message ?? String(error);
+  return (text.split('\n', 1)[0] as string).slice(0, MESSAGE_CHARACTERS_MAX);
 }

@@ -46,3 +46,8 @@ export function badRecord(place: Place, cause: string, source?: string): BadReco
   const message = `${place.stage} failed on ${where}: ${cause}${source === undefined ? '' : ` (${source})`}`;
   return { kind: 'user', message, place, source };
 }
+
+/** Returns the error for a cause that no further attempt can avoid. */
+export function badInput(message: string): AttemptError {
+  return new AttemptError({ kind: 'input', message });
+}

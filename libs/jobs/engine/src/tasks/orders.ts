@@ -1,18 +1,25 @@
-import type { AttemptId } from '@synod/mapreduce';
+import type { AttemptId, Counters } from '@synod/mapreduce';
+import type { JobSettings } from '../settings/settings';
+import type { BadRecord, Failure } from './failure';
+
+export type BuiltInName = 'wordcount' | 'index' | 'grep' | 'sort';
 
 /** Program that an attempt runs: a built-in program or a user program. */
 export type ProgramOrder =
-  | { readonly kind: 'built-in'; readonly name: 'wordcount' | 'index' }
+  | { readonly kind: 'built-in'; readonly name: BuiltInName }
   /** Path of the program bundle, which the worker has already fetched and checked. */
   | { readonly kind: 'user'; readonly path: string };
 
+/** Part of an input file. A range of a CSV file starts at a row. A range of a gzip file is the whole file. */
+export interface FileRange {
+  readonly document: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+}
+
 /** Input of a map attempt. */
 export type SplitOrder =
-  | {
-      readonly kind: 'files';
-      readonly folder: Uint8Array;
-      readonly ranges: readonly { readonly document: Uint8Array; readonly start: number; readonly end: number }[];
-    }
+  | { readonly kind: 'files'; readonly folder: Uint8Array; readonly ranges: readonly FileRange[] }
   /** Range of keys in the store, from `start` (included) to `end` (excluded), at one timestamp. An empty `end` means no upper limit. */
   | {
       readonly kind: 'store';
@@ -29,44 +36,68 @@ export interface SourceOrder {
   readonly attempts: readonly AttemptId[];
 }
 
-/** Instruction from the worker to an executor. An executor handles one instruction at a time. */
-export type Order = TaskOrder & {
+/** Destination of a job's results. */
+export type OutputOrder =
+  { readonly kind: 'file'; readonly path: string } | { readonly kind: 'store'; readonly prefix: Uint8Array };
+
+/** Destination of the pairs that reducers will fetch. */
+export interface ShuffleOrder {
+  readonly kind: 'shuffle';
+  /** Number of hash partitions, or the boundaries between range partitions. */
+  readonly partitions: number | readonly Uint8Array[];
+  readonly runFile: string;
+}
+
+interface AttemptOrder {
+  readonly attempt: AttemptId;
+  readonly program: ProgramOrder;
+  readonly settings: JobSettings;
+  /** Path prefix of all temporary files. */
+  readonly scratchPrefix: string;
+  /** Ids of the records or keys that killed earlier attempts. The attempt omits these records, and does not report them again. */
+  readonly skip?: readonly string[] | undefined;
+  /** Path of a `PlaceFile`. The path turns on careful mode: the attempt runs one record at a time, and names each record in the file. */
+  readonly placeFile?: string | undefined;
   /** Secret of the job in a secure cluster. All orders for one executor have the same token. */
   readonly token?: string | undefined;
-};
+}
 
-type TaskOrder =
-  | {
-      readonly kind: 'map';
-      readonly attempt: AttemptId;
-      readonly program: ProgramOrder;
-      readonly partitions: number;
-      readonly split: SplitOrder;
-      /** Path of the map output file. Also used as the prefix for temporary files. */
-      readonly runFile: string;
-    }
-  | {
-      readonly kind: 'reduce';
-      readonly attempt: AttemptId;
-      readonly program: ProgramOrder;
-      readonly partition: number;
-      readonly sources: readonly SourceOrder[];
-      /** Path prefix of all temporary files. */
-      readonly scratchPrefix: string;
-      readonly outputFile: string;
-    };
+export interface MapOrder extends AttemptOrder {
+  readonly kind: 'map';
+  readonly split: SplitOrder;
+  /** Destination of the pairs. Only a job without a reducer writes results from its map tasks. */
+  readonly output: ShuffleOrder | OutputOrder;
+}
+
+export interface ReduceOrder extends AttemptOrder {
+  readonly kind: 'reduce';
+  /** Partitions from `start` (included) to `end` (excluded). */
+  readonly partitions: { readonly start: number; readonly end: number };
+  readonly sources: readonly SourceOrder[];
+  readonly output: OutputOrder;
+}
+
+/** Instruction from the worker to an executor. An executor handles one instruction at a time. */
+export type Order = MapOrder | ReduceOrder;
+
+/** Report of a successful attempt. */
+export interface Finished {
+  readonly kind: 'finished';
+  readonly counters: Counters;
+  /** Records and keys that the attempt skipped because user code threw. */
+  readonly skipped: readonly BadRecord[];
+  /**
+   * Output of a map for the reducers. `offsets` has the start of each partition in the run file, and the end of the last partition. An
+   * empty digest must not be compared.
+   */
+  readonly run?: { readonly offsets: readonly number[]; readonly digest: string };
+}
 
 /** Message from an executor to its worker. It carries no task data, because the executor reads and writes the files itself. */
 export type ExecutorReport =
   | { readonly kind: 'ready' }
-  /** Progress of the attempt. `records` counts bytes while a reducer fetches map outputs, and key-value pairs at all other times. */
-  | { readonly kind: 'progress'; readonly records: number }
-  | {
-      readonly kind: 'map-finished';
-      readonly counters: Readonly<Record<string, number>>;
-      /** Offset of each partition in the run file, followed by the end of the last partition. */
-      readonly offsets: readonly number[];
-    }
-  | { readonly kind: 'reduce-finished'; readonly counters: Readonly<Record<string, number>>; readonly bytes: number }
-  | { readonly kind: 'failed'; readonly reason: string; readonly fatal: boolean }
+  /** Proof that the attempt is not stuck. `done` is the finished share of the work, from 0 to 1; it stays 0 if the total is unknown. */
+  | { readonly kind: 'progress'; readonly records: number; readonly done: number }
+  | Finished
+  | { readonly kind: 'failed'; readonly failure: Failure }
   | { readonly kind: 'fetch-failed'; readonly sources: readonly AttemptId[]; readonly reason: string };

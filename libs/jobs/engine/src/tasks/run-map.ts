@@ -1,51 +1,50 @@
-import type { ExecutorReport, Order } from './orders';
-import type { Program } from '../programs/program';
-import type { SnapshotReader } from '../input/snapshot-reader';
-import { Sorter } from '../old-shuffle/sorter';
 import { readSplit } from '../input/split-input';
-
-/** Size of a map task's sort buffer, in bytes. A full buffer spills to disk. */
-const SORT_BUFFER_BYTES = 32 * 1024 * 1024;
-
-/** Program, store access and settings of a map attempt. */
-export interface MapContext {
-  readonly program: Program;
-  readonly snapshot: () => SnapshotReader;
-  readonly progress: (records: number) => void;
-  readonly sortBufferBytes?: number;
-}
+import { writeResults } from '../output/results';
+import type { MapReduceProgram } from '../programs/program';
+import { Collector } from '../shuffle/collector';
+import type { TaskContext } from './context';
+import { badInput } from './failure';
+import type { Finished, MapOrder, ShuffleOrder } from './orders';
 
 /**
- * Runs one map attempt: reads the input, calls the map function for each record, and writes the sorted pairs of all partitions to one file.
+ * Runs one map attempt. The pairs go into a run file for the reducers, or directly into the results if the job has no reducer.
  * Source: Dean & Ghemawat, OSDI 2004, §3.1 steps 3 and 4, §4.3 (combiner).
  */
-export async function runMap(order: Order & { kind: 'map' }, context: MapContext): Promise<ExecutorReport> {
-  const { program, progress } = context;
-  const sorter = new Sorter({
-    partitions: order.partitions,
-    folding: program.folding,
-    combine: program.combine,
-    bufferBytes: context.sortBufferBytes ?? SORT_BUFFER_BYTES,
-    spillPrefix: order.runFile,
+export async function runMap(order: MapOrder, context: TaskContext): Promise<Finished> {
+  const { program, attempt, store } = context;
+  const { output } = order;
+  if (program.kind === 'map-reduce' && output.kind === 'shuffle') return collect(order, output, program, context);
+  if (program.kind === 'map-reduce' || output.kind === 'shuffle') {
+    throw badInput('settings.mapOnly must be true exactly if the program has no reducer');
+  }
+  await writeResults(order, output, context, (results) => {
+    const resumeAt = Number(results.resumeAfter ?? 0);
+    const input = readSplit(order.split, { attempt, store, separators: program.separators, resumeAt });
+    return program.map(input, results, attempt);
   });
-  let inputBytes = 0;
-  let pairs = 0;
+  return attempt.finished();
+}
+
+async function collect(
+  { split, scratchPrefix }: MapOrder,
+  { partitions, runFile }: ShuffleOrder,
+  program: MapReduceProgram,
+  { attempt, store, memoryBytes }: TaskContext,
+): Promise<Finished> {
+  const { fold, separators } = program;
+  const combine = program.combiner?.(attempt);
+  const progress = (): void => attempt.progress.report();
+  const collector = new Collector({ fold, partitions, combine, scratchPrefix, memoryBytes, progress });
   try {
-    await readSplit(order.split, program.separators, context.snapshot, (document, chunk) => {
-      inputBytes += chunk.bytes.length;
-      pairs += program.map(document, chunk, sorter);
-      progress(pairs);
-    });
-    const run = sorter.writeRun(order.runFile);
-    const counters = {
-      'map-input-bytes': inputBytes,
-      'map-output-pairs': pairs,
-      'map-written-pairs': run.pairs,
-      'map-written-bytes': run.offsets.at(-1) ?? 0,
-      spills: sorter.spillCount,
-    };
-    return { kind: 'map-finished', counters, offsets: run.offsets };
+    await program.map(readSplit(split, { attempt, store, separators, resumeAt: 0 }), collector, attempt);
+    const { offsets, digest, emitted, pairs, spills } = collector.finish(runFile);
+    const { counters } = attempt;
+    counters['map-output-pairs'] = emitted;
+    counters['map-written-pairs'] = pairs;
+    counters['map-written-bytes'] = offsets.at(-1) ?? 0;
+    counters.spills = spills;
+    return { ...attempt.finished(), run: { offsets, digest: attempt.comparable ? digest : '' } };
   } finally {
-    sorter.release();
+    collector.release();
   }
 }

@@ -1,4 +1,4 @@
-import { inspect, types } from 'node:util';
+import { inspect } from 'node:util';
 
 /** Maximum length of an error text. Failures are journaled, so they must stay small. */
 const TEXT_CHARACTERS_MAX = 300;
@@ -23,7 +23,8 @@ export function describeThrown(thrown: unknown): { text: string; source: string 
 }
 
 function isError(value: unknown): value is Error {
-  return value instanceof Error || types.isNativeError(value);
+  // `instanceof` would miss errors from another thread or context.
+  return typeof value === 'object' && value !== null && 'stack' in value && 'message' in value;
 }
 
 function oneLine(text: string): string {

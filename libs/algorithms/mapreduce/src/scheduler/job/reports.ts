@@ -77,8 +77,10 @@ function finish<P extends Payloads>(
   if (earlier?.attempt === attempt) return;
   job.penalties.succeeded(worker);
   const feedsReduces = shuffles && task.kind === 'map';
+  const differs =
+    earlier !== undefined && earlier.digest !== result.digest && earlier.digest !== '' && result.digest !== '';
   // Reduces may have read the earlier output. A mix of both outputs would match no sequential run (Dean & Ghemawat, §3.3).
-  if (feedsReduces && plan?.deterministic === true && earlier !== undefined && earlier.digest !== result.digest) {
+  if (feedsReduces && plan?.deterministic === true && differs) {
     const split = job.context.describeSplit(plan.input, task.index);
     const reason =
       `map is not deterministic: two attempts at ${split} gave different output; ` +

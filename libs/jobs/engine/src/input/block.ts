@@ -1,0 +1,46 @@
+import type { Format } from '../api/job';
+
+/** Size of one read from a file. A block of this size stays in the processor's cache. */
+export const BLOCK_BYTES = 128 * 1024;
+/** Maximum size of a record. An executor keeps a whole record in memory. */
+export const RECORD_BYTES_MAX = 128 * 1024 * 1024;
+
+/** Input file, or row of the store. */
+export class Document {
+  /** Column names of a CSV document. */
+  columns: readonly string[] = [];
+  private decodedName: string | undefined;
+
+  constructor(
+    /** Name in bytes, because neither a file name nor a key need be valid UTF-8. */
+    readonly rawName: Buffer,
+    /** Format of the records. With `value`, the whole document is one record. */
+    readonly format: Format | 'value',
+  ) {}
+
+  get name(): string {
+    return (this.decodedName ??= this.rawName.toString());
+  }
+}
+
+/** Whole records of one document, with their separators. */
+export interface Block {
+  readonly document: Document;
+  /** Offset of the first byte in the document. */
+  readonly offset: number;
+  /** Bytes of the records. The buffer may be reused for the next block. */
+  readonly bytes: Buffer;
+}
+
+/** Block with its position in the input of a task. */
+export interface InputBlock extends Block {
+  /** Total size of the task's earlier blocks. An empty block counts as one byte, so that every record has its own position. */
+  readonly position: number;
+}
+
+/** Input of a map attempt. The blocks come in groups, so that a small row of the store does not cost a promise. */
+export type Input = AsyncIterable<readonly InputBlock[]>;
+
+export function withoutFirstBytes({ document, offset, bytes }: Block, count: number): Block {
+  return { document, offset: offset + count, bytes: bytes.subarray(count) };
+}

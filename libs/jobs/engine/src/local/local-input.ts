@@ -1,0 +1,40 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { SynodError } from '@synod/runtime';
+import type { OutputOrder, SplitOrder } from '../tasks/orders';
+import type { RowPage } from '../tasks/store-port';
+
+/** Names and contents of files, or keys and values of the store. */
+export type Documents = readonly (readonly [string, Buffer])[];
+
+/** Split that stands for all rows of a local store. */
+export const ALL_ROWS: SplitOrder = {
+  kind: 'store',
+  readTs: 0n,
+  start: new Uint8Array(),
+  end: new Uint8Array(),
+  keys: [],
+};
+
+/** Output that stands for the sink of a local store. */
+export const INTO_STORE: OutputOrder = { kind: 'store', prefix: new Uint8Array() };
+
+/** Writes documents into a folder, and returns the split that covers all of them. */
+export function writeFiles(folder: string, documents: Documents): SplitOrder & { kind: 'files' } {
+  const ranges = documents.map(([name, bytes]) => {
+    const file = path.join(folder, name);
+    if (!file.startsWith(folder + path.sep))
+      throw new SynodError('invalid-argument', `${name} is not a name below a folder`);
+    mkdirSync(path.dirname(file), { recursive: true });
+    writeFileSync(file, bytes);
+    return { document: Buffer.from(name), start: 0, end: bytes.length };
+  });
+  return { kind: 'files', folder: Buffer.from(folder + path.sep), ranges: ranges.filter(({ end }) => end > 0) };
+}
+
+export async function* pagesOf(documents: Documents): AsyncGenerator<RowPage> {
+  for (const [name, value] of documents) {
+    const key = Buffer.from(name);
+    yield { bytes: Buffer.concat([key, value]), bounds: [0, key.length, key.length, key.length + value.length] };
+  }
+}

@@ -1,0 +1,84 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { partitionCount } from '@synod/kernel';
+import type { Program } from '../programs/program';
+import type { JobSettings } from '../settings/settings';
+import type { ShuffleClient } from '../shuffle/shuffle-client';
+import type { ExecutorPorts } from '../tasks/context';
+import { runAttempt } from '../tasks/executor';
+import type { Finished, Order, OutputOrder, ShuffleOrder, SplitOrder } from '../tasks/orders';
+
+/** Tasks of a job that runs in one process. */
+export interface LocalPlan {
+  readonly program: Program;
+  readonly settings: JobSettings;
+  readonly splits: readonly SplitOrder[];
+  readonly partitions: ShuffleOrder['partitions'];
+  /** Returns the destination for the results of the task with the given index. */
+  readonly outputOf: (index: number) => OutputOrder;
+  /** Folder for temporary files. */
+  readonly folder: string;
+}
+
+/**
+ * Runs all tasks of a job one after another, and returns their reports.
+ * Source: Dean & Ghemawat, OSDI 2004, §4.7.
+ */
+export async function runTasks(
+  { program, settings, splits, partitions, outputOf, folder, ...mode }: LocalPlan & Pick<Order, 'skip' | 'placeFile'>,
+  ports: Omit<ExecutorPorts, 'shuffle'>,
+): Promise<Finished[]> {
+  const runs = new Map<string, readonly number[]>();
+  const allPorts = { ...ports, shuffle: localShuffle(folder, runs) };
+  const common = (attempt: string) =>
+    ({
+      ...mode,
+      attempt,
+      settings,
+      program: { kind: 'user', path: '' },
+      scratchPrefix: path.join(folder, attempt),
+    }) as const;
+  const reports: Finished[] = [];
+  for (const [index, split] of splits.entries()) {
+    const attempt = `local-m${index}`;
+    const shuffle = { kind: 'shuffle', partitions, runFile: path.join(folder, attempt) } as const;
+    const output = program.kind === 'map-only' ? outputOf(index) : shuffle;
+    const report = await runAttempt({ ...common(attempt), kind: 'map', split, output }, program, allPorts);
+    if (report.run !== undefined) runs.set(attempt, report.run.offsets);
+    reports.push(report);
+  }
+  if (program.kind === 'map-only') return reports;
+  const sources = [{ address: 'local', attempts: [...runs.keys()] }];
+  for (let start = 0; start < partitionCount(partitions); start++) {
+    const task = { kind: 'reduce', partitions: { start, end: start + 1 }, sources, output: outputOf(start) } as const;
+    reports.push(await runAttempt({ ...common(`local-r${start}`), ...task }, program, allPorts));
+  }
+  return reports;
+}
+
+/** @param runs offsets of the partitions in each map output */
+function localShuffle(folder: string, runs: ReadonlyMap<string, readonly number[]>): ShuffleClient {
+  return {
+    async *fetch(_address, { partitions, sources }) {
+      for (const [index, { attempt, offset }] of sources.entries()) {
+        const offsets = runs.get(attempt)!;
+        const file = {
+          path: path.join(folder, attempt),
+          start: offsets[partitions.start]! + offset,
+          end: offsets[partitions.end]!,
+        };
+        yield { index, file, data: new Uint8Array(), last: true, missing: false };
+      }
+    },
+  };
+}
+
+export async function inTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
+  const folder = mkdtempSync(path.join(tmpdir(), 'synod-job-'));
+  try {
+    return await use(folder);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}

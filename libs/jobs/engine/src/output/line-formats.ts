@@ -1,0 +1,46 @@
+import { isUtf8 } from 'node:buffer';
+import type { Format } from '../api/job';
+
+/** Layout of a pair in an output file. */
+export interface LineFormat {
+  /** First line of every file. */
+  readonly header: string;
+  /** Returns the reason why a line cannot hold a pair, or undefined. */
+  refusal(key: Buffer, value: Buffer): string | undefined;
+  /** Returns the pieces of a pair's line. */
+  line(key: Buffer, value: Buffer): readonly Buffer[];
+}
+
+const TAB = Buffer.from('\t');
+const NEWLINE = Buffer.from('\n');
+const COMMA = Buffer.from(',');
+const OBJECT_END = Buffer.from('}\n');
+const REMEDY = "which a line of text cannot hold; escape it, or choose the output format 'jsonl' or 'csv'";
+
+export const LINE_FORMATS: Readonly<Record<Format, LineFormat>> = {
+  text: {
+    header: '',
+    refusal(key, value) {
+      if (key.includes(0x09) || key.includes(0x0a)) return `an output key holds a tab or a newline, ${REMEDY}`;
+      return value.includes(0x0a) ? `an output value holds a newline, ${REMEDY}` : undefined;
+    },
+    line: (key, value) => [key, TAB, value, NEWLINE],
+  },
+  jsonl: {
+    header: '',
+    refusal: (key) => (isUtf8(key) ? undefined : 'an output key is not valid UTF-8, which JSON requires'),
+    // The value is already JSON, because only `emit` knows whether it was a string.
+    line: (key, value) => [Buffer.from(`{"key":${JSON.stringify(key.toString())},"value":`), value, OBJECT_END],
+  },
+  csv: {
+    header: 'key,value\n',
+    refusal: () => undefined,
+    line: (key, value) => [csvField(key), COMMA, csvField(value), NEWLINE],
+  },
+};
+
+function csvField(bytes: Buffer): Buffer {
+  // Latin-1 maps bytes to characters one to one, so all bytes survive.
+  const text = bytes.toString('latin1');
+  return /[",\r\n]/.test(text) ? Buffer.from(`"${text.replaceAll('"', '""')}"`, 'latin1') : bytes;
+}

@@ -1,0 +1,94 @@
+import type { Format } from '../api/job';
+import type { Attempt } from '../tasks/attempt';
+import { badInput } from '../tasks/failure';
+import type { Order, OutputOrder } from '../tasks/orders';
+import type { StorePort } from '../tasks/store-port';
+import { PartFile } from './part-file';
+import type { ResultSink } from './result-sink';
+
+/** Cursor of a task whose results are all saved. No position and no key in base64 has this form. */
+const FINISHED = '(finished)';
+
+/** Final pairs of an attempt, on their way to a file or the store. Counts the pairs, and enforces the job's output limit. */
+export class Results {
+  private readonly bytesMax: number;
+
+  constructor(
+    private readonly sink: ResultSink,
+    private readonly attempt: Attempt,
+  ) {
+    this.bytesMax = (attempt.settings.limits.outputMb ?? Infinity) * 2 ** 20;
+  }
+
+  /** Format of the output file, or `store`. */
+  get format(): Format | 'store' {
+    return this.sink instanceof PartFile ? this.attempt.settings.outputFormat : 'store';
+  }
+
+  /** Cursor that an earlier attempt of the task saved last. */
+  get resumeAfter(): string | undefined {
+    return this.sink.resumed?.cursor;
+  }
+
+  /** True if the caller must call `save` before the next record or key. */
+  get due(): boolean {
+    return this.sink.due;
+  }
+
+  /** Returns the reason why the output cannot hold a pair, or undefined. */
+  refusal(key: Buffer, value: Buffer): string | undefined {
+    return this.sink.refusal(key, value);
+  }
+
+  add(key: Buffer, value: Buffer): void {
+    this.count(1, key.length + value.length + '\t\n'.length);
+    this.sink.add(key, value);
+  }
+
+  /** Adds finished lines of text. The output must be a text file. */
+  addLines(bytes: Uint8Array, lines: number): void {
+    if (!(this.sink instanceof PartFile) || this.format !== 'text')
+      throw badInput('this program writes only text files');
+    this.count(lines, bytes.length);
+    this.sink.append(bytes);
+  }
+
+  /** Saves a checkpoint. The pairs added so far must belong to exactly the input up to the cursor. */
+  save(cursor: string): Promise<void> {
+    return this.sink.save(this.attempt.checkpoint(cursor));
+  }
+
+  /** Fails the job if results of the given size exceed the output limit. */
+  checkSize(bytes: number): void {
+    if (bytes <= this.bytesMax) return;
+    throw badInput(
+      `a task wrote more than ${this.attempt.settings.limits.outputMb} MB of results; raise limits.outputMb`,
+    );
+  }
+
+  private count(lines: number, bytes: number): void {
+    const { counters } = this.attempt;
+    counters['output-lines'] += lines;
+    counters['output-bytes'] += bytes;
+    this.checkSize(counters['output-bytes']);
+  }
+}
+
+/** Opens an attempt's output, lets `produce` fill it, and makes it durable. Skips `produce` if an earlier attempt saved all results. */
+export async function writeResults(
+  order: Order,
+  output: OutputOrder,
+  { attempt, store }: { readonly attempt: Attempt; readonly store: StorePort },
+  produce: (results: Results) => Promise<void>,
+): Promise<void> {
+  const sink: ResultSink =
+    output.kind === 'file' ? new PartFile(output.path, order.settings) : await store.openSink(order, output);
+  try {
+    if (sink.resumed !== undefined) attempt.resume(sink.resumed);
+    if (sink.resumed?.cursor === FINISHED) return;
+    await produce(new Results(sink, attempt));
+    await sink.finish(attempt.checkpoint(FINISHED));
+  } finally {
+    await sink.close();
+  }
+}

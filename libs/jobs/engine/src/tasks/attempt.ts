@@ -1,0 +1,80 @@
+import type { Counters } from '@synod/mapreduce';
+import type { Checkpoint } from '../output/result-sink';
+import type { JobSettings } from '../settings/settings';
+import { AttemptError, type BadRecord } from './failure';
+import type { ExecutorReport, Finished, Order } from './orders';
+import { PlaceFile } from './place-file';
+import { Progress } from './progress';
+
+/** State of one running attempt that all its stages share: counters, skipped records and progress. */
+export class Attempt {
+  readonly settings: JobSettings;
+  readonly scratchPrefix: string;
+  readonly progress: Progress;
+  /** Ids of the records and keys that killed earlier attempts. */
+  readonly skipList: ReadonlySet<string>;
+  /** File for the current record. Only an attempt in careful mode has the file. */
+  readonly placeFile: PlaceFile | undefined;
+  /** Counters of the engine. */
+  readonly counters = {
+    'map-input-bytes': 0,
+    'map-input-records': 0,
+    'map-output-pairs': 0,
+    'map-written-pairs': 0,
+    'map-written-bytes': 0,
+    spills: 0,
+    'shuffle-bytes': 0,
+    'reduce-input-pairs': 0,
+    'reduce-groups': 0,
+    'output-lines': 0,
+    'output-bytes': 0,
+  };
+  readonly userCounters = new Map<string, number>();
+  /** False if the output may differ from the output of another attempt although the map is deterministic. */
+  comparable = true;
+  private readonly skipped: BadRecord[] = [];
+
+  constructor(order: Order, report: (report: ExecutorReport) => void) {
+    this.settings = order.settings;
+    this.scratchPrefix = order.scratchPrefix;
+    this.progress = new Progress(report);
+    this.skipList = new Set(order.skip);
+    this.placeFile = order.placeFile === undefined ? undefined : new PlaceFile(order.placeFile);
+  }
+
+  /**
+   * Applies the job's error policy to a record on which user code threw.
+   * @throws {AttemptError} unless the record may be skipped
+   */
+  skipOrFail(record: BadRecord): void {
+    const { skippedMax } = this.settings;
+    if (skippedMax === 0) throw new AttemptError(record);
+    if (this.skipped.length + this.skipList.size >= skippedMax) {
+      const message = `more than ${skippedMax} records failed, which is the job's maxSkipped; ${record.message}`;
+      throw new AttemptError({ ...record, kind: 'input', message });
+    }
+    this.skipped.push(record);
+  }
+
+  checkpoint(cursor: string): Checkpoint {
+    return { cursor, counters: this.allCounters(), skipped: [...this.skipped] };
+  }
+
+  /** Adopts the counters and skipped records of an earlier attempt of the same task. */
+  resume({ counters, skipped }: Checkpoint): void {
+    for (const [name, value] of Object.entries(counters)) {
+      if (name in this.counters) Object.assign(this.counters, { [name]: value });
+      else this.userCounters.set(name, value);
+    }
+    this.skipped.push(...skipped);
+  }
+
+  finished(): Finished {
+    return { kind: 'finished', counters: this.allCounters(), skipped: this.skipped };
+  }
+
+  private allCounters(): Counters {
+    const used = Object.entries(this.counters).filter(([, value]) => value > 0);
+    return Object.fromEntries([...used, ...this.userCounters]);
+  }
+}

@@ -1,0 +1,20 @@
+import type { Program } from '../programs/program';
+import type { ShuffleClient } from '../shuffle/shuffle-client';
+import type { Attempt } from './attempt';
+import type { ExecutorReport } from './orders';
+import type { StorePort } from './store-port';
+
+/** Connections of the engine to its worker and to the cluster. */
+export interface ExecutorPorts {
+  readonly report: (report: ExecutorReport) => void;
+  readonly shuffle: ShuffleClient;
+  readonly store: StorePort;
+  /** Size at which a table of pairs spills to disk.  */
+  readonly memoryBytes?: number | undefined;
+}
+
+/** Dependencies of a map or reduce attempt. */
+export interface TaskContext extends ExecutorPorts {
+  readonly program: Program;
+  readonly attempt: Attempt;
+}

@@ -1,0 +1,41 @@
+import type { ExecutorReport } from './orders';
+
+/** Minimum time between two progress reports. */
+export const PROGRESS_MS = 200;
+
+/** Reports the progress of an attempt. A timer cannot do so, because a report must prove that user code has returned. */
+export class Progress {
+  /** Estimate of the final position, or 0 if unknown. */
+  total = 0;
+  private position = 0;
+  private steps = 0;
+  private silent = false;
+  private reportedMs = Date.now();
+
+  constructor(private readonly send: (report: ExecutorReport) => void) {}
+
+  /** Runs `work` without sending reports. */
+  silently(work: () => void): void {
+    const { silent } = this;
+    this.silent = true;
+    try {
+      work();
+    } finally {
+      this.silent = silent;
+    }
+  }
+
+  /**
+   * Notes one step of work, and sends a report if one is due.
+   * @param position amount of finished work, in the unit of `total`
+   */
+  report(position = this.position): void {
+    this.position = position;
+    this.steps++;
+    // The wall clock is cheaper than the monotonic clock, but may jump backwards.
+    const nowMs = Date.now();
+    if (Math.abs(nowMs - this.reportedMs) < PROGRESS_MS || this.silent) return;
+    this.reportedMs = nowMs;
+    this.send({ kind: 'progress', records: this.steps, done: this.total > 0 ? Math.min(1, position / this.total) : 0 });
+  }
+}

@@ -1,0 +1,56 @@
+import { defineJob } from '../api/define-job';
+import type { JobRecord } from '../api/job';
+import { BLOCK_BYTES } from '../input/block';
+import { runLocal } from '../local/run-local';
+import type { ExecutorReport } from '../tasks/orders';
+import { runJob } from '../testing/local-engine';
+
+const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+beforeEach(() => jest.useFakeTimers({ now: 0 }));
+afterEach(() => jest.useRealTimers());
+
+async function inVirtualTime<T>(running: Promise<T>): Promise<T> {
+  return (await Promise.all([running, jest.runAllTimersAsync()]))[0];
+}
+
+describe('an asynchronous map', () => {
+  it('reaches its concurrency, and keeps the input order and the bytes of waiting records', async () => {
+    const lines = numbers(20).map((at) => String(at).padEnd(BLOCK_BYTES / 3));
+    let [running, most] = [0, 0];
+    const map = async (record: JobRecord): Promise<void> => {
+      most = Math.max(most, ++running);
+      await sleep((record.offset * 7) % 13);
+      record.emit(record.value.trim(), --running);
+    };
+    const { pairs } = await inVirtualTime(runLocal(defineJob({ map, concurrency: 5 }), lines));
+    expect(pairs.map(([key]) => Number(key))).toEqual(numbers(20));
+    expect(most).toBe(5);
+  });
+
+  it('runs only a bounded window ahead of a stuck call, and then reports no progress', async () => {
+    const map = jest.fn(({ data }: JobRecord) => sleep(data === 0 ? 60_000 : 1));
+    const report = jest.fn();
+    const running = runJob(defineJob({ map, concurrency: 2 }), { f: numbers(40).join('\n') }, { report });
+    await jest.advanceTimersByTimeAsync(59_000);
+    expect(map).toHaveBeenCalledTimes(32);
+    expect(report).not.toHaveBeenCalled();
+    await inVirtualTime(running);
+  });
+
+  it('keeps its rate across tasks, and does not burst after a slow call', async () => {
+    const starts: number[] = [];
+    const map = (): Promise<void> => sleep(starts.push(Date.now()) === 1 ? 1_000 : 0);
+    await inVirtualTime(runJob(defineJob({ map, rate: 10 }), { f: 'a\nb\nc\nd\ne\n' }, { splitBytes: 8 }));
+    const gaps = starts.slice(1).map((ms, at) => Math.round((ms - starts[at]!) / 10) * 10);
+    expect(gaps).toEqual([1_000, 90, 100, 100]);
+  });
+
+  it('reports its progress while it waits for a low rate', async () => {
+    const shares: number[] = [];
+    const report = (sent: ExecutorReport): void => void (sent.kind === 'progress' && shares.push(sent.done));
+    await inVirtualTime(runJob(defineJob({ map() {}, rate: 1 }), { f: 'a\nb\n' }, { report }));
+    expect(shares).toEqual([0, 0, 0, 0, 0, 0.5, 0.5, 0.5, 0.5, 0.5]);
+  });
+});

@@ -1,0 +1,138 @@
+import type { JobRecord } from '../api/job';
+import { PROGRESS_MS } from '../tasks/progress';
+import { Call } from './call';
+import type { Encoded } from './encoding';
+import { type MapRun, settleMap } from './map';
+import { type Outbox, PAIR_OVERHEAD_BYTES } from './outboxes';
+import { Pacer } from './pacer';
+import { LazyRecord } from './record';
+import { type RecordSpan, recordsOf } from './subjects';
+
+/** Length of the window as a multiple of the concurrency. A longer window hides slower calls, but a crash repeats the whole window. */
+const WINDOW_PER_CONCURRENCY = 16;
+/** Size of the records and pairs in the window at which no further call starts. */
+const WINDOW_BYTES_MAX = 64 * 1024 * 1024;
+
+/**
+ * Runs an asynchronous `map` with limited concurrency and rate. Calls end in any order, but are settled in input order. The output
+ * therefore does not depend on timing, and one position describes all finished work.
+ */
+export class AsyncMap {
+  /** Calls that have started and are not yet settled, in input order. */
+  private readonly window: WaitingCall[] = [];
+  private windowBytes = 0;
+  private running = 0;
+  /** True once a call has failed the attempt. No further call starts. */
+  private failing = false;
+  private wake: (() => void) | undefined;
+  private readonly concurrency: number;
+  private readonly pacer: Pacer;
+
+  constructor(
+    private readonly map: (record: JobRecord) => unknown,
+    private readonly context: MapRun,
+  ) {
+    const { settings, placeFile } = context.stage.attempt;
+    this.concurrency = placeFile === undefined ? settings.concurrency : 1;
+    this.pacer = new Pacer(settings.rate ?? Infinity, performance.now());
+  }
+
+  async run(): Promise<void> {
+    const { input, stage } = this.context;
+    for await (const blocks of input) {
+      for (const block of blocks) {
+        // Calls outlive the reader's buffer.
+        const copy = { ...block, bytes: Buffer.from(block.bytes) };
+        for (const span of recordsOf(copy, stage.attempt.settings.delimiter)) {
+          if (!stage.admits(span)) continue;
+          await this.settleUntil(() => (this.hasRoom() ? this.pacer.acquire(performance.now()) : Infinity));
+          this.start(span);
+        }
+      }
+    }
+    await this.settleUntil(() => (this.window.length === 0 ? 0 : Infinity));
+  }
+
+  private hasRoom(): boolean {
+    if (this.failing || this.running === this.concurrency) return false;
+    return this.window.length < WINDOW_PER_CONCURRENCY * this.concurrency && this.windowBytes < WINDOW_BYTES_MAX;
+  }
+
+  private start(span: RecordSpan): void {
+    const call = new WaitingCall(span, this.context.stage);
+    this.context.stage.enter(call);
+    this.window.push(call);
+    this.windowBytes += span.end - span.start;
+    this.running++;
+    void this.perform(call);
+  }
+
+  private async perform(call: WaitingCall): Promise<void> {
+    const { settings } = this.context.stage.attempt;
+    try {
+      await this.map(new LazyRecord(call.subject, call, settings));
+    } catch (error) {
+      call.thrown = { error };
+      if (settings.skippedMax === 0) this.failing = true;
+    }
+    call.open = false;
+    this.running--;
+    this.windowBytes += call.pairBytes;
+    this.wake?.();
+  }
+
+  /** Settles calls as they end, until `delayMs` returns 0. An infinite delay lasts until the end of a call. */
+  private async settleUntil(delayMs: () => number): Promise<void> {
+    for (;;) {
+      while (this.window[0]?.open === false) await this.settle(this.window.shift() as WaitingCall);
+      const ms = delayMs();
+      if (ms === 0) return;
+      let timer: NodeJS.Timeout | undefined;
+      const { running } = this;
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+        if (ms < Infinity) timer = setTimeout(resolve, Math.min(ms, PROGRESS_MS));
+      });
+      clearTimeout(timer);
+      // The attempt is not stuck if a call has ended, or if only the rate limit delays the next call.
+      if (this.running < running || running === 0) this.context.stage.attempt.progress.report();
+    }
+  }
+
+  private async settle(call: WaitingCall): Promise<void> {
+    const { stage, results } = this.context;
+    const span = call.subject;
+    this.windowBytes -= span.end - span.start + call.pairBytes;
+    stage.leave(call);
+    if (call.thrown === undefined) call.deliver(stage.outbox);
+    // Save the work before the failed record, so that the next attempt does not repeat those calls.
+    else if (this.failing) await results?.save(String(span.block.position + span.start));
+    if (settleMap(stage, span, call)) stage.attempt.counters['map-input-records']++;
+    if (results?.due) await results.save(String(span.endPosition));
+  }
+}
+
+/** Call that keeps its own pairs until all earlier calls are settled. */
+class WaitingCall extends Call {
+  declare readonly subject: RecordSpan;
+  pairBytes = 0;
+  private readonly pairs: [string | Uint8Array, Encoded][] = [];
+
+  /** Moves the pairs into the outbox. A refused pair fails the call. */
+  deliver(outbox: Outbox): void {
+    try {
+      for (const [key, value] of this.pairs) outbox.add(key, value);
+    } catch (error) {
+      this.thrown = { error };
+    }
+  }
+
+  protected override add(key: string | Uint8Array, value: Encoded): void {
+    this.pairs.push([copied(key), copied(value)]);
+    this.pairBytes += key.length + (typeof value === 'number' ? 0 : value.length) + PAIR_OVERHEAD_BYTES;
+  }
+}
+
+function copied<T extends Encoded>(data: T): T | Buffer {
+  return typeof data === 'object' ? Buffer.from(data) : data;
+}

@@ -1,0 +1,80 @@
+import type { Count, Emit } from '../api/job';
+import type { Place } from '../tasks/failure';
+import { asKey, type Encoded, type Encoder, shown } from './encoding';
+import type { Outbox } from './outboxes';
+
+/** Bytes that one call may emit before the pairs move on. A reducer can thus emit more for one key than fits in memory. */
+const HELD_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Record, batch or key on which user code runs. */
+export interface Subject {
+  readonly id: string;
+  place(): Place;
+  /** Error of the engine that passed through user code, such as a failed read of a key's values. */
+  readonly fault?: Error | undefined;
+}
+
+/** Dependencies of a `Call`. */
+export interface CallContext {
+  readonly encode: Encoder;
+  readonly outbox: Outbox;
+  /** Handles an `emit` or `count` after the end of the call. */
+  late(subject: Subject): void;
+  /** Throws if user code must not use a counter name. */
+  checkCounter(name: string): void;
+  /** Commits the outbox in the middle of a call. */
+  overflow(subject: Subject): void;
+}
+
+/** One call of a user's function, with its pairs and counts. */
+export class Call {
+  /** False once the function has returned or its promise has settled. */
+  open = true;
+  /** Value that the function threw. The wrapper is needed because code can throw `undefined`. */
+  thrown: { readonly error: unknown } | undefined = undefined;
+  pairCount = 0;
+  counts: Map<string, number> | undefined = undefined;
+  /** True if pairs left the outbox before the end of the call. Such a call cannot be undone. */
+  overflowed = false;
+
+  constructor(
+    readonly subject: Subject,
+    private readonly context: CallContext,
+  ) {}
+
+  readonly emit: Emit = (key, value) => {
+    if (!this.open) return this.context.late(this.subject);
+    this.add(asKey(key), this.context.encode(value));
+    this.pairCount++;
+  };
+
+  emitSlice(bytes: Uint8Array, start: number, end: number, value: unknown): void {
+    if (!this.open) return this.context.late(this.subject);
+    this.context.outbox.addSlice(bytes, start, end, this.context.encode(value));
+    this.limitMemory();
+    this.pairCount++;
+  }
+
+  get count(): Count {
+    return (name, amount = 1) => {
+      if (!this.open) return this.context.late(this.subject);
+      if (!Number.isSafeInteger(amount) || amount < 0) {
+        throw new RangeError(`count needs a whole number of 0 or more, not ${shown(amount)}`);
+      }
+      this.context.checkCounter(name);
+      this.counts ??= new Map();
+      this.counts.set(name, (this.counts.get(name) ?? 0) + amount);
+    };
+  }
+
+  protected add(key: string | Uint8Array, value: Encoded): void {
+    this.context.outbox.add(key, value);
+    this.limitMemory();
+  }
+
+  private limitMemory(): void {
+    if (this.context.outbox.size <= HELD_BYTES_MAX) return;
+    this.overflowed = true;
+    this.context.overflow(this.subject);
+  }
+}

@@ -1,0 +1,71 @@
+import type { JobBatch, JobRecord } from '../api/job';
+import type { Input } from '../input/block';
+import type { Results } from '../output/results';
+import type { Call } from './call';
+import { LazyRecord } from './record';
+import type { Stage } from './stage';
+import { BatchSpan, type RecordSpan, recordsOf } from './subjects';
+
+/** Surroundings of a user's map function during one attempt. */
+export interface MapRun {
+  readonly input: Input;
+  readonly stage: Stage;
+  /** Output of a job without a reducer. */
+  readonly results?: Results;
+}
+
+/** Calls a synchronous `map` for each record. */
+export async function mapRecords(
+  map: (record: JobRecord) => unknown,
+  { input, stage, results }: MapRun,
+): Promise<void> {
+  const { settings, counters } = stage.attempt;
+  const run = (span: RecordSpan, call: Call): unknown => map(new LazyRecord(span, call, settings));
+  for await (const blocks of input) {
+    for (const block of blocks) {
+      for (const span of recordsOf(block, settings.delimiter)) {
+        if (stage.admits(span) && settleMap(stage, span, stage.call(span, run))) counters['map-input-records']++;
+        if (results?.due) await results.save(String(span.endPosition));
+      }
+    }
+  }
+}
+
+/** Calls `mapBatch` for each block. To find or omit a bad record, falls back to batches of one record. */
+export async function mapBatches(map: (batch: JobBatch) => unknown, { input, stage, results }: MapRun): Promise<void> {
+  const { settings, placeFile, skipList } = stage.attempt;
+  const run = (span: RecordSpan, call: Call): unknown => map(batchOf(span, call));
+  const singly = placeFile !== undefined || skipList.size > 0;
+  // A function that sums within each batch emits different pairs for smaller batches.
+  stage.attempt.comparable = !singly;
+  for await (const blocks of input) {
+    for (const block of blocks) {
+      const whole = new BatchSpan(block);
+      const call = singly ? undefined : stage.call(whole, run);
+      if (call === undefined || (call.thrown !== undefined && stage.undo(call))) {
+        for (const span of recordsOf(block, settings.delimiter)) {
+          if (stage.admits(span)) settleMap(stage, span, stage.call(span, run));
+        }
+      } else {
+        settleMap(stage, whole, call);
+      }
+      if (results?.due) await results.save(String(whole.endPosition));
+    }
+  }
+}
+
+/** Settles a call of a map function, and notes the progress. Returns false if the record was skipped. */
+export function settleMap(stage: Stage, span: RecordSpan, call: Call): boolean {
+  const { counters, progress } = stage.attempt;
+  const kept = stage.settle(call);
+  if (kept) counters['map-output-pairs'] += call.pairCount;
+  progress.report(span.endPosition);
+  return kept;
+}
+
+function batchOf({ block, start, next, offset }: RecordSpan, call: Call): JobBatch {
+  const bytes = block.bytes.subarray(start, next);
+  const { name } = block.document;
+  const emitSlice: JobBatch['emitSlice'] = (from, to, value) => call.emitSlice(bytes, from, to, value);
+  return { bytes, key: name, document: name, offset, emit: call.emit, count: call.count, emitSlice };
+}

@@ -1,0 +1,114 @@
+import type { Fold } from '@synod/kernel';
+import type { Results } from '../output/results';
+import type { Collector } from '../shuffle/collector';
+import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from './encoding';
+
+/** Holds the pairs that a call of user code emits. The pairs move on only if the call succeeds. */
+export interface Outbox {
+  readonly encode: Encoder;
+  /** Bytes of memory that the held pairs need. */
+  readonly size: number;
+  /** Copies a pair, without I/O. Every error is therefore the fault of user code. */
+  add(key: string | Uint8Array, value: Encoded): void;
+  /** Copies a pair whose key is a range of `bytes`. */
+  addSlice(bytes: Uint8Array, start: number, end: number, value: Encoded): void;
+  /** Passes the held pairs to the next stage. */
+  commit(): void;
+  /** Drops the held pairs. */
+  rollback(): void;
+}
+
+/** Estimated memory of a pair on the heap, without the bytes of its key and value. */
+export const PAIR_OVERHEAD_BYTES = 200;
+
+const ENCODERS: Readonly<Record<Fold, Encoder>> = {
+  list: asText,
+  distinct: asText,
+  count: () => '',
+  sum: asNumber,
+  min: asNumber,
+  max: asNumber,
+};
+
+/** Outbox for pairs that go to the reducers. Allocates nothing for a pair. */
+export class ShuffleOutbox implements Outbox {
+  readonly encode: Encoder;
+
+  constructor(
+    private readonly collector: Collector,
+    fold: Fold,
+  ) {
+    this.encode = ENCODERS[fold];
+  }
+
+  get size(): number {
+    return this.collector.pairs.size;
+  }
+
+  add(key: string | Uint8Array, value: Encoded): void {
+    if (typeof value === 'number') this.collector.pairs.addNumber(key, value);
+    else this.collector.pairs.add(key, value);
+  }
+
+  addSlice(bytes: Uint8Array, start: number, end: number, value: Encoded): void {
+    this.collector.pairs.addSlice(bytes, start, end, value);
+  }
+
+  commit(): void {
+    this.collector.commit();
+  }
+
+  rollback(): void {
+    this.collector.rollback();
+  }
+}
+
+/** Next stage of a `ListOutbox`. */
+export interface PairReceiver {
+  /** Returns the reason why the receiver cannot take a pair, or undefined. */
+  refusal(key: Buffer, value: Buffer): string | undefined;
+  add(key: Buffer, value: Buffer): void;
+}
+
+/** Outbox that checks each pair as it is emitted, so that a refusal names the line of user code. */
+export class ListOutbox implements Outbox {
+  size = 0;
+  private pairs: { key: Buffer; value: Buffer }[] = [];
+
+  constructor(
+    readonly encode: Encoder,
+    private readonly receiver: PairReceiver,
+  ) {}
+
+  add(key: string | Uint8Array, value: Encoded): void {
+    const pair = { key: toBuffer(key), value: toBuffer(value) };
+    const refusal = this.receiver.refusal(pair.key, pair.value);
+    if (refusal !== undefined) throw new RangeError(refusal);
+    this.pairs.push(pair);
+    this.size += pair.key.length + pair.value.length + PAIR_OVERHEAD_BYTES;
+  }
+
+  addSlice(bytes: Uint8Array, start: number, end: number, value: Encoded): void {
+    const key = bytes.subarray(start, end);
+    if (start < 0 || key.length !== end - start) {
+      throw new RangeError(`${start} to ${end} is not a range within ${bytes.length} bytes`);
+    }
+    this.add(key, value);
+  }
+
+  commit(): void {
+    for (const { key, value } of this.pairs) this.receiver.add(key, value);
+    this.rollback();
+  }
+
+  rollback(): void {
+    this.pairs = [];
+    this.size = 0;
+  }
+}
+
+/** Returns the outbox for the results of a job. */
+export function resultOutbox(results: Results, receiver: PairReceiver = results): Outbox {
+  const encoders = { text: asTextOrBytes, store: asTextOrBytes, csv: asText, jsonl: asJson };
+  return new ListOutbox(encoders[results.format], receiver);
+}

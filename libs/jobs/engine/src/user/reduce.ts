@@ -1,0 +1,92 @@
+import type { Combine, Reduce, ReducerName } from '../api/job';
+import type { Results } from '../output/results';
+import { reduceKeys } from '../programs/reduce-keys';
+import type { Combiner } from '../shuffle/collector';
+import { Sorter } from '../shuffle/sorter';
+import type { Attempt } from '../tasks/attempt';
+import type { Call } from './call';
+import { asText, shown, strictText } from './encoding';
+import { ListOutbox, type PairReceiver, resultOutbox } from './outboxes';
+import { Stage, type Strictness } from './stage';
+import { KeyGroup } from './subjects';
+
+/** Surroundings of a user's reducer during one attempt. */
+export interface ReduceRun {
+  readonly sorter: Sorter;
+  readonly results: Results;
+  readonly attempt: Attempt;
+  readonly strictness: Strictness;
+}
+
+/** Runs a reducer on every key. */
+export function reduceAll(reduce: ReducerName | Reduce, context: ReduceRun): Promise<void> {
+  const { sorter, results, attempt, strictness } = context;
+  const run = reducerOf(reduce, strictness);
+  const reduceInto = (receiver: PairReceiver): Promise<void> => {
+    const stage = new Stage(attempt, resultOutbox(results, receiver), strictness);
+    const groups = sorter.groups();
+    return reduceKeys(groups, results, attempt, () => {
+      const group = new KeyGroup('reduce', groups);
+      if (stage.admits(group)) stage.settle(stage.call(group, run));
+    });
+  };
+  // A function may emit any keys, but an output file must be sorted.
+  return typeof reduce === 'function' && results.format !== 'store' ? sorted(reduceInto, context) : reduceInto(results);
+}
+
+function reducerOf(reduce: ReducerName | Reduce, strictness: Strictness): (group: KeyGroup, call: Call) => unknown {
+  if (reduce === 'distinct') return ({ key, groups }, call) => call.emit(key, [...groups.texts()]);
+  if (typeof reduce === 'string') return ({ key, groups }, call) => call.emit(key, groups.number());
+  return ({ key, groups }, call) => {
+    const returned: unknown = reduce(strictText(key), groups.texts(), call.emit, call.count);
+    if (strictness === 'strict' && call.pairCount === 0 && returned && !(returned instanceof Promise)) {
+      throw new TypeError(`reduce returned ${shown(returned)} and emitted nothing; call emit(key, result)`);
+    }
+    return returned;
+  };
+}
+
+/** Sorts the pairs of `produce` on their way to the results. */
+async function sorted(
+  produce: (receiver: PairReceiver) => Promise<void>,
+  { results, attempt }: ReduceRun,
+): Promise<void> {
+  const progress = (): void => attempt.progress.report();
+  const sorter = new Sorter({ fold: 'list', scratchPrefix: `${attempt.scratchPrefix}.results`, progress });
+  let sortedBytes = 0;
+  try {
+    await produce({
+      refusal: (key, value) => results.refusal(key, value),
+      add(key, value) {
+        results.checkSize((sortedBytes += key.length + value.length));
+        sorter.pairs.add(key, value);
+        sorter.commit();
+      },
+    });
+    if (results.format === 'text') {
+      for (const { bytes, lines } of sorter.lines('pairs')) results.addLines(bytes, lines);
+      return;
+    }
+    const groups = sorter.groups();
+    while (groups.nextKey()) for (const text of groups.texts()) results.add(groups.key, Buffer.from(text));
+  } finally {
+    sorter.release();
+  }
+}
+
+/** Adapts a user's `combine` to the collector. */
+export function combinerOf(combine: Combine, attempt: Attempt, strictness: Strictness): Combiner {
+  let current: { readonly key: Buffer; readonly emit: Parameters<Combiner>[1] };
+  const outbox = new ListOutbox(asText, {
+    refusal: (key) =>
+      key.equals(current.key) ? undefined : `combine must emit under the key it was given, not ${shown(String(key))}`,
+    add: (_key, value) => current.emit(value),
+  });
+  const stage = new Stage(attempt, outbox, strictness);
+  const run = ({ key, groups }: KeyGroup, call: Call): unknown => combine(strictText(key), groups.texts(), call.emit);
+  return (groups, emit) => {
+    current = { key: groups.key, emit };
+    stage.settle(stage.call(new KeyGroup('combine', groups), run));
+    attempt.progress.report();
+  };
+}

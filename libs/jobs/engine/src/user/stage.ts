@@ -1,0 +1,136 @@
+import type { Attempt } from '../tasks/attempt';
+import { AttemptError, badRecord } from '../tasks/failure';
+import { Call, type CallContext, type Subject } from './call';
+import { type Encoder, shown } from './encoding';
+import { describeThrown } from './errors';
+import type { Outbox } from './outboxes';
+
+/** Limits on the counters of user code. The journal holds the counters of every task. */
+const COUNTERS_MAX = 100;
+const COUNTER_NAME_CHARACTERS_MAX = 64;
+
+/** Policy for lost results, such as an `emit` after the end of its call. Programs without `defineJob` rely on `lenient`. */
+export type Strictness = 'strict' | 'lenient';
+
+/**
+ * Runs the calls of one user function: `map`, `combine` or `reduce`. Each call is a small transaction. Its pairs and counts are kept if
+ * the call succeeds. Otherwise they are dropped, and the record is blamed.
+ * Source: Dean & Ghemawat, OSDI 2004, §4.6 (skipping bad records), §4.9 (counters).
+ */
+export class Stage implements CallContext {
+  readonly encode: Encoder;
+  private readonly counterNames: Set<string>;
+  /** Error that ends the attempt. User code can neither catch the error nor have it skipped. */
+  private fault: Error | undefined = undefined;
+
+  constructor(
+    readonly attempt: Attempt,
+    readonly outbox: Outbox,
+    private readonly strictness: Strictness,
+  ) {
+    this.encode = outbox.encode;
+    this.counterNames = new Set(attempt.userCounters.keys());
+  }
+
+  /** Returns false if the record or key has killed an earlier attempt. */
+  admits(subject: Subject): boolean {
+    const { skipList } = this.attempt;
+    return skipList.size === 0 || !skipList.has(subject.id);
+  }
+
+  /** Calls a synchronous function. The caller must then settle or undo the call. */
+  call<S extends Subject>(subject: S, run: (subject: S, call: Call) => unknown): Call {
+    const call = new Call(subject, this);
+    this.enter(call);
+    try {
+      const returned = run(subject, call);
+      if (returned !== undefined) refusePromise(returned);
+    } catch (error) {
+      call.thrown = { error };
+    }
+    this.leave(call);
+    return call;
+  }
+
+  /** Marks the start of user code. */
+  enter(call: Call): void {
+    this.attempt.placeFile?.enter(call.subject.place());
+  }
+
+  /** Marks the end of user code. */
+  leave(call: Call): void {
+    call.open = false;
+    this.attempt.placeFile?.leave();
+  }
+
+  /**
+   * Keeps the effects of an ended call, or applies the job's error policy.
+   * @returns false if the record was skipped
+   */
+  settle(call: Call): boolean {
+    const fault = this.fault ?? call.subject.fault;
+    if (fault !== undefined) throw fault;
+    if (call.thrown !== undefined) {
+      this.blame(call, call.thrown.error);
+      return false;
+    }
+    this.outbox.commit();
+    const { userCounters } = this.attempt;
+    if (call.counts === undefined) return true;
+    for (const [name, amount] of call.counts) userCounters.set(name, (userCounters.get(name) ?? 0) + amount);
+    return true;
+  }
+
+  /** Drops the effects of a call. Returns false if some pairs have already moved on. */
+  undo(call: Call): boolean {
+    this.outbox.rollback();
+    return !call.overflowed;
+  }
+
+  late(subject: Subject): void {
+    if (this.strictness === 'lenient') return;
+    const { text, source } = describeThrown(
+      new Error('emit or count came after the function ended; an await is missing'),
+    );
+    throw (this.fault ??= new AttemptError(badRecord({ ...subject.place(), id: '' }, text, source)));
+  }
+
+  checkCounter(name: string): void {
+    if (this.counterNames.has(name)) return;
+    if (typeof name !== 'string' || name === '' || name.length > COUNTER_NAME_CHARACTERS_MAX) {
+      throw new RangeError(`count needs a name of 1 to ${COUNTER_NAME_CHARACTERS_MAX} characters, not ${shown(name)}`);
+    }
+    // `in` also finds inherited names such as `constructor`, which would corrupt the master's sums.
+    if (name in this.attempt.counters) throw new RangeError(`the counter name ${shown(name)} is reserved`);
+    if (this.counterNames.size === COUNTERS_MAX)
+      throw new RangeError(`a job may have at most ${COUNTERS_MAX} counters`);
+    this.counterNames.add(name);
+  }
+
+  overflow(subject: Subject): void {
+    if (this.fault !== undefined) throw this.fault;
+    try {
+      // An endless loop that emits must still look like a hang.
+      this.attempt.progress.silently(() => this.outbox.commit());
+      // The commit may have run the combiner, which overwrites the place.
+      this.attempt.placeFile?.enter(subject.place());
+    } catch (error) {
+      throw (this.fault = error as Error);
+    }
+  }
+
+  private blame(call: Call, error: unknown): void {
+    const { text, source } = describeThrown(error);
+    const record = badRecord(call.subject.place(), text, source);
+    // If the call cannot be undone, the master skips the record in a new attempt.
+    if (!this.undo(call) || record.place.id === '') throw new AttemptError(record);
+    this.attempt.skipOrFail(record);
+  }
+}
+
+function refusePromise(returned: unknown): void {
+  if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then !== 'function') return;
+  // A later rejection must not kill the process before the attempt has reported the real mistake.
+  Promise.resolve(returned).catch(() => undefined);
+  throw new TypeError('the function returned a promise, which only an `async map` in defineJob may do');
+}

@@ -1,0 +1,105 @@
+import { isUtf8 } from 'node:buffer';
+import { createHash } from 'node:crypto';
+import type { Groups } from '@synod/kernel';
+import type { InputBlock } from '../input/block';
+import { CsvScanner } from '../input/csv';
+import type { Place } from '../tasks/failure';
+import type { Subject } from './call';
+
+const NEWLINE = 0x0a;
+const RETURN = 0x0d;
+const PREVIEW_CHARACTERS = 80;
+
+/** One record within a block. */
+export class RecordSpan implements Subject {
+  constructor(
+    readonly block: InputBlock,
+    readonly start: number,
+    /** End of the record, without the line ending. */
+    readonly end: number,
+    /** Start of the next record. */
+    readonly next: number,
+  ) {}
+
+  get offset(): number {
+    return this.block.offset + this.start;
+  }
+
+  /** Position after the record in the task's input. */
+  get endPosition(): number {
+    return this.block.position + Math.max(1, this.next);
+  }
+
+  get id(): string {
+    const { rawName, name, format } = this.block.document;
+    // Decoding would make different binary names equal.
+    const unique = isUtf8(rawName) && !name.startsWith('hex:') ? name : `hex:${rawName.toString('hex')}`;
+    return format === 'value' ? unique : `${unique}:${this.offset}`;
+  }
+
+  place(): Place {
+    const { id, offset, block, start, end } = this;
+    return { id, stage: 'map', document: block.document.name, offset, preview: preview(block.bytes, start, end) };
+  }
+}
+
+/** Whole block as the input of `mapBatch`. A batch has no id, because only single records can be skipped. */
+export class BatchSpan extends RecordSpan {
+  constructor(block: InputBlock) {
+    super(block, 0, block.bytes.length, block.bytes.length);
+  }
+
+  override get id(): string {
+    return '';
+  }
+}
+
+/** Yields the records of a block. Blank lines are records in text, but not in JSON lines or CSV. */
+export function* recordsOf(block: InputBlock, delimiter: string): Generator<RecordSpan> {
+  const { bytes } = block;
+  const { format } = block.document;
+  if (format === 'value') {
+    yield new RecordSpan(block, 0, bytes.length, bytes.length);
+    return;
+  }
+  const csv = format === 'csv' ? new CsvScanner(delimiter) : undefined;
+  for (let start = 0, next; start < bytes.length; start = next) {
+    const newline = csv === undefined ? bytes.indexOf(NEWLINE, start) : csv.rowEnd(bytes, start) - 1;
+    next = newline < 0 ? bytes.length : newline + 1;
+    let end = newline < 0 ? bytes.length : newline;
+    if (newline > start && bytes[newline - 1] === RETURN) end--;
+    if (end > start || format === 'text') yield new RecordSpan(block, start, end, next);
+  }
+}
+
+/** Current key of a cursor, as the input of `combine` or `reduce`. */
+export class KeyGroup implements Subject {
+  readonly key: Buffer;
+
+  constructor(
+    private readonly stage: 'combine' | 'reduce',
+    readonly groups: Groups,
+  ) {
+    this.key = groups.key;
+  }
+
+  /** Hash of the key, because a key can be too large for the journal. A combiner sees only some values of a key, and cannot skip it. */
+  get id(): string {
+    return this.stage === 'combine' ? '' : createHash('sha256').update(this.key).digest('base64url');
+  }
+
+  get fault(): Error | undefined {
+    return this.groups.failure;
+  }
+
+  place(): Place {
+    return { id: this.id, stage: this.stage, document: '', offset: 0, preview: preview(this.key, 0, this.key.length) };
+  }
+}
+
+function preview(bytes: Buffer, start: number, end: number): string {
+  const text = bytes.toString('utf8', start, Math.min(end, start + 4 * PREVIEW_CHARACTERS));
+  return text.length <= PREVIEW_CHARACTERS
+    ? text
+    : `${text.slice(0, PREVIEW_CHARACTERS).replace(/\p{Surrogate}$/u, '')}…`;
+}
