@@ -1,0 +1,105 @@
+import { TestMaster } from '../../testing/test-master';
+
+const EXIT = { kind: 'user-error', reason: 'exited' } as const;
+const FULL_DISK = { kind: 'machine-fault', reason: 'no space left' } as const;
+
+// Dean & Ghemawat, §4.6.
+describe('an error of user code', () => {
+  it('fails the job after one repeat, and names the record', () => {
+    const error = { kind: 'user-error', reason: 'boom', record: 7 } as const;
+    const master = new TestMaster().register('a').submit(1).report(error);
+    expect(master.next().careful).toBe(false);
+    expect(master.report(error).view()).toMatchObject({
+      outcome: { cause: 'user', reason: 'map task 0 failed 2 times: boom', record: 7 },
+      maps: { failures: 2 },
+    });
+  });
+
+  it('without a record is repeated in careful mode, and the record is then skipped', () => {
+    const master = new TestMaster().register('a').submit(1, { skipsMax: 2 }).report(EXIT);
+    expect(master.next()).toMatchObject({ careful: true, skip: [] });
+    const next = master
+      .report({ ...EXIT, record: 7 })
+      .successor()
+      .register('a');
+    expect(next.next()).toMatchObject({ careful: false, skip: [7] });
+    expect(
+      next
+        .finish({ skippedCount: 1, skipped: [9] })
+        .finish()
+        .view(),
+    ).toMatchObject({ outcome: { kind: 'succeeded' }, skippedCount: 2 });
+    expect(next.successor().scheduler.skipped('j')).toEqual([7, 9]);
+  });
+
+  it('fails the job if even careful mode finds no record to skip', () => {
+    const master = new TestMaster().register('a').submit(1, { skipsMax: 9 }).report(EXIT).report(EXIT);
+    expect(master.view()?.outcome).toMatchObject({ cause: 'user' });
+  });
+
+  it('fails the job when all tasks together skip too many records', () => {
+    const master = new TestMaster()
+      .register('a')
+      .submit(2, { skipsMax: 3, partitions: 0 })
+      .finishAll({ skippedCount: 2 });
+    expect(master.view()?.outcome).toMatchObject({ cause: 'too-many-skips' });
+  });
+});
+
+it('bad input fails the job without a repeat', () => {
+  const master = new TestMaster().register('a').submit(1).report({ kind: 'input-error', reason: 'not gzip' });
+  expect(master.view()?.outcome).toMatchObject({ cause: 'input', reason: 'not gzip' });
+});
+
+describe('a machine fault', () => {
+  it('moves the task to another worker at once', () => {
+    expect(new TestMaster().register('a').register('b').submit(1).report(FULL_DISK).next().worker).toBe('b');
+  });
+
+  it('is retried after a pause, is visible, and never fails the job', () => {
+    const master = new TestMaster().register('a').submit(1);
+    for (let fault = 0; fault < 100; fault++) {
+      expect(master.report(FULL_DISK).open.size).toBe(0);
+      master.tick(5_000);
+    }
+    expect(master.finishAll().view()).toMatchObject({
+      outcome: { kind: 'succeeded' },
+      faultCount: 100,
+      maps: { failures: 0 },
+    });
+    expect(master.view()?.faults.at(-1)).toMatchObject({ node: 'a', reason: 'no space left' });
+  });
+
+  it('between two workers that cannot reach each other moves the job to one of them', () => {
+    const master = new TestMaster()
+      .register('a')
+      .register('b')
+      .submit(100, { backups: { map: false, reduce: false } });
+    for (let step = 0; step < 2_000 && master.tick(100).view()?.phase !== 'ended'; step++) {
+      if (master.open.size === 0) continue;
+      const next = master.next();
+      const remote =
+        next.kind === 'assign-reduce' ? next.sources.find(({ address }) => address !== next.worker) : undefined;
+      if (remote === undefined) master.finish();
+      else master.report({ kind: 'fetch-failed', reason: 'no route', sources: remote.attempts });
+    }
+    expect(master.view()).toMatchObject({ outcome: { kind: 'succeeded' }, counters: { tasks: 101 } });
+  });
+});
+
+// Dean & Ghemawat, §3.3, "Semantics in the presence of failures".
+describe('a repeated map with different output', () => {
+  const repeat = (master: TestMaster): unknown =>
+    master.finish().successor().register('a').finishAll({ digest: 'other' }).view()?.outcome;
+
+  it('fails the job and names the split, even after a takeover', () => {
+    expect(repeat(new TestMaster().register('a').submit(1))).toMatchObject({
+      cause: 'nondeterministic',
+      reason: expect.stringContaining('split 0') as string,
+    });
+  });
+
+  it('is accepted if the job declares itself nondeterministic', () => {
+    expect(repeat(new TestMaster().register('a').submit(1, { deterministic: false }))).toEqual({ kind: 'succeeded' });
+  });
+});
