@@ -18,7 +18,7 @@ class Inliner {
   afterCompile(module) {
     this.binaryen.setOptimizeLevel(3);
     this.binaryen.setShrinkLevel(0);
-    this.binaryen.setAlwaysInlineMaxSize(60);
+    this.binaryen.setAlwaysInlineMaxSize(100);
     module.runPasses(['inlining-optimizing']);
   }
 }

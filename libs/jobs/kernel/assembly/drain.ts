@@ -3,6 +3,7 @@ import { BLOCK_BYTES, BlockReader, writePair } from './block';
 import { compare, equal, partitionHash } from './bytes';
 import { Fold, fold, foldsNumbers } from './fold';
 import { input, output, Region } from './memory';
+import { prefetch, PREFETCH_COUNT } from './prefetch';
 import { Item, ITEM_BYTES, itemAt, setItem, sortByBytes, sortByRank } from './sort';
 import { keyCount, slotAt, slotCount, Value } from './table';
 
@@ -31,6 +32,7 @@ export function orderByPartition(count: u32): void {
   listKeys();
   for (let at = keys.start; at < keys.start + keys.size; at += ITEM_BYTES) {
     const key = itemAt(at);
+    prefetchKeys(at - keys.start);
     key.rank = boundaries.size > 0 ? rangeOf(key, boundaries) : partitionHash(key.start, key.size) % count;
   }
   sortByRank(keys, scratch, count);
@@ -47,6 +49,7 @@ export function drainBlock(partition: u32): u32 {
     if (nextValue < values.size) continue;
     nextKey += ITEM_BYTES;
     nextValue = 0;
+    prefetchKeys(nextKey);
   }
   return pairs;
 }
@@ -62,6 +65,19 @@ function listKeys(): void {
     if (slot.isFree) continue;
     setItem(item, slot.key, slot.keySize, changetype<u32>(slot.values));
     item += ITEM_BYTES;
+  }
+}
+
+/** Prefetches a batch of keys and their slots, if `offset` is the start of a batch. */
+function prefetchKeys(offset: usize): void {
+  const batchBytes: usize = PREFETCH_COUNT * ITEM_BYTES;
+  if (offset % batchBytes != 0) return;
+  const end = keys.start + min(offset + batchBytes, keys.size);
+  for (let at = keys.start + offset; at < end; at += ITEM_BYTES) {
+    const key = itemAt(at);
+    prefetch(key.payload);
+    prefetch(key.start);
+    prefetch(key.start + key.size);
   }
 }
 

@@ -2,7 +2,8 @@
 import { BlockReader } from './block';
 import { equal, hashBytes, mix } from './bytes';
 import { allocate, allocateCopy, allocateZeroed, input, resetMemory } from './memory';
-import { copyValue, createTable, keyHash, Value, valuesOf } from './table';
+import { PREFETCH_COUNT } from './prefetch';
+import { copyValue, createTable, hashKey, prefetchSlot, Value, valuesOf } from './table';
 
 /** Same order as `FOLDS` in `../src/table.ts`. */
 export const enum Fold {
@@ -13,6 +14,21 @@ export const enum Fold {
   Min,
   Max,
 }
+
+/** Pair that waits for its slot. A lookup usually misses the cache, so the slots of a whole queue are prefetched together. */
+@unmanaged
+class QueuedPair {
+  keyHash: u32;
+  key: usize;
+  keySize: usize;
+  value: usize;
+  valueSize: usize;
+  repeats: u32;
+}
+
+const QUEUED_BYTES = u32(offsetof<QueuedPair>());
+const queue = memory.data(PREFETCH_COUNT * QUEUED_BYTES, 16);
+let queueEnd = queue;
 
 export let fold = Fold.List;
 let reader = changetype<BlockReader>(0);
@@ -30,6 +46,7 @@ export function startTable(newFold: Fold, seed: u32): void {
   createTable(seed);
   fold = newFold;
   reader = BlockReader.create();
+  queueEnd = queue;
   pairs = digest = 0;
   shared = sharedSize = 0;
   sharedHash = hashBytes(0, 0);
@@ -41,21 +58,15 @@ export function foldsNumbers(): bool {
 
 /** Adds the block of pairs in `input`. */
 export function addBlock(): void {
-  let values = changetype<Value>(0);
+  let keyHash: u64 = 0;
   reader.open(input);
   while (reader.next()) {
-    if (!reader.sameKey) values = valuesOf(reader.key, reader.keySize);
-    if (foldsNumbers()) {
-      record(mix(load<u64>(reader.value)), 1);
-      foldNumber(values, load<f64>(reader.value));
-    } else {
-      const size: usize = fold == Fold.Count ? 0 : reader.valueSize;
-      record(hashBytes(reader.value, size), reader.repeats);
-      if (!repeatNewest(values, reader.value, size, reader.repeats)) {
-        prepend(values, allocateCopy(reader.value, size), size, reader.repeats);
-      }
-    }
+    if (!reader.sameKey) keyHash = hashKey(reader.key, reader.keySize);
+    const valueSize: usize = fold == Fold.Count ? 0 : reader.valueSize;
+    record(keyHash, hashBytes(reader.value, valueSize), reader.repeats);
+    enqueue(keyHash, reader.key, reader.keySize, reader.value, valueSize, reader.repeats);
   }
+  foldQueue();
 }
 
 /** Makes the bytes in `input` the value for `addKey`. */
@@ -66,10 +77,24 @@ export function useValue(): void {
   sharedHash = hashBytes(shared, sharedSize);
 }
 
+/** Adds a key with the shared value. The caller must call `foldQueue` after the last key. */
 export function addKey(key: usize, size: usize): void {
-  const values = valuesOf(key, size);
-  record(sharedHash, 1);
-  if (!repeatNewest(values, shared, sharedSize, 1)) prepend(values, shared, sharedSize, 1);
+  const keyHash = hashKey(key, size);
+  record(keyHash, sharedHash, 1);
+  enqueue(keyHash, key, size, shared, sharedSize, 1);
+}
+
+export function foldQueue(): void {
+  const end = queueEnd;
+  queueEnd = queue;
+  for (let at = queue; at < end; at += QUEUED_BYTES) prefetchSlot(changetype<QueuedPair>(at).keyHash);
+  for (let at = queue; at < end; at += QUEUED_BYTES) {
+    const pair = changetype<QueuedPair>(at);
+    const values = valuesOf(pair.key, pair.keySize, pair.keyHash);
+    if (foldsNumbers()) foldNumber(values, load<f64>(pair.value));
+    else if (repeatsNewest(values, pair)) values.repeats += pair.repeats;
+    else prepend(values, pair);
+  }
 }
 
 export function addedPairs(): f64 {
@@ -80,27 +105,37 @@ export function addedDigest(): u64 {
   return digest;
 }
 
-function record(valueHash: u64, repeats: u32): void {
+function enqueue(keyHash: u64, key: usize, keySize: usize, value: usize, valueSize: usize, repeats: u32): void {
+  const pair = changetype<QueuedPair>(queueEnd);
+  pair.keyHash = u32(keyHash);
+  pair.key = key;
+  pair.keySize = keySize;
+  pair.value = value;
+  pair.valueSize = valueSize;
+  pair.repeats = repeats;
+  queueEnd += QUEUED_BYTES;
+  if (queueEnd == queue + PREFETCH_COUNT * QUEUED_BYTES) foldQueue();
+}
+
+function record(keyHash: u64, valueHash: u64, repeats: u32): void {
   pairs += repeats;
   digest += mix(keyHash + rotl<u64>(valueHash, 23)) * repeats;
 }
 
-/** Counts a value as a repeat of the key's newest value. Returns false if the values differ, or if the counter would overflow. */
-function repeatNewest(values: Value, start: usize, size: usize, repeats: u32): bool {
-  if (!equal(values.start, values.size, start, size) || values.repeats > u32.MAX_VALUE - repeats) return false;
-  values.repeats += repeats;
-  return true;
+/** Returns whether a pair has the key's newest value, and fits into the counter of that value. */
+function repeatsNewest(values: Value, pair: QueuedPair): bool {
+  return equal(values.start, values.size, pair.value, pair.valueSize) && values.repeats <= u32.MAX_VALUE - pair.repeats;
 }
 
-function prepend(values: Value, start: usize, size: usize, repeats: u32): void {
+function prepend(values: Value, pair: QueuedPair): void {
   if (values.repeats > 0) {
     const older = changetype<Value>(allocate(offsetof<Value>()));
     copyValue(older, values);
     values.next = older;
   }
-  values.start = start;
-  values.size = size;
-  values.repeats = repeats;
+  values.start = pair.value == shared ? shared : allocateCopy(pair.value, pair.valueSize);
+  values.size = pair.valueSize;
+  values.repeats = pair.repeats;
 }
 
 function foldNumber(values: Value, number: f64): void {

@@ -1,6 +1,7 @@
 // A hash table from keys to lists of values, with linear probing (Knuth, TAOCP vol. 3, §6.4, algorithm L).
 import { equal, hashBytes, hashVector, loadPrefix } from './bytes';
 import { allocateCopy, allocateZeroed, recycle } from './memory';
+import { prefetch } from './prefetch';
 
 const SLOT_BYTES: u32 = 32;
 const CACHE_LINE_BYTES: u32 = 64;
@@ -72,8 +73,6 @@ let multiplier: u32 = 1;
 /** Number of slots, a power of two. */
 export let slotCount: u32 = 0;
 export let keyCount: u32 = 0;
-/** Hash of the last key that was passed to `valuesOf`. */
-export let keyHash: u64 = 0;
 
 export function createTable(seed: u32): void {
   multiplier = (seed * 0x9e3779b2) | 1;
@@ -86,13 +85,20 @@ export function slotAt(index: u32): Slot {
   return changetype<Slot>(slots + (index & (slotCount - 1)) * SLOT_BYTES);
 }
 
+export function hashKey(key: usize, size: usize): u64 {
+  return size > SHORT_KEY_BYTES_MAX ? hashBytes(key, size) : hashVector(0, shortKey(key, size));
+}
+
+export function prefetchSlot(hash: u32): void {
+  prefetch(changetype<usize>(slotAt(firstIndex(hash))));
+}
+
 /** Returns the list of a key's values, and inserts the key if it is new. The result is valid until the next call. */
-export function valuesOf(key: usize, size: usize): Value {
+export function valuesOf(key: usize, size: usize, hash: u32): Value {
   if (keyCount * 8 >= slotCount * 5) grow();
-  if (size > SHORT_KEY_BYTES_MAX) return valuesOfLongKey(key, size);
-  const vector = i8x16.replace_lane(loadPrefix(key, size), 15, i8(size + 1));
-  keyHash = hashVector(0, vector);
-  let index = firstIndex(u32(keyHash));
+  if (size > SHORT_KEY_BYTES_MAX) return valuesOfLongKey(key, size, hash);
+  const vector = shortKey(key, size);
+  let index = firstIndex(hash);
   while (true) {
     const slot = slotAt(index++);
     if (!v128.any_true(v128.xor(slot.vector, vector))) return slot.values;
@@ -103,9 +109,11 @@ export function valuesOf(key: usize, size: usize): Value {
   }
 }
 
-function valuesOfLongKey(key: usize, size: usize): Value {
-  keyHash = hashBytes(key, size);
-  const hash = u32(keyHash);
+function shortKey(key: usize, size: usize): v128 {
+  return i8x16.replace_lane(loadPrefix(key, size), 15, i8(size + 1));
+}
+
+function valuesOfLongKey(key: usize, size: usize, hash: u32): Value {
   let index = firstIndex(hash);
   while (true) {
     const slot = slotAt(index++);

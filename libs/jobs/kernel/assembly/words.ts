@@ -1,5 +1,5 @@
 // Cuts the text in `input` into lines or words, and adds each as a key.
-import { addKey } from './fold';
+import { addKey, foldQueue } from './fold';
 import { input, output, SLACK } from './memory';
 
 const NEWLINE: u8 = 0x0a;
@@ -15,6 +15,7 @@ export function addLines(): void {
       start = lineEnd + 1;
     }
   }
+  foldQueue();
 }
 
 const enum Rule {
@@ -47,6 +48,7 @@ function addWords(rule: Rule): void {
       start += size + 1;
     }
   }
+  foldQueue();
 }
 
 /** Writes newlines after the text, so that the last word needs no special case. Returns the end of the text. */
