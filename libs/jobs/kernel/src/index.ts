@@ -3,3 +3,4 @@ export { type Fold, partitionCount, type Partitioning, Table, type WordRule } fr
 export { mergeRuns } from './merge';
 export { Groups } from './groups';
 export { formatLines, type Layout, type Lines } from './lines';
+export { MemoryLimitError } from './instance';

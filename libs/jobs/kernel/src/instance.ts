@@ -44,6 +44,9 @@ const MEMORY_BYTES_MAX = 2 ** 31;
 /** Limit on the memory that a pool keeps for later tasks. WebAssembly memory cannot shrink. */
 const IDLE_BYTES_MAX = 384 * 1024 * 1024;
 
+/** Error for pairs that are too large to sort on any machine. */
+export class MemoryLimitError extends RangeError {}
+
 let compiled: object | undefined;
 
 /** Running copy of the kernel, with its own memory. */
@@ -79,7 +82,7 @@ export class Instance {
   private grow(needed: number): void {
     if (needed <= this.memory.length) return;
     if (needed > MEMORY_BYTES_MAX) {
-      throw new RangeError('sorting needs more than the limit of 2 GiB of memory; emit smaller keys and values');
+      throw new MemoryLimitError('sorting needs more than the limit of 2 GiB of memory; emit smaller keys and values');
     }
     const size = Math.min(1.25 * needed + 16 * PAGE_BYTES, MEMORY_BYTES_MAX);
     this.call.memory.grow(Math.ceil((size - this.memory.length) / PAGE_BYTES));

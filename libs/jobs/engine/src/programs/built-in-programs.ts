@@ -1,34 +1,102 @@
-import type { Layout } from '@synod/kernel';
-import { escapeDocumentName, WORD_SEPARATORS } from '@synod/mapreduce';
+import type { Groups, Layout, WordRule } from '@synod/kernel';
+import { escapeDocumentName, LINE_SEPARATORS, WORD_SEPARATORS } from '@synod/mapreduce';
+import type { Block } from '../input/block';
 import type { JobSettings } from '../settings/settings';
-import { badInput } from '../tasks/failure';
+import type { Collector } from '../shuffle/collector';
 import type { BuiltInName } from '../tasks/orders';
+import { addResult } from './built-in-result';
+import { grep } from './grep';
 import type { MapReduceProgram, Program } from './program';
+import { reduceKeys } from './reduce-keys';
 
-export function builtInProgram(name: BuiltInName, { words }: JobSettings): Program {
-  if (name !== 'wordcount' && name !== 'index') throw badInput(`this worker does not know the program ${name}`);
+const NEWLINE = 0x0a;
+
+/** Returns one of the examples from Dean & Ghemawat, OSDI 2004, §2.1 and §2.3. */
+export function builtInProgram(name: BuiltInName, { words, pattern = '' }: JobSettings): Program {
+  switch (name) {
+    case 'wordcount':
+      return wordcount(words);
+    case 'index':
+      return index(words);
+    case 'sort':
+      return sort();
+    case 'grep':
+      return grep(pattern);
+  }
+}
+
+function wordcount(rule: WordRule): MapReduceProgram {
   return {
     kind: 'map-reduce',
     separators: WORD_SEPARATORS,
-    fold: name === 'index' ? 'distinct' : 'count',
-    async map(input, collector, attempt) {
-      for await (const blocks of input) {
-        for (const { document, bytes, position } of blocks) {
-          collector.addWords(bytes, words, name === 'index' ? escapeDocumentName(document.rawName) : undefined);
-          attempt.progress.report(position + bytes.length);
-        }
-      }
-    },
-    reduce: writeLines(name === 'index' ? 'lists' : 'counts'),
+    fold: 'count',
+    map: mapBlocks((blocks, collector) => collector.addWords(joined(blocks), rule)),
+    reduce: reduceTo('counts', (group) => group.number()),
   };
 }
 
-function writeLines(layout: Layout): MapReduceProgram['reduce'] {
-  return async (sorter, results, { counters }) => {
+/** Returns the program that lists the documents in which each word occurs. */
+function index(rule: WordRule): MapReduceProgram {
+  return {
+    kind: 'map-reduce',
+    separators: WORD_SEPARATORS,
+    fold: 'distinct',
+    map: mapBlocks((blocks, collector) => {
+      for (const { document, bytes } of blocks) collector.addWords(bytes, rule, escapeDocumentName(document.rawName));
+    }),
+    reduce: reduceTo('lists', (group) => [...group.texts()].join(',')),
+  };
+}
+
+/** Returns the program that sorts lines by their bytes. Range partitions put the output files into one total order. */
+function sort(): MapReduceProgram {
+  return {
+    kind: 'map-reduce',
+    separators: LINE_SEPARATORS,
+    fold: 'count',
+    map: mapBlocks((blocks, collector) => collector.addLines(joined(blocks))),
+    reduce: reduceTo('keys', (group) => group.number()),
+  };
+}
+
+function mapBlocks(add: (blocks: readonly Block[], collector: Collector) => void): MapReduceProgram['map'] {
+  return async (input, collector, { progress }) => {
+    for await (const blocks of input) {
+      add(blocks, collector);
+      const last = blocks.at(-1);
+      if (last !== undefined) progress.report(last.position + last.bytes.length);
+    }
+  };
+}
+
+/** Joins blocks into one text, so that many small rows of the store cost one call of the kernel. Each block starts a new line. */
+function joined(blocks: readonly Block[]): Buffer {
+  if (blocks.length === 1) return blocks[0]!.bytes;
+  const text = Buffer.allocUnsafe(blocks.reduce((sum, { bytes }) => sum + bytes.length + 1, 0));
+  let size = 0;
+  for (const { bytes } of blocks) {
+    text.set(bytes, size);
+    size += bytes.length;
+    if (size > 0 && text[size - 1] !== NEWLINE) text[size++] = NEWLINE;
+  }
+  return text.subarray(0, size);
+}
+
+/**
+ * Returns the reduce step of a built-in program.
+ * @param layout form of the lines that the kernel writes into a text file
+ * @param valueOf value of a key in every other kind of output
+ */
+function reduceTo(layout: Layout, valueOf: (group: Groups) => string | number): MapReduceProgram['reduce'] {
+  return async (sorter, results, attempt) => {
+    if (results.format !== 'text') {
+      const groups = sorter.groups();
+      return reduceKeys(groups, results, attempt, () => addResult(results, groups.key, valueOf(groups)));
+    }
     for (const { bytes, lines, keys, pairs } of sorter.lines(layout)) {
       results.addLines(bytes, lines);
-      counters['reduce-groups'] += keys;
-      counters['reduce-input-pairs'] += pairs;
+      attempt.counters['reduce-groups'] += keys;
+      attempt.counters['reduce-input-pairs'] += pairs;
     }
   };
 }

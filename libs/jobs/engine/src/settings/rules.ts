@@ -22,6 +22,14 @@ export const aFunction = rule('a function', (value) => typeof value === 'functio
 export const positive = rule('a number above 0', (value) => Number.isFinite(value) && (value as number) > 0);
 const anObject = rule('an object', (value) => typeof value === 'object' && value !== null && !Array.isArray(value));
 
+export const aPattern = rule('a JavaScript regular expression that is valid with the flag u', (value) => {
+  try {
+    return typeof value === 'string' && new RegExp(value, 'u').unicode;
+  } catch {
+    return false;
+  }
+});
+
 export function oneOf(...choices: readonly string[]): Rule {
   return rule(choices.map((choice) => `'${choice}'`).join(' or '), (value) => choices.includes(value as string));
 }

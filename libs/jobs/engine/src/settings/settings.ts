@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/runtime';
 import type { Format, JobLimits } from '../api/job';
-import { aBoolean, aString, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
+import { aBoolean, aPattern, fields, oneOf, positive, rule, type Rule, wholeNumber } from './rules';
 
 /** Plain data that describes a job. The client reads the settings from the program, and sends them to masters and workers as JSON. */
 export interface JobSettings {
@@ -26,7 +26,7 @@ export interface JobSettings {
   readonly limits: JobLimits;
   /** Definition of a word, for the built-in programs `wordcount` and `index`. */
   readonly words: 'unicode' | 'whitespace';
-  /** Search pattern of the built-in program `grep`. */
+  /** Regular expression for the built-in program `grep`. */
   readonly pattern?: string;
 }
 
@@ -71,7 +71,7 @@ export const SETTING_RULES: Readonly<Record<keyof JobSettings, Rule>> = {
     outputMb: positive,
   }),
   words: oneOf('unicode', 'whitespace'),
-  pattern: aString,
+  pattern: aPattern,
 };
 
 /**

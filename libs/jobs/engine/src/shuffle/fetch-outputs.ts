@@ -32,7 +32,8 @@ const SOURCES_PER_REQUEST = 500;
 export interface FetchOptions {
   readonly shuffle: ShuffleClient;
   readonly sorter: Pick<Sorter, 'addBlock'>;
-  readonly progress: (bytes: number) => void;
+  /** Callback for each received piece, with the share of the map outputs that are complete. */
+  readonly progress: (share: number) => void;
   readonly pause: (ms: number) => Promise<void>;
 }
 
@@ -47,10 +48,9 @@ export async function fetchOutputs(
   sources: readonly SourceOrder[],
   options: FetchOptions,
 ): Promise<number> {
-  let bytes = 0;
+  const totals = { bytes: 0, complete: 0, outputs: sources.reduce((sum, { attempts }) => sum + attempts.length, 0) };
   const abort = new AbortController();
-  const fetched = (count: number): void => options.progress((bytes += count));
-  const queue = sources.map((source) => new WorkerFetch(partitions, source, options, abort.signal, fetched));
+  const queue = sources.map((source) => new WorkerFetch(partitions, source, options, abort.signal, totals));
   let failure: unknown;
   const drain = async (): Promise<void> => {
     try {
@@ -63,7 +63,7 @@ export async function fetchOutputs(
   };
   await Promise.all(Array.from({ length: WORKERS_AT_ONCE }, drain));
   if (failure !== undefined) throw failure as Error;
-  return bytes;
+  return totals.bytes;
 }
 
 /** Fetches all required map outputs from one worker. */
@@ -80,7 +80,7 @@ class WorkerFetch {
     private readonly source: SourceOrder,
     private readonly options: FetchOptions,
     private readonly signal: AbortSignal,
-    private readonly fetched: (bytes: number) => void,
+    private readonly totals: { bytes: number; complete: number; readonly outputs: number },
   ) {
     this.wanted = [...source.attempts];
   }
@@ -129,10 +129,12 @@ class WorkerFetch {
       decoder ??= new BlockDecoder(attempt);
       decoder.extend(data.length).set(data);
       this.add(file === undefined ? decoder.blocks() : localBlocks(file));
+      this.options.progress(this.totals.complete / this.totals.outputs);
       if (!last) continue;
       decoder.end();
       decoder = undefined;
       this.wanted.shift();
+      this.totals.complete++;
       this.offset = this.failures = 0;
     }
     if (this.wanted[0] === attempts[0])
@@ -144,7 +146,7 @@ class WorkerFetch {
       this.options.sorter.addBlock(block);
       this.offset += storedSize(block);
       this.failures = 0;
-      this.fetched(storedSize(block));
+      this.totals.bytes += storedSize(block);
     }
   }
 }

@@ -10,6 +10,8 @@ const TABLE_SEED = 2;
  * Source: Dean & Ghemawat, OSDI 2004, §3.1 step 5.
  */
 export class Sorter extends SpillingTable<SpillOptions> {
+  /** Size of the sorted blocks that have been read. Folding makes the total smaller than the input. */
+  sortedBytes = 0;
   private readonly runs: Extent[] = [];
 
   constructor(options: SpillOptions) {
@@ -37,6 +39,7 @@ export class Sorter extends SpillingTable<SpillOptions> {
     const inMemory = this.table.sorted();
     const spilled = this.runs.map((run) => this.spillFile.read(run));
     for (const block of spilled.length === 0 ? inMemory : mergeRuns([...spilled, inMemory])) {
+      this.sortedBytes += block.length;
       this.options.progress?.();
       yield block;
     }

@@ -1,3 +1,4 @@
+import { MemoryLimitError } from '@synod/kernel';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import type { JobLimits } from '../api/job';
 import { builtInProgram } from '../programs/built-in-programs';
@@ -57,7 +58,7 @@ function programOf({ program, settings }: Order): Program {
 /** Classifies an error. Errors of user code and of the input are marked where they occur, so the rest are faults of machines. */
 function failureOf(error: unknown): Failure {
   if (error instanceof AttemptError) return error.failure;
-  const permanent = error instanceof SynodError && PERMANENT.includes(error.kind);
+  const permanent = error instanceof SynodError ? PERMANENT.includes(error.kind) : error instanceof MemoryLimitError;
   return { kind: permanent ? 'input' : 'machine', message: firstLine(error) };
 }
 

@@ -15,10 +15,15 @@ export async function runReduce(order: ReduceOrder, context: TaskContext): Promi
   const { partitions, sources, scratchPrefix } = order;
   if (program.kind === 'map-only') throw badInput('the program has no reducer; set settings.mapOnly');
   await writeResults(order, order.output, context, async (results) => {
-    const progress = (): void => attempt.progress.report();
-    const sorter = new Sorter({ fold: program.fold, scratchPrefix, memoryBytes, progress });
+    // The download is the first half of the progress, and reading the sorted pairs is the second half.
+    attempt.progress.total = 2;
+    let fetchedBytes = 0;
+    const progress = (share: number): void => attempt.progress.report(share);
+    const sorting = (): void => attempt.progress.report(fetchedBytes > 0 ? 1 + sorter.sortedBytes / fetchedBytes : undefined);
+    const sorter = new Sorter({ fold: program.fold, scratchPrefix, memoryBytes, progress: sorting });
     try {
-      attempt.counters['shuffle-bytes'] = await fetchOutputs(partitions, sources, { sorter, shuffle, progress, pause });
+      fetchedBytes = await fetchOutputs(partitions, sources, { sorter, shuffle, progress, pause });
+      attempt.counters['shuffle-bytes'] = fetchedBytes;
       await program.reduce(sorter, results, attempt);
     } finally {
       sorter.release();

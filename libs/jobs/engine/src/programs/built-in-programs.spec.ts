@@ -1,7 +1,8 @@
 import fc from 'fast-check';
-import { builtInProgram } from './programs/built-in-programs';
-import { runLocally } from './testing/local-engine';
-import { parseSettings } from './settings/settings';
+import { builtInProgram } from './built-in-programs';
+import type { BuiltInName } from '../tasks/orders';
+import { type LocalJob, runLocally } from '../testing/local-engine';
+import { parseSettings } from '../settings/settings';
 
 const settings = parseSettings('{"words":"whitespace"}');
 const wordcount = builtInProgram('wordcount', settings);
@@ -88,5 +89,63 @@ describe('index', () => {
     const { parts } = await runLocally({ program: index, documents: DOCUMENTS, splitBytes: 9, partitions: 2 });
     const the = linesOf(parts).find((line) => line.startsWith('the\t'));
     expect(the).toBe('the\ta%2C1%25.txt,b.txt');
+  });
+});
+
+async function run(name: BuiltInName, given: object, job: Omit<LocalJob, 'program'>): Promise<string> {
+  const chosen = parseSettings(JSON.stringify({ ...given, mapOnly: name === 'grep' }));
+  const { parts } = await runLocally({ ...job, program: builtInProgram(name, chosen), settings: chosen });
+  return Buffer.concat(parts).toString();
+}
+
+describe('words', () => {
+  it('follow the rules of Unicode by default', async () => {
+    const documents = { a: `"Leases", | can't 3.14 系统，网络系统。Leases` };
+    expect(await run('wordcount', {}, { documents, splitBytes: 5 })).toBe("3.14\t1\nLeases\t2\ncan't\t1\n系统\t2\n网络\t1\n");
+  });
+
+  it('end with their row of the store', async () => {
+    expect(await run('wordcount', {}, { documents: { a: 'x y', b: '', c: 'x' }, from: 'store' })).toBe('x\t2\ny\t1\n');
+  });
+});
+
+describe('sort', () => {
+  it.each(['files', 'store'] as const)('puts all lines from %s into one total order', async (from) => {
+    const documents = { a: 'pear\n\né\napple\tx\r\nm\n', b: '', c: 'pear\nZ', d: 'apple' };
+    const partitions = ['b', 'm', 'm'].map((boundary) => Buffer.from(boundary));
+    expect(await run('sort', {}, { documents, from, partitions, splitBytes: 7 })).toBe('\nZ\napple\napple\tx\r\nm\npear\npear\né\n');
+  });
+});
+
+describe('grep', () => {
+  const text = 'ab ab\r\n\nxéab\nb\na\nlast ab';
+
+  it.each(['ab', 'é', '', 'b$', '^$', '^\\p{L}{4}$', 'b\na', '\r', 'absent'])('finds the lines that match %j', async (pattern) => {
+    const expected = [...text.matchAll(/(.*)\r?\n|(.+)$/g)]
+      .map((match) => ({ line: match[1] ?? match[0], offset: Buffer.byteLength(text.slice(0, match.index)) }))
+      .filter(({ line }) => new RegExp(pattern, 'u').test(line))
+      .map(({ line, offset }) => `log:${offset}\t${line}\n`);
+    expect(await run('grep', { pattern }, { documents: { log: text }, splitBytes: 15 })).toBe(expected.join(''));
+  });
+
+  it('refuses a bad pattern before anything runs', () => {
+    expect(() => parseSettings('{"pattern":"("}')).toThrow('regular expression');
+  });
+});
+
+describe('output as JSON lines', () => {
+  const jsonl = { outputFormat: 'jsonl', words: 'whitespace', pattern: 'x' };
+
+  it.each([
+    ['wordcount', { key: 'x', value: 2 }],
+    ['sort', { key: 'x', value: 2 }],
+    ['index', { key: 'x', value: 'a,b' }],
+    ['grep', { key: 'a:0', value: 'x' }],
+  ] as const)('holds the pairs of %s', async (name, first) => {
+    expect((await run(name, jsonl, { documents: { a: 'x', b: 'x' } })).split('\n')[0]).toBe(JSON.stringify(first));
+  });
+
+  it('fails the job for a key that JSON cannot hold', async () => {
+    await expect(run('wordcount', jsonl, { documents: { a: Buffer.of(0x80) } })).rejects.toThrow('not valid UTF-8');
   });
 });

@@ -1,0 +1,62 @@
+import { escapeDocumentName, LINE_SEPARATORS } from '@synod/mapreduce';
+import { addResult } from './built-in-result';
+import type { MapOnlyProgram } from './program';
+
+const NEWLINE = 0x0a;
+const RETURN = 0x0d;
+/** Patterns that match exactly their own bytes. U+FFFD does not, because it also stands for invalid UTF-8. */
+const PLAIN_TEXT = /^[^\\^$.*+?()[\]{}|\ufffd]*$/;
+
+/**
+ * Returns the program that finds lines. Each result has the key `document:offset`, and the line as its value.
+ * @param pattern JavaScript regular expression, with the flag `u`
+ */
+export function grep(pattern: string): MapOnlyProgram {
+  const expression = new RegExp(pattern, 'u');
+  const required = PLAIN_TEXT.test(pattern) ? Buffer.from(pattern) : undefined;
+  return {
+    kind: 'map-only',
+    separators: LINE_SEPARATORS,
+    async map(input, results, { counters, progress }) {
+      for await (const blocks of input) {
+        for (const { document, offset, bytes, position } of blocks) {
+          for (const { start, end, next } of matchingLines(bytes, expression, required)) {
+            const key = Buffer.concat([escapeDocumentName(document.rawName), Buffer.from(`:${offset + start}`)]);
+            addResult(results, key, bytes.subarray(start, end));
+            counters['map-output-pairs']++;
+            if (results.due) await results.save(String(position + next));
+          }
+          progress.report(position + bytes.length);
+        }
+      }
+    },
+  };
+}
+
+/** Offsets of a line. `end` excludes LF and CRLF, and `next` includes them. */
+interface Line {
+  readonly start: number;
+  readonly end: number;
+  readonly next: number;
+}
+
+/**
+ * Returns the lines that match an expression.
+ * @param required bytes that every match contains; a native search skips all lines without them
+ */
+function* matchingLines(bytes: Buffer, expression: RegExp, required: Buffer | undefined): Generator<Line> {
+  for (let start = 0; start < bytes.length; ) {
+    const found = required === undefined ? start : bytes.indexOf(required, start);
+    if (found < 0) return;
+    if (found > start) start = bytes.lastIndexOf(NEWLINE, found - 1) + 1;
+    const line = lineAt(bytes, start);
+    if (expression.test(bytes.toString('utf8', start, line.end))) yield line;
+    start = line.next;
+  }
+}
+
+function lineAt(bytes: Buffer, start: number): Line {
+  const newline = bytes.indexOf(NEWLINE, start);
+  if (newline < 0) return { start, end: bytes.length, next: bytes.length };
+  return { start, end: bytes[newline - 1] === RETURN ? newline - 1 : newline, next: newline + 1 };
+}
