@@ -101,7 +101,9 @@ async function run(name: BuiltInName, given: object, job: Omit<LocalJob, 'progra
 describe('words', () => {
   it('follow the rules of Unicode by default', async () => {
     const documents = { a: `"Leases", | can't 3.14 系统，网络系统。Leases` };
-    expect(await run('wordcount', {}, { documents, splitBytes: 5 })).toBe("3.14\t1\nLeases\t2\ncan't\t1\n系统\t2\n网络\t1\n");
+    expect(await run('wordcount', {}, { documents, splitBytes: 5 })).toBe(
+      "3.14\t1\nLeases\t2\ncan't\t1\n系统\t2\n网络\t1\n",
+    );
   });
 
   it('end with their row of the store', async () => {
@@ -113,20 +115,25 @@ describe('sort', () => {
   it.each(['files', 'store'] as const)('puts all lines from %s into one total order', async (from) => {
     const documents = { a: 'pear\n\né\napple\tx\r\nm\n', b: '', c: 'pear\nZ', d: 'apple' };
     const partitions = ['b', 'm', 'm'].map((boundary) => Buffer.from(boundary));
-    expect(await run('sort', {}, { documents, from, partitions, splitBytes: 7 })).toBe('\nZ\napple\napple\tx\r\nm\npear\npear\né\n');
+    expect(await run('sort', {}, { documents, from, partitions, splitBytes: 7 })).toBe(
+      '\nZ\napple\napple\tx\r\nm\npear\npear\né\n',
+    );
   });
 });
 
 describe('grep', () => {
   const text = 'ab ab\r\n\nxéab\nb\na\nlast ab';
 
-  it.each(['ab', 'é', '', 'b$', '^$', '^\\p{L}{4}$', 'b\na', '\r', 'absent'])('finds the lines that match %j', async (pattern) => {
-    const expected = [...text.matchAll(/(.*)\r?\n|(.+)$/g)]
-      .map((match) => ({ line: match[1] ?? match[0], offset: Buffer.byteLength(text.slice(0, match.index)) }))
-      .filter(({ line }) => new RegExp(pattern, 'u').test(line))
-      .map(({ line, offset }) => `log:${offset}\t${line}\n`);
-    expect(await run('grep', { pattern }, { documents: { log: text }, splitBytes: 15 })).toBe(expected.join(''));
-  });
+  it.each(['ab', 'é', '', 'b$', '^$', '^\\p{L}{4}$', 'b\na', '\r', 'absent'])(
+    'finds the lines that match %j',
+    async (pattern) => {
+      const expected = [...text.matchAll(/(.*)\r?\n|(.+)$/g)]
+        .map((match) => ({ line: match[1] ?? match[0], offset: Buffer.byteLength(text.slice(0, match.index)) }))
+        .filter(({ line }) => new RegExp(pattern, 'u').test(line))
+        .map(({ line, offset }) => `log:${offset}\t${line}\n`);
+      expect(await run('grep', { pattern }, { documents: { log: text }, splitBytes: 15 })).toBe(expected.join(''));
+    },
+  );
 
   it('refuses a bad pattern before anything runs', () => {
     expect(() => parseSettings('{"pattern":"("}')).toThrow('regular expression');

@@ -45,7 +45,7 @@ interface Line {
  * @param required bytes that every match contains; a native search skips all lines without them
  */
 function* matchingLines(bytes: Buffer, expression: RegExp, required: Buffer | undefined): Generator<Line> {
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const found = required === undefined ? start : bytes.indexOf(required, start);
     if (found < 0) return;
     if (found > start) start = bytes.lastIndexOf(NEWLINE, found - 1) + 1;

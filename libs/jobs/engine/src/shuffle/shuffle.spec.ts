@@ -42,9 +42,14 @@ async function reduce(count: number, answer: Answer, fold: Fold = 'list', memory
   };
   const sources = [{ address: 'worker', attempts: Array.from({ length: count }, (_, index) => String(index)) }];
   try {
-    await fetchOutputs({ start: 0, end: 3 }, sources, { sorter, shuffle, progress: () => undefined, pause: async () => undefined });
+    await fetchOutputs({ start: 0, end: 3 }, sources, {
+      sorter,
+      shuffle,
+      progress: () => undefined,
+      pause: async () => undefined,
+    });
     const result = [];
-    for (const groups = sorter.groups(); groups.nextKey(); ) {
+    for (const groups = sorter.groups(); groups.nextKey();) {
       result.push(`${groups.keyText}=${fold === 'sum' ? groups.number() : [...groups.texts()].join()}`);
     }
     return result;
@@ -54,13 +59,14 @@ async function reduce(count: number, answer: Answer, fold: Fold = 'list', memory
 }
 
 function serving(...outputs: Buffer[]): Answer {
-  return ({ sources }) => sources.flatMap(({ attempt, offset }, index) => {
-    const data = outputs[Number(attempt)]!.subarray(offset);
-    return [
-      { index, data: data.subarray(0, 13), last: false, missing: false },
-      { index, data: data.subarray(13), last: true, missing: false },
-    ];
-  });
+  return ({ sources }) =>
+    sources.flatMap(({ attempt, offset }, index) => {
+      const data = outputs[Number(attempt)]!.subarray(offset);
+      return [
+        { index, data: data.subarray(0, 13), last: false, missing: false },
+        { index, data: data.subarray(13), last: true, missing: false },
+      ];
+    });
 }
 
 function textOf(sorter: Sorter, layout: Layout): string {
@@ -70,17 +76,23 @@ function textOf(sorter: Sorter, layout: Layout): string {
 }
 
 describe('spills', () => {
-  it.each(['list', 'distinct', 'sum'] as const)('change neither the result nor the digest of the fold %s', async (fold) => {
-    const value = fc.nat(9).map((tenths) => (fold === 'sum' ? tenths / 10 : String(tenths)));
-    const pairs = fc.array(fc.tuple(fc.constantFrom('', 'a', 'b', 'c'), value), { minLength: 10 });
-    await fc.assert(fc.asyncProperty(pairs, async (emitted) => {
-      const roomy = collect(emitted, { fold });
-      const tight = collect(emitted.toReversed(), { fold, memoryBytes: 1 });
-      expect(tight).toMatchObject({ digest: roomy.digest, emitted: emitted.length, spills: emitted.length });
-      expect(await reduce(1, serving(tight.bytes), fold, 1)).toEqual(await reduce(1, serving(roomy.bytes), fold));
-    }), { numRuns: 10 });
-    expect(readdirSync(folder).filter((name) => name.includes('spills'))).toEqual([]);
-  });
+  it.each(['list', 'distinct', 'sum'] as const)(
+    'change neither the result nor the digest of the fold %s',
+    async (fold) => {
+      const value = fc.nat(9).map((tenths) => (fold === 'sum' ? tenths / 10 : String(tenths)));
+      const pairs = fc.array(fc.tuple(fc.constantFrom('', 'a', 'b', 'c'), value), { minLength: 10 });
+      await fc.assert(
+        fc.asyncProperty(pairs, async (emitted) => {
+          const roomy = collect(emitted, { fold });
+          const tight = collect(emitted.toReversed(), { fold, memoryBytes: 1 });
+          expect(tight).toMatchObject({ digest: roomy.digest, emitted: emitted.length, spills: emitted.length });
+          expect(await reduce(1, serving(tight.bytes), fold, 1)).toEqual(await reduce(1, serving(roomy.bytes), fold));
+        }),
+        { numRuns: 10 },
+      );
+      expect(readdirSync(folder).filter((name) => name.includes('spills'))).toEqual([]);
+    },
+  );
 
   it('share one file, even if there are 1,000', () => {
     const sorter = new Sorter({ fold: 'count', scratchPrefix: newPath(), memoryBytes: 1 });
@@ -107,7 +119,12 @@ describe('spills', () => {
 describe('a collector', () => {
   it('calls the combiner once for each key, and keeps the digest of the emitted pairs', async () => {
     const combine: Combiner = (group, emit) => emit([...group.texts()].join('+'));
-    const pairs: Pair[] = [['a', '2'], ['b', '5'], ['a', '1'], ['a', '2']];
+    const pairs: Pair[] = [
+      ['a', '2'],
+      ['b', '5'],
+      ['a', '1'],
+      ['a', '2'],
+    ];
     const output = collect(pairs, { combine });
     expect(output).toMatchObject({ emitted: 4, pairs: 2, digest: collect(pairs).digest });
     expect(await reduce(1, serving(output.bytes))).toEqual(['a=1+2+2', 'b=5']);
@@ -115,7 +132,10 @@ describe('a collector', () => {
 
   it('puts the pairs of all spills between the offsets of their partition', async () => {
     const partitions = [Buffer.from('b'), Buffer.from('d')];
-    const { bytes, offsets } = collect([...'dcabc'].map((key) => [key, 'v']), { partitions, memoryBytes: 1 });
+    const { bytes, offsets } = collect(
+      [...'dcabc'].map((key) => [key, 'v']),
+      { partitions, memoryBytes: 1 },
+    );
     expect(await reduce(1, serving(bytes.subarray(offsets[1], offsets[2])))).toEqual(['b=v', 'c=v,v']);
   });
 });
@@ -124,8 +144,10 @@ describe('a sorter', () => {
   const counting = (): Sorter => new Sorter({ fold: 'count', scratchPrefix: newPath(), memoryBytes: 16 * 2 ** 20 });
 
   it('sorts a million distinct keys', () => {
-    const keys = (step: number): string => Array.from({ length: 1_000 }, (_, index) => `#${1_000 + ((index * step) % 1_000)}\n`).join('');
-    const million = (thousand: string): string => thousand.replace(/#(\d+)\n/g, (_, prefix: string) => thousand.replaceAll('#', prefix));
+    const keys = (step: number): string =>
+      Array.from({ length: 1_000 }, (_, index) => `#${1_000 + ((index * step) % 1_000)}\n`).join('');
+    const million = (thousand: string): string =>
+      thousand.replace(/#(\d+)\n/g, (_, prefix: string) => thousand.replaceAll('#', prefix));
     const sorter = counting();
     sorter.addLines(Buffer.from(million(keys(337))));
     expect(textOf(sorter, 'keys') === million(keys(1))).toBe(true);
@@ -145,11 +167,19 @@ describe('a reducer adds each block exactly once', () => {
   const EXPECTED = ['a=1', 'b=1', 'c=1'];
   let file: string;
   let bytes: Buffer;
-  beforeEach(() => ({ file, bytes } = collect([...'abc'].map((key) => [key, '1']), { memoryBytes: 1 })));
+  beforeEach(
+    () =>
+      ({ file, bytes } = collect(
+        [...'abc'].map((key) => [key, '1']),
+        { memoryBytes: 1 },
+      )),
+  );
 
   const flipped = (at: number): Buffer => Buffer.from(bytes.map((byte, index) => (index === at ? byte ^ 1 : byte)));
   const faultyOnce = (faulty: Answer): Answer => jest.fn(serving(bytes)).mockImplementationOnce(faulty);
-  const locating: Answer = () => [{ index: 0, data: Buffer.alloc(0), file: { path: file, start: 0, end: bytes.length }, last: true, missing: false }];
+  const locating: Answer = () => [
+    { index: 0, data: Buffer.alloc(0), file: { path: file, start: 0, end: bytes.length }, last: true, missing: false },
+  ];
 
   it('when the stream breaks at any byte', async () => {
     for (let at = 0; at <= bytes.length; at++) {
@@ -162,7 +192,8 @@ describe('a reducer adds each block exactly once', () => {
   });
 
   it('when the network damages any byte', async () => {
-    for (let at = 0; at < bytes.length; at++) expect(await reduce(1, faultyOnce(serving(flipped(at))))).toEqual(EXPECTED);
+    for (let at = 0; at < bytes.length; at++)
+      expect(await reduce(1, faultyOnce(serving(flipped(at))))).toEqual(EXPECTED);
   });
 
   it('from more sources than one request may name', async () => {

@@ -19,7 +19,8 @@ export async function runReduce(order: ReduceOrder, context: TaskContext): Promi
     attempt.progress.total = 2;
     let fetchedBytes = 0;
     const progress = (share: number): void => attempt.progress.report(share);
-    const sorting = (): void => attempt.progress.report(fetchedBytes > 0 ? 1 + sorter.sortedBytes / fetchedBytes : undefined);
+    const sorting = (): void =>
+      attempt.progress.report(fetchedBytes > 0 ? 1 + sorter.sortedBytes / fetchedBytes : undefined);
     const sorter = new Sorter({ fold: program.fold, scratchPrefix, memoryBytes, progress: sorting });
     try {
       fetchedBytes = await fetchOutputs(partitions, sources, { sorter, shuffle, progress, pause });
