@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { finished, freePortBase, freePorts, LoggedProcess, type RunOptions, WORKSPACE } from '@synod/harness';
@@ -89,6 +89,32 @@ it('the first program of the README compiles strictly and runs', async () => {
   await typeCheck(file, 'longest-line.ts');
   expect((await runProgram(file)).trim().split('\n').at(-1)).toBe('100');
   expect(read('longest/part-00000')).toContain('and a somewhat longer one');
+});
+
+it('the jobs in "Writing a job" compile strictly and run', async () => {
+  mkdirSync(path.join(folder, 'writing'));
+  const guide = readFileSync(path.join(WORKSPACE, 'docs/writing-jobs.md'), 'utf8');
+  const files = codeIn(guide).map((code) => program(`writing/${/^\/\/ (.+)/.exec(code)?.[1]}`, code));
+  const source = `import { runLocal } from 'synod/jobs';
+    import './totals.test.js';
+    import averages from './averages.js';
+    import geocode from './geocode.js';
+    import words from './words.js';
+    globalThis.fetch = async (_url, request) => new Response('near ' + request?.body);
+    const weather = ['city,celsius', 'Oslo,1', 'Oslo', 'Oslo,', 'Oslo,2'];
+    const runs = [await runLocal(averages, weather), await runLocal(geocode, ['Oslo']), await runLocal(words, ['a  b', 'a'])];
+    console.log(runs.flatMap(({ pairs, skipped }) => [...pairs, ...skipped]).join('\\n'));`;
+  files.push(program('writing/all.ts', source));
+  await typeCheck(...files);
+  await run(path.join(folder, 'node_modules/.bin/esbuild'), [...files, '--outdir=writing', '--sourcemap']);
+  expect((await run(process.execPath, ['--enable-source-maps', 'writing/all.js'])).trim().split('\n')).toEqual([
+    'Oslo,{"mean":1.5,"days":2}',
+    expect.stringMatching(/^map failed on "Oslo" at byte 20 .*averages\.ts:6:9\)$/),
+    'addresses/0,near Oslo',
+    'a,2',
+    'b,1',
+  ]);
+  expect(read('node_modules/synod/jobs.d.mts')).not.toMatch(/(?<!\*\/\n)^export /m);
 });
 
 it('synod-consensus accepts the flags of etcd', async () => {

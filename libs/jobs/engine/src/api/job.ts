@@ -45,6 +45,7 @@ export type Reduce = (key: string, values: Iterable<string>, emit: Emit, count: 
 /** Condenses some values of one key before `reduce`. A combiner may run any number of times, and must emit under the same key. */
 export type Combine = (key: string, values: Iterable<string>, emit: Emit) => void;
 
+/** Format of a file: lines of text, JSON lines, or CSV with a header row. */
 export type Format = 'text' | 'jsonl' | 'csv';
 
 /** Input of a job: a file, folder or glob, or a key prefix in the store. Files named `*.gz` are decompressed. */

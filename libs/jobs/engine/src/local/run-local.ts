@@ -17,6 +17,7 @@ import { inTemporaryFolder, runTasks } from './local-tasks';
  */
 export type LocalInput = readonly Value[] | Readonly<Record<string, Value>>;
 
+/** Outcome of `runLocal`. */
 export interface LocalResult {
   /** Results as text. The pairs are sorted if the job has a reducer, and in input order otherwise. */
   readonly pairs: [key: string, value: string][];

@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 const TEXT_CHARACTERS_MAX = 300;
 const FRAME = /^\s*at (?:async )?(?:.*? \()?(?:file:\/\/)?(.+):(\d+:\d+)\)?$/gm;
 /** Source files of the engine, as a source map names them. */
-const ENGINE_SOURCE = /\/libs\/jobs\/(?!.*\.spec\.ts$)/;
+const ENGINE_SOURCE = /\/(libs\/jobs\/(engine|kernel)|apps\/mapreduce-worker)\/src\/(?!.*\.spec\.ts$)/;
 
 /** Returns the innermost position of user code in a stack trace, as `file:line:column`. Prefers the user's own files to packages. */
 export function userSource(stack: string): string | undefined {
