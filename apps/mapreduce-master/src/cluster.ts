@@ -1,38 +1,44 @@
 import { SynodClient } from '@synod/client';
-import { EtcdCoordination, type EtcdCredentials, type NodeRegistration, Registration } from '@synod/metadata';
+import { serviceDefinition } from '@synod/messages';
+import {
+  EtcdCoordination,
+  type EtcdCredentials,
+  type LeaderRecord,
+  type NodeRegistration,
+  Registration,
+} from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
-import { type Clock, type Log, type Random, SynodError, type Timers, type Transport } from '@synod/runtime';
-import type { SnapshotStore } from './input-plan';
+import type { Transport } from '@synod/runtime';
+import { Election } from './leadership/election';
+import type { Candidate } from './leadership/term';
+import type { Ports } from './ports';
+import { clusterStore } from './store/cluster-store';
+import type { JobStore } from './store/job-store';
 
-interface ClusterPorts {
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
-  readonly log: Log;
+interface ClusterPorts extends Ports {
   readonly transport: Transport;
   readonly channels: GrpcChannels;
 }
 
 /** Connects a master to a cluster, so that workers and clients can find the master, and jobs can read from the store. */
 export class ClusterMembership {
-  readonly store: SnapshotStore;
+  readonly store: JobStore;
   readonly coordination: EtcdCoordination;
   private readonly client: SynodClient;
   private registration: Registration | undefined;
+  private election: Election | undefined;
 
   constructor(
     private readonly ports: ClusterPorts,
-    private readonly consensus: readonly string[],
+    consensus: readonly string[],
     credentials?: EtcdCredentials,
   ) {
     this.coordination = new EtcdCoordination(ports, { endpoints: consensus, identity: 'service', credentials });
     this.client = new SynodClient(this.coordination, () => consensus, ports);
-    const { kv, timestamps, holds } = this.client;
-    this.store = {
-      openSnapshot: () => timestamps.next(),
-      hold: (ts) => holds.hold(ts),
-      rows: (range, token) => (token === undefined ? kv.rows(range) : this.rowsOfJob(range, token)),
-    };
+    this.store = clusterStore(this.client, (token) => {
+      const tokens = { token, renewToken: () => Promise.resolve(token) };
+      return new SynodClient(this.coordination, () => consensus, { ...ports, tokens });
+    });
   }
 
   /** Registers this master, and waits until the cluster is created. @returns the cluster id */
@@ -43,41 +49,17 @@ export class ClusterMembership {
     return (await this.client.routing.ready()).clusterId;
   }
 
+  /** Lets this master lead whenever no other master does. */
+  standForElection(self: LeaderRecord, candidate: Candidate): void {
+    const { FollowLeader } = serviceDefinition('synod.mapreduce.v1.Master');
+    const followLeader = (address: string, signal: AbortSignal) =>
+      this.ports.channels.callServerStream(address, FollowLeader, {}, { idempotent: true, signal });
+    this.election = new Election({ ...this.ports, coordination: this.coordination, followLeader }, self, candidate);
+  }
+
   async leave(): Promise<void> {
-    await this.registration?.stop();
+    await Promise.all([this.election?.stop(), this.registration?.stop()]);
     this.client.close();
     this.coordination.close();
   }
-
-  /** Reads rows with a job's token. In a secure cluster, the master's own certificate does not open the store. */
-  private async *rowsOfJob(
-    range: Parameters<SnapshotStore['rows']>[0],
-    token: string,
-  ): ReturnType<SnapshotStore['rows']> {
-    const tokens = { token, renewToken: () => Promise.resolve(token) };
-    const client = new SynodClient(this.coordination, () => this.consensus, { ...this.ports, tokens });
-    try {
-      yield* client.kv.rows(range);
-    } finally {
-      client.close();
-    }
-  }
-}
-
-/** Placeholder store for a master that runs without a cluster. Every read fails. */
-export const noStore: SnapshotStore = {
-  openSnapshot: () => Promise.reject(standalone()),
-  hold: () => {
-    throw standalone();
-  },
-  rows: () => {
-    throw standalone();
-  },
-};
-
-function standalone(): SynodError {
-  return new SynodError(
-    'failed-precondition',
-    'this master was started without --consensus, so there is no store to read',
-  );
 }

@@ -1,3 +1,4 @@
+import { homedir, tmpdir } from 'node:os';
 import * as z from 'zod';
 import { formatAddress, parseAddress } from '@synod/rpc';
 import { credentialsSetting } from '@synod/metadata';
@@ -25,7 +26,7 @@ const SETTINGS = {
     .union([z.string(), z.array(z.string())], { error: 'folders are wanted, with commas' })
     .transform((given) => (typeof given === 'string' ? given.split(',') : given).filter((folder) => folder !== ''))
     .optional()
-    .describe('with --certs-dir: folders for the input and output of jobs; {user} stands for the submitter'),
+    .describe('folders for the input and output of jobs; {user} stands for the submitter'),
   sessionTimeoutMs: countSetting('a worker that is not heard for so long is given up', {
     min: 1_000,
     max: 600_000,
@@ -49,12 +50,12 @@ export function readConfig(sources: ConfigSources) {
   if (config.certsDir !== undefined && config.consensus === undefined) {
     throw new UsageError('--certs-dir needs --consensus, because the coordination service holds the users');
   }
-  if (config.certsDir === undefined && config.jobFolders !== undefined) {
-    throw new UsageError('--job-folders limits the users of a secure cluster; add --certs-dir');
-  }
   return {
     ...config,
     ...readSecurity('mapreduce-master', config),
+    jobFolders:
+      config.jobFolders ??
+      (config.certsDir === undefined ? [...new Set([process.cwd(), homedir(), tmpdir(), '/tmp'])] : []),
     httpListen: config.httpListen ?? httpBeside(config.listen),
   };
 }

@@ -1,131 +1,68 @@
-import {
-  type JobId,
-  type OldJobOutcome as JobOutcome,
-  JobScheduler,
-  type OldSchedulerEffect as SchedulerEffect,
-  type OldSchedulerEvent as SchedulerEvent,
-} from '@synod/mapreduce';
-import type { ErrorKind } from '@synod/runtime';
-import type { InputPlan, InputSnapshot, InputSplit } from './input-plan';
-import type { JobSpec } from './job-spec';
-import type { JobToken } from './job-token';
-import type { OutputFolder } from './output-folder';
+import type { JobSettings } from '@synod/engine';
+import type { mapreduceV1 } from '@synod/messages';
 
-/** Failure limit for one task. The whole job fails when a task reaches this limit. */
-const ATTEMPTS_MAX = 4;
-/** Maximum number of times that a map task's output may be lost. Beyond that, a failed fetch fails the job. */
-const OUTPUTS_LOST_MAX = 5;
+/** Bytes in a form that survives JSON. The protobuf encoder accepts the same form. */
+export type Base64 = string;
 
-type Stage =
-  | { readonly kind: 'planning' }
-  | { readonly kind: 'scheduled'; readonly plan: InputPlan; readonly scheduler: JobScheduler }
-  /** The job ended before its input was divided into splits. */
-  | { readonly kind: 'unplanned' };
+export const BUILT_IN_PROGRAMS = {
+  wordcount: 'BUILT_IN_PROGRAM_WORDCOUNT',
+  index: 'BUILT_IN_PROGRAM_INDEX',
+  grep: 'BUILT_IN_PROGRAM_GREP',
+  sort: 'BUILT_IN_PROGRAM_SORT',
+} as const satisfies Record<string, mapreduceV1.BuiltInProgram>;
 
-/** A job on this master. The master keeps some ended jobs, so that clients can ask for their results. */
-export class Job {
-  private stage: Stage = { kind: 'planning' };
-  private ended:
-    { readonly outcome: JobOutcome; readonly failureKind: ErrorKind | ''; readonly atUs: number } | undefined;
-  private readonly listeners = new Set<() => void>();
+export type Program =
+  | { readonly kind: 'built-in'; readonly name: keyof typeof BUILT_IN_PROGRAMS }
+  /** Program of a user. `sha256` is the hash of the bundle, in hexadecimal. */
+  | { readonly kind: 'user'; readonly name: string; readonly sha256: string };
 
-  constructor(
-    readonly id: JobId,
-    private asked: JobSpec,
-    readonly output: OutputFolder,
-    /** Snapshot that the tasks read; undefined if the input consists of files. */
-    readonly snapshot: InputSnapshot | undefined,
-    readonly startedUs: number,
-    /** Credential of the job's tasks; undefined in a cluster without users. */
-    readonly token: JobToken | undefined,
-  ) {}
+interface StorePrefix {
+  readonly kind: 'store';
+  readonly prefix: Base64;
+}
 
-  get spec(): JobSpec {
-    return this.asked;
-  }
+/** A client's validated description of a job. All paths are absolute. */
+export interface JobSpec {
+  readonly program: Program;
+  readonly input: { readonly kind: 'files'; readonly glob: string } | StorePrefix;
+  readonly output: { readonly kind: 'folder'; readonly path: string } | StorePrefix;
+  readonly settings: JobSettings;
+  /** Number of reduce tasks. By default, the size of the map outputs decides. */
+  readonly reducers?: number | undefined;
+  /** Size of a split. By default, the size of the input and the number of slots decide. */
+  readonly splitBytes?: number | undefined;
+}
 
-  get scheduler(): JobScheduler | undefined {
-    return this.stage.kind === 'scheduled' ? this.stage.scheduler : undefined;
-  }
+/** A job's spec, and the facts that the master fixed when it accepted the job. */
+export interface AcceptedJob extends JobSpec {
+  /** User who submitted the job; empty unless the cluster is secure. */
+  readonly owner: string;
+  readonly requestId: string;
+  /** Secret with which the job acts as its owner; absent unless the cluster is secure. */
+  readonly token: string | undefined;
+  /** Timestamp at which the job reads the store, in decimal; absent if the job reads files. */
+  readonly readTs: string | undefined;
+  /** Number of input files. */
+  readonly documents: number;
+}
 
-  get plan(): InputPlan | undefined {
-    return this.stage.kind === 'scheduled' ? this.stage.plan : undefined;
-  }
+/** Input of one map task, in the form of the message to the worker. Bytes are `Base64`. */
+export type Split = Pick<mapreduceV1.RunMap, 'files' | 'store'>;
 
-  get outcome(): JobOutcome | undefined {
-    return this.ended?.outcome;
-  }
+/** A split and its estimated size. */
+export interface SizedSplit {
+  readonly split: Split;
+  readonly bytes: number;
+}
 
-  get failureKind(): ErrorKind | '' {
-    return this.ended?.failureKind ?? '';
-  }
+/** Data that the scheduler stores in the journal for the master. */
+export interface JobPayloads {
+  readonly spec: AcceptedJob;
+  /** Splits, and the keys between range partitions. Partitions by hash have no boundaries. */
+  readonly input: { readonly splits: readonly Split[]; readonly boundaries: readonly Base64[] };
+  readonly record: mapreduceV1.BadRecord__Output;
+}
 
-  get partitions(): number {
-    return this.spec.partitions ?? this.plan?.partitions ?? 0;
-  }
-
-  elapsedUs(nowUs: number): number {
-    return (this.ended?.atUs ?? nowUs) - this.startedUs;
-  }
-
-  /** Stores the plan of the job's input, so that tasks can start. Does nothing if the job has ended. */
-  planned(plan: InputPlan): void {
-    if (this.stage.kind !== 'planning' || this.ended !== undefined) return;
-    const scheduler = new JobScheduler({
-      job: this.id,
-      splits: plan.splits.length,
-      partitions: this.spec.partitions ?? plan.partitions,
-      attemptsMax: ATTEMPTS_MAX,
-      outputsLostMax: OUTPUTS_LOST_MAX,
-    });
-    this.stage = { kind: 'scheduled', plan, scheduler };
-    this.changed();
-  }
-
-  split(index: number): InputSplit | undefined {
-    return this.plan?.splits[index];
-  }
-
-  /** Passes an event to the job's scheduler and returns the scheduler's effects. Does nothing if the job has no plan yet or has ended. */
-  step(event: SchedulerEvent): readonly SchedulerEffect[] {
-    if (this.stage.kind !== 'scheduled') return [];
-    const effects = this.stage.scheduler.step(event);
-    if (event.kind !== 'offer' || effects.length > 0) this.changed();
-    return effects;
-  }
-
-  end(outcome: JobOutcome, failureKind: ErrorKind | '', atUs: number): void {
-    if (this.ended !== undefined) return;
-    if (this.stage.kind === 'planning') this.stage = { kind: 'unplanned' };
-    this.dropInput();
-    this.snapshot?.release();
-    this.token?.revoke();
-    this.ended = { outcome, failureKind, atUs };
-    this.changed();
-  }
-
-  /** Waits until the job changes or `signal` aborts. */
-  nextChange(signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const done = (): void => {
-        this.listeners.delete(done);
-        signal.removeEventListener('abort', done);
-        resolve();
-      };
-      this.listeners.add(done);
-      signal.addEventListener('abort', done);
-      if (signal.aborted) done();
-    });
-  }
-
-  /** Frees a finished job's program bundle and input splits. */
-  private dropInput(): void {
-    const { program } = this.asked;
-    if (program.kind === 'user') this.asked = { ...this.asked, program: { ...program, bundle: Buffer.alloc(0) } };
-    if (this.stage.kind === 'scheduled') this.stage = { ...this.stage, plan: { ...this.stage.plan, splits: [] } };
-  }
-
-  private changed(): void {
-    for (const listener of [...this.listeners]) listener();
-  }
+export function bytesOf(text: Base64): Buffer {
+  return Buffer.from(text, 'base64');
 }

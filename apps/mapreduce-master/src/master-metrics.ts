@@ -1,34 +1,49 @@
+import type { JobView } from '@synod/mapreduce';
 import type { Metrics } from '@synod/service-kit';
-import type { MasterNode } from './master-node';
+import type { Master } from './master';
 
-/** Registers the metrics of the master. */
-export function exposeMaster(metrics: Metrics, node: MasterNode): void {
-  metrics.gauge('synod_mapreduce_workers', 'Workers with a session.', [], () => [
-    { labels: {}, value: node.workers().length },
-  ]);
+/** Registers the metrics of the master. A standby reports no workers and no jobs. */
+export function exposeMaster(metrics: Metrics, master: Master): void {
+  const workers = () => master.leader?.state.workers() ?? [];
+  const jobs = () => master.leader?.state.views() ?? [];
+  const gauge = (name: string, help: string, read: () => number) =>
+    metrics.gauge(name, help, [], () => [{ labels: {}, value: read() }]);
+  const total = (count: (job: JobView) => number) => () => jobs().reduce((sum, job) => sum + count(job), 0);
+
+  gauge(
+    'synod_mapreduce_epoch',
+    'Epoch in which this master leads; 0 on a standby.',
+    () => master.leader?.term.epoch ?? 0,
+  );
+  gauge('synod_mapreduce_workers', 'Workers with a session.', () => workers().length);
   metrics.gauge('synod_mapreduce_slots', 'Slots of workers.', ['state'], () => {
-    const running = node.workers().reduce((sum, worker) => sum + worker.running.size, 0);
-    const all = node.workers().reduce((sum, worker) => sum + worker.slots, 0);
+    const used = workers().reduce((sum, { busy, slots }) => sum + Math.min(busy.size, slots), 0);
+    const all = workers().reduce((sum, { slots }) => sum + slots, 0);
     return [
-      { labels: { state: 'busy' }, value: running },
-      { labels: { state: 'free' }, value: all - running },
+      { labels: { state: 'busy' }, value: used },
+      { labels: { state: 'free' }, value: all - used },
     ];
   });
   metrics.gauge('synod_mapreduce_jobs', 'Jobs remembered, by how they ended.', ['state'], () => {
-    const counts = new Map<string, number>();
-    for (const { outcome } of node.all()) {
-      const state = outcome?.kind ?? 'running';
-      counts.set(state, (counts.get(state) ?? 0) + 1);
-    }
-    return [...counts].map(([state, value]) => ({ labels: { state }, value }));
+    const states = jobs().map(({ outcome }) => outcome?.kind ?? 'running');
+    return [...new Set(states)].map((state) => ({
+      labels: { state },
+      value: states.filter((each) => each === state).length,
+    }));
   });
-  metrics.gauge('synod_mapreduce_maps_rerun', 'Finished maps of remembered jobs that had to run again.', [], () => [
-    {
-      labels: {},
-      value: node
-        .all()
-        .flatMap((job) => job.scheduler?.mapTasks ?? [])
-        .reduce((sum, { outputsLost }) => sum + outputsLost, 0),
-    },
-  ]);
+  gauge(
+    'synod_mapreduce_maps_rerun',
+    'Finished maps of remembered jobs that had to run again.',
+    total((job) => job.mapsRerun),
+  );
+  gauge(
+    'synod_mapreduce_machine_faults',
+    'Faults of machines in remembered jobs.',
+    total((job) => job.faultCount),
+  );
+  gauge(
+    'synod_mapreduce_skipped_records',
+    'Records that remembered jobs have skipped.',
+    total((job) => job.skippedCount),
+  );
 }

@@ -12,24 +12,24 @@ import {
   ServiceLog,
   StatusServer,
 } from '@synod/service-kit';
-import { clientService } from './client-service';
-import { ClusterMembership, noStore } from './cluster';
+import { clientService } from './clients/client-service';
+import { ClusterMembership } from './cluster';
 import { readConfig } from './config';
-import { JobFolders } from './job-folders';
-import { JobToken } from './job-token';
-import { MasterNode } from './master-node';
+import { JobFolders } from './files/job-folders';
+import { leadAlone } from './leadership/term';
+import { Master } from './master';
 import { exposeMaster } from './master-metrics';
-import { OutputFolder } from './output-folder';
-import { workerSessionProtocol } from './session-protocol';
-import { acceptCertifiedWorker, bundleService } from './worker-service';
+import { noStore } from './store/job-store';
+import { refusesConnections } from './workers/port-probe';
+import { workerSessionProtocol } from './workers/session-protocol';
+import { acceptCertifiedWorker, masterService } from './workers/worker-service';
+import { WorkerSessions } from './workers/worker-sessions';
 
 const SERVICE = 'mapreduce-master';
 /** Version number of the data folder's format. */
 const FORMAT = 1;
 /** Maximum time for calls in progress to finish when the service stops. */
 const DRAIN_MS = 500;
-/** Interval at which workers send heartbeats. */
-const HEARTBEAT_MS = 500;
 
 /** Starts a MapReduce master, which accepts jobs from clients and assigns their tasks to workers. */
 export async function startMapReduceMaster(context: ServiceContext): Promise<Running> {
@@ -42,12 +42,10 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
-  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log };
+  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log, fault: end };
   const channels = new GrpcChannels({}, channelTls(tls.calls));
   const server = new GrpcServer({ log, fault: end, observer: metrics.rpc, engine: config.grpcEngine });
   const transport = grpcTransport({ channels, server, log, fault: end, observer: metrics.rpc });
-  const notes = path.join(data.folder, 'staging');
-  await OutputFolder.sweep(notes);
 
   const cluster =
     config.consensus &&
@@ -55,43 +53,39 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   const secure =
     config.certsDir === undefined ? undefined : cluster && { ...ports, coordination: cluster.coordination, refusals };
   const guard = secure ? clusterGuard(secure) : openGuard;
-  const folders = new JobFolders(config.jobFolders ?? [], config.certsDir);
-  const node = new MasterNode({
-    ...ports,
-    store: cluster?.store ?? noStore,
-    createToken: secure && ((user, job) => new JobToken({ ...secure, guard }, { user, job })),
-    notes,
-    times: { heartbeatMs: HEARTBEAT_MS, sessionTimeoutMs: config.sessionTimeoutMs },
-    fault: end,
-  });
+  const { nodeId, httpListen: httpAddress, sessionTimeoutMs } = config;
+  const folders = new JobFolders(config.jobFolders, config.certsDir);
+  const sessions = new WorkerSessions({ ...ports, sessionTimeoutMs, refusesConnections });
+  const parts = { ...ports, guard, folders, sessions, store: cluster?.store ?? noStore };
+  const master = new Master(parts);
   const identify = identifyWith(guard, SERVICE);
-  server.addService('synod.mapreduce.v1.MapReduce', clientService({ node, clock: systemClock, guard, folders }), {
+  server.addService('synod.mapreduce.v1.MapReduce', clientService({ ...parts, master, nodeId, channels }), {
     identify,
   });
-  server.addService('synod.mapreduce.v1.Master', bundleService(node, guard), { identify });
+  server.addService('synod.mapreduce.v1.Master', masterService(master, guard, systemTimers), { identify });
   transport.serve(workerSessionProtocol(), (connection) =>
-    secure ? acceptCertifiedWorker(node, refusals, connection) : node.accept(connection),
+    secure ? acceptCertifiedWorker(sessions, refusals, connection) : sessions.accept(connection),
   );
-  exposeMaster(metrics, node);
-  const status = new StatusServer(
-    metrics,
-    () => (node.workers().length === 0 ? 'no worker is connected' : undefined),
-    tls.clients,
-  );
+  exposeMaster(metrics, master);
+  const status = new StatusServer(metrics, () => master.obstacle(), tls.clients);
   await status.listen(config.httpListen, tls.clients);
   const listening = formatAddress(await server.listen(config.listen, tls.clients));
   log.info('listening', { clients: listening, http: config.httpListen });
 
-  const { nodeId, httpListen: httpAddress } = config;
-  const { incarnation } = data.version;
-  const joined = cluster?.join({ nodeId, incarnation, address: config.advertise ?? listening, httpAddress });
-  joined?.then((clusterId) => data.join(clusterId)).catch(end);
+  const self = { nodeId, incarnation: data.version.incarnation, address: config.advertise ?? listening };
+  cluster
+    ?.join({ ...self, httpAddress })
+    .then((clusterId) => data.join(clusterId))
+    .catch(end);
+  cluster?.standForElection(self, master);
+  const alone = cluster ? undefined : await leadAlone(master, path.join(data.folder, 'journal'), systemTimers);
 
   return {
     stop: async () => {
-      // End all jobs first, so that clients receive the reason and no temporary files stay behind.
-      await node.stop();
+      // All jobs go on under the next leader.
+      await alone?.stop();
       await cluster?.leave();
+      sessions.close();
       await server.stop({ drainMs: DRAIN_MS });
       channels.close();
       await status.stop();

@@ -91,8 +91,16 @@ export class EtcdCoordination implements Coordination {
     return this.token;
   }
 
-  async range(key: Buffer, rangeEnd?: Buffer): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }> {
-    const { header, kvs } = await this.call(KV.Range, { key, ...rangeEndToWire(rangeEnd) }, IDEMPOTENT);
+  async range(
+    key: Buffer,
+    rangeEnd?: Buffer,
+    limit?: number,
+  ): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }> {
+    const { header, kvs } = await this.call(
+      KV.Range,
+      { key, ...rangeEndToWire(rangeEnd), ...(limit && { limit }) },
+      IDEMPOTENT,
+    );
     return { revision: revisionOf(header), entries: kvs.map(entryFromWire) };
   }
 

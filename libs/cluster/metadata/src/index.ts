@@ -36,6 +36,7 @@ export {
   type ShardPlacement,
 } from './metadata';
 export { createJobToken, isJobToken, jobTokenKey } from './job-token';
+export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';
 export { RangeMirror } from './range-mirror';
 export { NodeDirectory, Registration } from './registry';
 export { PlacementView, type FoundedCluster } from './placement';

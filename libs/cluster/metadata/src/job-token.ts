@@ -16,7 +16,7 @@ export function isJobToken(token: string): boolean {
   return token.startsWith(MARK);
 }
 
-/** Returns the metadata key of a token's `JobTokenRecord`. The key contains only a hash, so a backup does not reveal the token. */
+/** Returns the metadata key of a token's `JobTokenRecord`. The key contains only a hash of the token. */
 export function jobTokenKey(token: string): Buffer {
   return Buffer.concat([jobTokensPrefix(), Buffer.from(createHash('sha256').update(token).digest('hex'))]);
 }

@@ -12,7 +12,8 @@ import type { CoordinationEntry } from './port';
  * | `\0synod/nodes/<service>/<nodeId>` | `NodeRegistration` | the node, under its lease |
  * | `\0synod/placement/<shard, 5 digits>` | `ShardPlacement` | the planner, once, with the cluster record |
  * | `\0synod/oracle` | `OracleRecord` | the holder of the timestamp oracle |
- * | `\0synod/job-tokens/<SHA-256 of the token>` | `JobTokenRecord` | the job's master, under its lease |
+ * | `\0synod/job-tokens/<SHA-256 of the token>` | `JobTokenRecord` | the leading master |
+ * | `\0synod/jobs/…` | see job-keys.ts | the leading master |
  * | `\0synod/store/…` | see store/records.ts | |
  *
  * A `ShardPlacement` contains only the initial members of a shard. The current members are in the shard's log.
@@ -145,7 +146,7 @@ export interface MetadataCodec<T> {
 /** Text that is safe to print on a terminal. */
 const printable = z.string().regex(/^\P{Cc}*$/u, 'contains a control character');
 export const name = printable.min(1).max(128);
-const address = printable.min(3).max(300);
+export const address = printable.min(3).max(300);
 /** Allowed range of a storage node's weight. The upper limit bounds the size of the hash ring. */
 export const WEIGHT_RANGE = { min: 0.01, max: 100 } as const;
 export const weight = z.number().min(WEIGHT_RANGE.min).max(WEIGHT_RANGE.max);

@@ -53,8 +53,15 @@ export interface WatchHandler {
  * written, `outcome-unknown` if a write may have taken effect.
  */
 export interface Coordination {
-  /** Returns all entries from `key` up to `rangeEnd` (excluded); without `rangeEnd`, only the entry of `key`. The read is linearizable. */
-  range(key: Buffer, rangeEnd?: Buffer): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }>;
+  /**
+   * Returns all entries from `key` up to `rangeEnd` (excluded); without `rangeEnd`, only the entry of `key`. The read is linearizable.
+   * @param limit maximum number of entries; unlimited by default
+   */
+  range(
+    key: Buffer,
+    rangeEnd?: Buffer,
+    limit?: number,
+  ): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }>;
   transaction(request: {
     readonly compare: readonly Compare[];
     readonly success: readonly Operation[];

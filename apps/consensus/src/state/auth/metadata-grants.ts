@@ -1,5 +1,6 @@
 import {
   clusterKey,
+  jobKeys,
   jobTokensPrefix,
   nodesPrefix,
   placementPrefix,
@@ -47,6 +48,9 @@ export function grantsOfNode({ role, nodeId }: NodeName): Grants {
   const registration = Buffer.concat([nodesPrefix(), Buffer.from(`${role}/${nodeId}`)]);
   const permissions: Permission[] = [...ROUTING, { access: 'write', key: registration, rangeEnd: POINT }];
   if (role === 'storage-shard') permissions.push({ access: 'write', ...prefixRange(reportsPrefix()) });
-  if (role === 'mapreduce-master') permissions.push({ access: 'readwrite', ...prefixRange(jobTokensPrefix()) });
+  if (role === 'mapreduce-master') {
+    for (const prefix of [jobTokensPrefix(), jobKeys.all])
+      permissions.push({ access: 'readwrite', ...prefixRange(prefix) });
+  }
   return new Grants(false, permissions);
 }

@@ -48,8 +48,15 @@ export class MemoryCoordination implements Coordination {
   private readonly history: { readonly revision: bigint; readonly events: readonly CoordinationEvent[] }[] = [];
   private readonly watchers = new Set<Watcher>();
 
-  range(key: Buffer, rangeEnd?: Buffer): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }> {
-    return this.call('range', 'unavailable', () => ({ revision: this.revision, entries: this.select(key, rangeEnd) }));
+  range(
+    key: Buffer,
+    rangeEnd?: Buffer,
+    limit?: number,
+  ): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }> {
+    return this.call('range', 'unavailable', () => ({
+      revision: this.revision,
+      entries: this.select(key, rangeEnd).slice(0, limit),
+    }));
   }
 
   transaction(request: {

@@ -1,13 +1,18 @@
 import { realpath } from 'node:fs/promises';
 import path from 'node:path';
 import type { Permit } from '@synod/access';
+import { SynodError } from '@synod/runtime';
 import { isDataFolder } from '@synod/service-kit';
 
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
 export type PathCheck = (file: Buffer) => Promise<void>;
 
-/** Allows every path. A master without users has no limits on paths. */
-export const anyPath: PathCheck = () => Promise.resolve();
+/** Refuses a path if no user is calling. */
+const NO_CALLER: Pick<Permit, 'deny'> = {
+  deny(action, remedy) {
+    throw new SynodError('permission-denied', `cannot ${action}; ${remedy} (see --job-folders)`);
+  },
+};
 
 /** Part of a job folder's path that stands for the name of the submitter. */
 const USER = '{user}';
@@ -15,7 +20,7 @@ const USER = '{user}';
 /** Absolute path without symbolic links. Each character is one byte, because a file name need not be valid UTF-8. */
 type RealPath = string;
 
-/** Folders in which the jobs of a secure cluster may have their input and output. Invariant `job-files-stay-in-job-folders`. */
+/** Folders in which jobs may have their input and output. Invariant `job-files-stay-in-job-folders`. */
 export class JobFolders {
   /**
    * @param folders values of `--job-folders`
@@ -27,7 +32,7 @@ export class JobFolders {
   ) {}
 
   /** Returns the check for the paths of one job. The error text does not reveal whether a refused path exists. */
-  async checkFor(user: string, permit: Pick<Permit, 'deny'>): Promise<PathCheck> {
+  async checkFor(user: string, permit = NO_CALLER): Promise<PathCheck> {
     const folders = this.foldersOf(user);
     const open = await Promise.all(folders.map((folder) => realPathOf(Buffer.from(folder))));
     const certs = this.certsDir && (await realPathOf(Buffer.from(path.resolve(this.certsDir))));
@@ -35,12 +40,19 @@ export class JobFolders {
       folders.length === 0
         ? 'start the master with --job-folders'
         : `use a path below ${folders.join(' or ')}, without "..", and outside the folders of the cluster`;
+    // The paths of one job share most of their parents.
+    const known = new Map<RealPath, Promise<boolean>>();
+    const holdsData = (folder: RealPath): Promise<boolean> => {
+      const answer = known.get(folder) ?? isDataFolder(bytesOf(folder).toString());
+      known.set(folder, answer);
+      return answer;
+    };
     const mayUse = async (file: Buffer): Promise<boolean> => {
       // A path that leaves a job folder and returns would reveal which folders exist outside.
       if (file.toString().split('/').includes('..')) return false;
       const lineage = lineageOf(await realPathOf(file));
       if (!open.some((folder) => lineage.includes(folder)) || lineage.some((folder) => folder === certs)) return false;
-      return !(await Promise.all(lineage.map((folder) => isDataFolder(bytesOf(folder).toString())))).includes(true);
+      return !(await Promise.all(lineage.map(holdsData))).includes(true);
     };
     return async (file) => {
       if (!(await mayUse(file))) permit.deny(`use ${JSON.stringify(file.toString())} in a job`, advice);

@@ -17,6 +17,10 @@ export interface InputFiles {
   readonly files: readonly InputFile[];
 }
 
+export function totalBytes({ files }: InputFiles): number {
+  return files.reduce((sum, { size }) => sum + size, 0);
+}
+
 const FILES_MAX = 1_000_000;
 /** Maximum number of concurrent `stat` calls. */
 const STATS_AT_ONCE = 32;

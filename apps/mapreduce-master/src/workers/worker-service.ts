@@ -1,18 +1,39 @@
 import { type Guard, guardedService } from '@synod/access';
 import type { ServiceHandlers } from '@synod/rpc';
-import type { Connection, ConnectionHandler, RefusalLog } from '@synod/runtime';
-import type { MasterNode } from './master-node';
+import { type Connection, type ConnectionHandler, type RefusalLog, SynodError, type Timers } from '@synod/runtime';
+import type { Leader } from '../leader/leader';
+import type { Master } from '../master';
+import { pause } from '../waiting';
 import type { MasterMessage, WorkerMessage } from './session-protocol';
+import type { WorkerSessions } from './worker-sessions';
 
 const PIECE_BYTES = 256 * 1024;
 
-/** Returns the gRPC service that sends the bundles of user programs to workers. */
-export function bundleService(node: MasterNode, guard: Guard): ServiceHandlers<'synod.mapreduce.v1.Master'> {
+/** Returns the gRPC service for workers and standbys, apart from the worker sessions. */
+export function masterService(
+  master: Master,
+  guard: Guard,
+  timers: Timers,
+): ServiceHandlers<'synod.mapreduce.v1.Master'> {
+  const leader = (): Leader => {
+    if (master.leader === undefined) throw new SynodError('unavailable', 'this master does not lead');
+    return master.leader;
+  };
   return guardedService(guard, 'synod.mapreduce.v1.Master', {
+    FollowLeader: {
+      admits: ['mapreduce-master'],
+      async *handle(_, { signal }) {
+        const { epoch, ended } = leader().term;
+        yield { epoch };
+        await pause(timers, Infinity, ended, signal);
+      },
+    },
     GetBundle: {
       admits: ['mapreduce-worker'],
       async *handle({ sha256 }) {
-        const bundle = node.bundle(sha256);
+        const hash = sha256.toString('hex');
+        const bundle = leader().bundles.get(hash);
+        if (bundle === undefined) throw new SynodError('not-found', `no running job has the bundle ${hash}`);
         for (let at = 0; at < bundle.length; at += PIECE_BYTES) yield { data: bundle.subarray(at, at + PIECE_BYTES) };
       },
     },
@@ -24,12 +45,12 @@ export function bundleService(node: MasterNode, guard: Guard): ServiceHandlers<'
  * the certified node id. A foreign id would end the session of another worker.
  */
 export function acceptCertifiedWorker(
-  node: Pick<MasterNode, 'accept'>,
+  sessions: Pick<WorkerSessions, 'accept'>,
   refusals: Pick<RefusalLog, 'note'>,
   connection: Connection<MasterMessage>,
 ): ConnectionHandler<WorkerMessage> {
   const { caller } = connection;
-  const session = node.accept(connection);
+  const session = sessions.accept(connection);
   const certifiedId = caller?.node?.role === 'mapreduce-worker' ? caller.node.nodeId : undefined;
   const refuse = (): void => {
     const reason = 'a worker session needs the certificate of the registering worker';
@@ -44,7 +65,9 @@ export function acceptCertifiedWorker(
   }
   return {
     receive: (message) =>
-      message.register && message.register.nodeId !== certifiedId ? refuse() : session.receive(message),
+      [message.hello, message.register].some((claim) => claim && claim.nodeId !== certifiedId)
+        ? refuse()
+        : session.receive(message),
     closed: (reason) => session.closed(reason),
   };
 }

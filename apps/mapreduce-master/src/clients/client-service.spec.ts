@@ -1,3 +1,5 @@
+import { DEFAULT_SETTINGS } from '@synod/engine';
+import { KEY_BYTES_MAX } from '@synod/messages';
 import { isLoopbackPeer } from './client-service';
 import { jobSpecOf } from './job-spec';
 
@@ -38,13 +40,18 @@ describe('a job as it was asked for', () => {
     expect(jobSpecOf(spec)).toEqual({
       program: { kind: 'built-in', name: 'wordcount' },
       input: { kind: 'files', glob: '/in/*' },
-      output: '/out',
-      partitions: undefined,
-      splitBytes: 64 * 1024 * 1024,
+      output: { kind: 'folder', path: '/out' },
+      settings: DEFAULT_SETTINGS,
     });
   });
 
   it.each([
+    [{ ...spec, builtIn: 'BUILT_IN_PROGRAM_GREP' as const }, 'grep needs a pattern'],
+    [{ ...spec, output: '/a\0' }, 'output contains a NUL character'],
+    [
+      { ...spec, input: 'store' as const, store: { prefix: Buffer.alloc(99_999) } },
+      `store.prefix is longer than ${KEY_BYTES_MAX} bytes`,
+    ],
     [null, 'spec is missing'],
     [{ ...spec, output: 'out' }, 'output "out" is not an absolute path'],
     [{ ...spec, output: '/' }, 'output is the root folder'],

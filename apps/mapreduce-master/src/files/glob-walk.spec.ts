@@ -2,7 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { findFiles } from './glob-walk';
-import { anyPath } from './job-folders';
+
+const anyPath = () => Promise.resolve();
 
 let folder: string;
 beforeAll(() => {

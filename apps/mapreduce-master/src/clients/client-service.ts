@@ -1,0 +1,105 @@
+import { type Guard, guardedService, type Permit } from '@synod/access';
+import { serviceDefinition } from '@synod/messages';
+import type { CallContext, GrpcChannels, ServiceHandlers } from '@synod/rpc';
+import { type CalledMethod, SynodError } from '@synod/runtime';
+import { Leader } from '../leader/leader';
+import type { Master, RemoteLeader } from '../master';
+import { either } from '../waiting';
+import { JobRequests, type RequestParts } from './job-requests';
+
+const SERVICE = 'synod.mapreduce.v1.MapReduce';
+/** Callers that may see and cancel jobs. `JobRequests` decides which jobs. */
+const VIEWERS = ['submitter', 'operator'] as const;
+/** Time limit for a forwarded unary call. The client's own deadline usually ends the call sooner. */
+const FORWARD_MS = 60_000;
+
+export interface ClientServiceParts extends RequestParts {
+  readonly master: Master;
+  readonly guard: Guard;
+  readonly channels: Pick<GrpcChannels, 'callUnary' | 'callServerStream'>;
+}
+
+/** Returns the gRPC service for clients. The leader answers each call, and a standby passes the call on. */
+export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof SERVICE> {
+  const { master, guard, channels } = parts;
+  const methods = serviceDefinition(SERVICE);
+
+  async function route({ signal }: CallContext, permit: Permit): Promise<JobRequests | RemoteLeader> {
+    const leader = await master.findLeader(signal);
+    if (leader instanceof Leader) return new JobRequests(parts, leader, permit, signal);
+    if (permit.user === undefined) return leader;
+    // A standby cannot present the user's certificate, so the user must call the leader.
+    throw new SynodError('not-leader', `the master at ${leader.address} leads`, { hint: leader.address });
+  }
+
+  function unary<Request, Response, Answer>(
+    method: CalledMethod<NoInfer<Request>, Response>,
+    answer: (requests: JobRequests, request: Request) => Answer | Promise<Answer>,
+  ) {
+    return async (request: Request, context: CallContext, permit: Permit): Promise<Answer | Response> => {
+      const to = await route(context, permit);
+      if (to instanceof JobRequests) return answer(to, request);
+      const { signal, unlink } = either(context.signal, to.ended);
+      return channels.callUnary(to.address, method, request, { deadlineMs: FORWARD_MS, signal }).finally(unlink);
+    };
+  }
+
+  function stream<Response, Answer>(
+    method: CalledMethod<{ jobId: string }, Response>,
+    answer: (requests: JobRequests, jobId: string, context: CallContext) => AsyncIterable<Answer>,
+  ) {
+    return async function* (request: { jobId: string }, context: CallContext, permit: Permit) {
+      const to = await route(context, permit);
+      if (to instanceof JobRequests) return yield* answer(to, request.jobId, context);
+      const { signal, unlink } = either(context.signal, to.ended);
+      try {
+        yield* channels.callServerStream(to.address, method, request, { idempotent: true, signal });
+      } finally {
+        unlink();
+      }
+    };
+  }
+
+  return guardedService(guard, SERVICE, {
+    SubmitJob: {
+      admits: ['submitter'],
+      handle: trusted(unary(methods.SubmitJob, (to, request) => to.submit(request))),
+    },
+    RetryJob: { admits: ['submitter'], handle: trusted(unary(methods.RetryJob, (to, request) => to.retry(request))) },
+    CancelJob: { admits: VIEWERS, handle: trusted(unary(methods.CancelJob, (to, request) => to.cancel(request))) },
+    GetJob: { admits: VIEWERS, handle: unary(methods.GetJob, (to, request) => to.get(request)) },
+    ListJobs: { admits: VIEWERS, handle: unary(methods.ListJobs, (to) => to.list()) },
+    GetJobLogs: { admits: VIEWERS, handle: stream(methods.GetJobLogs, (to, jobId) => to.logs(jobId)) },
+    WatchJob: {
+      admits: VIEWERS,
+      handle: stream(methods.WatchJob, (to, jobId, context) =>
+        to.watch(jobId, () => guard.admit(context, `${SERVICE}/WatchJob`, VIEWERS)),
+      ),
+    },
+  });
+}
+
+/** Makes a handler reject unidentified calls from other machines. A master without users trusts only local clients. */
+function trusted<Request, Response>(
+  handle: (request: Request, context: CallContext, permit: Permit) => Response,
+): typeof handle {
+  return (request, context, permit) => {
+    if (permit.user !== undefined || isLoopbackPeer(context.peer)) return handle(request, context, permit);
+    throw new SynodError(
+      'permission-denied',
+      'jobs are accepted over the loopback interface only; submit on the machine of the leading master, or use a secure cluster',
+    );
+  };
+}
+
+/**
+ * Reports whether a client runs on the same machine as the master.
+ * @param peer address in gRPC's form, such as `127.0.0.1:50000`, `[::1]:50000` or `::ffff:127.0.0.1:50000`
+ */
+export function isLoopbackPeer(peer: string): boolean {
+  const host = peer
+    .slice(0, Math.max(0, peer.lastIndexOf(':')))
+    .replace(/^\[|\]$/g, '')
+    .replace(/^::ffff:/i, '');
+  return host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
+}

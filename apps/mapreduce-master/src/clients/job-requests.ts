@@ -1,0 +1,158 @@
+import type { Permit } from '@synod/access';
+import type { JobId, JobView } from '@synod/mapreduce';
+import type { mapreduceV1 } from '@synod/messages';
+import { prefixEnd, type Random, SynodError } from '@synod/runtime';
+import type { JobFolders } from '../files/job-folders';
+import { bytesOf, type JobPayloads, type JobSpec } from '../job';
+import { deposed } from '../journal/fenced-writer';
+import type { Leader } from '../leader/leader';
+import type { WorkerSessions } from '../workers/worker-sessions';
+import { jobSpecOf } from './job-spec';
+import { jobMessage, taskMessage } from './job-view';
+
+const REQUEST_ID_LENGTH_MAX = 128;
+/** Minimum time between two updates to a client that watches a job. */
+const WATCH_INTERVAL_US = 100_000;
+/** Maximum number of intervals between two updates. Regular updates let a client notice a frozen master. */
+const QUIET_INTERVALS_MAX = 10;
+/** Maximum time for which a cancellation waits for the job's end. */
+const CANCEL_US = 5_000_000;
+
+type View = JobView<JobPayloads>;
+
+export interface RequestParts {
+  readonly nodeId: string;
+  readonly random: Random;
+  readonly folders: JobFolders;
+  readonly sessions: WorkerSessions;
+}
+
+/** Answers one call of a client at the leader, within the rights of the caller. */
+export class JobRequests {
+  constructor(
+    private readonly parts: RequestParts,
+    private readonly leader: Leader,
+    private permit: Permit,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  async submit({ requestId, spec }: mapreduceV1.SubmitJobRequest__Output): Promise<mapreduceV1.SubmitJobResponse> {
+    return { jobId: await this.start(requestId, jobSpecOf(spec), spec?.user?.bundle) };
+  }
+
+  async retry({ requestId, jobId }: mapreduceV1.RetryJobRequest__Output): Promise<mapreduceV1.RetryJobResponse> {
+    const { spec, outcome, owner } = await this.find(jobId);
+    // The new job acts as the caller, so the code of another user would gain the caller's rights.
+    if (this.permit.user !== undefined && owner !== this.permit.user.name)
+      this.permit.deny('retry the job of another user');
+    if (outcome === undefined || outcome.kind === 'succeeded') {
+      const state = outcome === undefined ? 'is still running' : 'has succeeded';
+      throw new SynodError(
+        'failed-precondition',
+        `job ${jobId} ${state}; only a failed or cancelled job can be retried`,
+      );
+    }
+    const bundle = spec.program.kind === 'user' ? this.leader.bundles.get(spec.program.sha256) : undefined;
+    if (spec.program.kind === 'user' && bundle === undefined) {
+      throw new SynodError('failed-precondition', `the code of job ${jobId} is no longer kept; submit the job again`);
+    }
+    const writes = spec.output.kind === 'store' ? ', and writes all results again' : '';
+    const repeats = `The new job runs the same code over the whole input as it is now${writes}.`;
+    return { jobId: await this.start(requestId, spec, bundle), repeats };
+  }
+
+  async get({ jobId, withTasks, withSkipped }: mapreduceV1.GetJobRequest__Output): Promise<mapreduceV1.GetJobResponse> {
+    const { state } = this.leader;
+    return {
+      job: this.describe(await this.find(jobId)),
+      tasks: withTasks ? state.tasks(jobId).map(taskMessage) : [],
+      skipped: withSkipped ? [...state.skipped(jobId)] : [],
+    };
+  }
+
+  list(): mapreduceV1.ListJobsResponse {
+    return {
+      jobs: this.leader.state
+        .views()
+        .filter((view) => this.sees(view))
+        .map((view) => this.describe(view)),
+    };
+  }
+
+  async cancel({ jobId }: mapreduceV1.CancelJobRequest__Output): Promise<mapreduceV1.CancelJobResponse> {
+    const { user } = this.permit;
+    await this.find(jobId);
+    this.leader.cancel(jobId, user === undefined ? 'cancelled by a client' : `cancelled by user ${user.name}`);
+    await this.leader.awaitEnd(jobId, CANCEL_US, this.signal);
+    const view = await this.find(jobId);
+    if (view.outcome !== undefined || view.phase === 'committing') return { job: this.describe(view) };
+    throw new SynodError('outcome-unknown', `job ${jobId} has not ended yet; cancel the job again`);
+  }
+
+  /** Yields the state of a job until the job ends. @param readmit returns the caller's current rights */
+  async *watch(jobId: JobId, readmit: () => Promise<Permit> | Permit): AsyncGenerator<mapreduceV1.WatchJobResponse> {
+    let shown = '';
+    for (let interval = 0; !this.signal.aborted; interval++) {
+      const view = await this.find(jobId);
+      const job = this.describe(view);
+      const news = JSON.stringify({ ...job, elapsedMs: 0 });
+      if (news !== shown || interval % QUIET_INTERVALS_MAX === 0) yield { job };
+      if (view.outcome !== undefined) return;
+      shown = news;
+      await this.leader.awaitEnd(jobId, WATCH_INTERVAL_US, this.signal);
+      this.permit = await readmit();
+      if (!this.sees(view)) this.permit.deny('watch the jobs of other users any more');
+    }
+  }
+
+  async *logs(jobId: JobId): AsyncGenerator<mapreduceV1.GetJobLogsResponse> {
+    await this.find(jobId);
+    for await (const log of this.parts.sessions.logsOf(jobId)) yield { log };
+    if (this.leader.term.ended.aborted) throw deposed(); // Some workers may not have answered.
+  }
+
+  private async start(requestId: string, spec: JobSpec, bundle: Buffer | undefined): Promise<JobId> {
+    if (requestId.length > REQUEST_ID_LENGTH_MAX) {
+      throw new SynodError('invalid-argument', `request_id is longer than ${REQUEST_ID_LENGTH_MAX} characters`);
+    }
+    const { permit, parts } = this;
+    if (spec.input.kind === 'store') {
+      const prefix = bytesOf(spec.input.prefix);
+      permit.checkScan(prefix, prefixEnd(prefix) ?? Buffer.alloc(0));
+    }
+    if (spec.output.kind === 'store') permit.checkKey('write', bytesOf(spec.output.prefix));
+    const owner = permit.user?.name ?? '';
+    const checkPath = await parts.folders.checkFor(owner, permit.user && permit);
+    return this.leader.submit({
+      spec,
+      bundle,
+      owner,
+      checkPath,
+      requestId: requestId || parts.random.bytes(16).toString('hex'),
+    });
+  }
+
+  /** @throws {SynodError} `not-found`, with the same text for an unknown job and for a job that the caller may not see */
+  private async find(jobId: JobId): Promise<View> {
+    const view = this.leader.state.view(jobId);
+    if (view !== undefined && this.sees(view)) return view;
+    await this.leader.term.confirm(); // A later leader may know the job.
+    throw new SynodError('not-found', `there is no job ${JSON.stringify(jobId)} among the running and recent jobs`);
+  }
+
+  private sees({ owner }: View): boolean {
+    const { user } = this.permit;
+    return user === undefined || user.rights.operate || owner === user.name;
+  }
+
+  private describe(view: View): mapreduceV1.Job {
+    const master = this.parts.nodeId;
+    const obstacle = this.leader.obstacleOf(view.job);
+    return {
+      ...jobMessage(view),
+      master,
+      epoch: this.leader.term.epoch,
+      ...(obstacle !== undefined && { lastFault: `${master}: ${obstacle}` }),
+    };
+  }
+}

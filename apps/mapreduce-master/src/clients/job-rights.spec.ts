@@ -1,0 +1,126 @@
+import { type Right, Rights, SecureGuard, type User } from '@synod/access';
+import { jobTokenCodec, jobTokenKey } from '@synod/metadata';
+import type { CertifiedNode } from '@synod/runtime';
+import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
+import { PROTOCOL_VERSION } from '../workers/session-protocol';
+import { acceptCertifiedWorker } from '../workers/worker-service';
+
+const prefix = Buffer.from('docs/');
+const SUBMITTER: Right[] = [{ kind: 'jobs' }, { kind: 'store', prefix, use: 'read' }];
+const DENIED = { kind: 'permission-denied' };
+
+let bench: MasterBench;
+let leader: BenchMaster;
+let users: Map<string, Right[]>;
+
+function userNamed(name: string, job?: string): User | undefined {
+  const rights = users.get(name);
+  return rights && { kind: 'user', name, rights: new Rights(rights), job };
+}
+
+function holderOf(token = ''): User | undefined {
+  const entry = bench.coordination.get(jobTokenKey(token));
+  const record = entry && jobTokenCodec.decode(entry);
+  return record && userNamed(record.user, record.job);
+}
+
+beforeEach(async () => {
+  bench = new MasterBench();
+  users = new Map(Object.entries({ ann: SUBMITTER, bob: SUBMITTER, olga: [...SUBMITTER, { kind: 'operate' }] }));
+  bench.guard = new SecureGuard({
+    clock: bench.time,
+    refused: () => undefined,
+    resolve: (given) => Promise.resolve('token' in given ? holderOf(given.token) : userNamed(given.certifiedUser)),
+  });
+  leader = await bench.addMaster('master1');
+});
+afterEach(() => bench.close());
+
+const submit = (user: string, change = {}) =>
+  leader.submit({ store: { prefix }, output: bench.at(user), ...change }, 'same', user);
+
+describe('the master of a secure cluster', () => {
+  it('refuses an input or output beyond the rights of the submitter, and touches nothing', async () => {
+    await expect(submit('ann', { store: { prefix: Buffer.from('doc') } })).rejects.toMatchObject(DENIED);
+    await expect(submit('ann', { output: `${bench.folder}-not` })).rejects.toMatchObject(DENIED);
+    await expect(submit('ann', { output: '', storeOutput: { prefix } })).rejects.toMatchObject(DENIED);
+    expect([await bench.journalKeys(), bench.list()]).toEqual([[], ['in']]);
+  });
+
+  it('lists for each user their own jobs, even if request ids collide', async () => {
+    await submit('ann');
+    await submit('bob');
+    const owners = async (user: string) =>
+      (await leader.service.ListJobs({}, callerNamed(user))).jobs?.map(({ owner }) => owner);
+    expect(await Promise.all(['ann', 'bob', 'olga'].map(owners))).toEqual([['ann'], ['bob'], ['ann', 'bob']]);
+  });
+
+  it('treats the job of another user as unknown, except for an operator', async () => {
+    const jobId = await submit('ann');
+    const unknown = { kind: 'not-found' };
+    const logs = leader.service.GetJobLogs({ jobId }, callerNamed('bob'))[Symbol.asyncIterator]();
+    await expect(logs.next()).rejects.toMatchObject(unknown);
+    await expect(leader.job(jobId, 'bob')).rejects.toMatchObject(unknown);
+    await expect(leader.watch(jobId, 'bob').next()).rejects.toMatchObject(unknown);
+    await expect(leader.cancel(jobId, 'bob')).rejects.toMatchObject(unknown);
+    expect(await leader.cancel(jobId, 'olga')).toMatchObject({ reason: 'cancelled by user olga' });
+  });
+
+  it('lets not even an operator retry the job of another user', async () => {
+    const jobId = await submit('ann');
+    await leader.cancel(jobId, 'ann');
+    await expect(leader.service.RetryJob({ jobId, requestId: '' }, callerNamed('olga'))).rejects.toMatchObject(DENIED);
+  });
+
+  it('sends users from a standby to the leader', async () => {
+    const standby = await bench.addMaster('master2');
+    await expect(standby.job('any', 'ann')).rejects.toMatchObject({ kind: 'not-leader', details: { hint: 'master1' } });
+  });
+
+  it('ends the watch of a user who is no longer an operator', async () => {
+    const id = await submit('ann');
+    const watch = leader.watch(id, 'olga');
+    await watch.next();
+    users.set('olga', SUBMITTER);
+    await bench.time.advance(11 * SECOND_US);
+    await leader.cancel(id, 'ann');
+    await expect(watch.next()).rejects.toMatchObject(DENIED);
+  });
+
+  it('cancels the jobs of a removed user, and ends their watch', async () => {
+    const id = await submit('ann');
+    const watch = leader.watch(id, 'ann');
+    await watch.next();
+    users.delete('ann');
+    await bench.time.advance(3 * SECOND_US);
+    await leader.runToEnd(id);
+    expect(await leader.job(id, 'olga')).toMatchObject({ state: 'JOB_STATE_CANCELLED' });
+    await expect(watch.next()).rejects.toMatchObject({ kind: 'unauthenticated' });
+  });
+
+  it.each<[CertifiedNode | undefined, number]>([
+    [{ role: 'mapreduce-worker', nodeId: 'w1' }, 1],
+    [{ role: 'mapreduce-worker', nodeId: 'w2' }, 0],
+    [{ role: 'storage-shard', nodeId: 'w1' }, 0],
+    [undefined, 0],
+  ])('lets only worker w1 register as w1: %j', (certified, workerCount) => {
+    const connection = { send: () => true, close: () => undefined, caller: { peer: '', node: certified } };
+    const session = acceptCertifiedWorker(leader.sessions, { note: () => undefined }, connection);
+    session.receive({ hello: { nodeId: certified?.nodeId ?? 'w1', protocol: PROTOCOL_VERSION } });
+    const idle = { running: [], outputs: [], reports: [], jobs: [] };
+    session.receive({ register: { nodeId: 'w1', incarnation: 'i', address: 'w1:1', slots: 1, ...idle } });
+    expect(leader.master.leader?.state.workers()).toHaveLength(workerCount);
+  });
+});
+
+it('the token of a job survives an outage of all masters, and ends with the job', async () => {
+  const worker = await bench.addWorker('w1');
+  const job = await submit('ann');
+  const token = worker.orders[0]?.program?.token;
+  await leader.kill();
+  for (const lease of bench.coordination.liveLeases) bench.coordination.expire(lease);
+  expect(holderOf(token)).toMatchObject({ name: 'ann', job });
+  await (await bench.addMaster('master2')).runToEnd(job, () => worker.finish());
+  expect(worker.orders.map(({ program }) => program?.token)).toEqual([token, token, token]);
+  expect(holderOf(token)).toBeUndefined();
+});

@@ -1,0 +1,70 @@
+import type { JobView, TaskView } from '@synod/mapreduce';
+import type { mapreduceV1 } from '@synod/messages';
+import { bytesOf, type JobPayloads } from '../job';
+
+/** Causes of failure that the scheduler finds. Every other cause is already a kind of error. */
+const TASK_CAUSES = ['user', 'input', 'nondeterministic', 'too-many-skips'];
+
+const FINAL_STATES = {
+  succeeded: 'JOB_STATE_SUCCEEDED',
+  failed: 'JOB_STATE_FAILED',
+  cancelled: 'JOB_STATE_CANCELLED',
+} as const;
+const TASK_STATES = {
+  idle: 'TASK_STATE_IDLE',
+  running: 'TASK_STATE_RUNNING',
+  completed: 'TASK_STATE_COMPLETED',
+} as const;
+
+/** Converts the state of a job into the message for clients. */
+export function jobMessage(view: JobView<JobPayloads>): mapreduceV1.Job {
+  const { spec, outcome, owner, maps, reduces, mapsRerun, progress, counters, remainingMs } = view;
+  const fault = view.faults.at(-1);
+  return {
+    ...{ owner, maps, reduces, mapsRerun, progress, counters },
+    jobId: view.job,
+    state: stateOf(view),
+    program: spec.program.name,
+    output: spec.output.kind === 'folder' ? spec.output.path : `store:${bytesOf(spec.output.prefix).toString()}`,
+    reason: outcome !== undefined && 'reason' in outcome ? outcome.reason : '',
+    ...(outcome?.kind === 'failed' && {
+      failureKind: TASK_CAUSES.includes(outcome.cause) ? 'failed-precondition' : outcome.cause,
+      badRecord: outcome.record ?? null,
+    }),
+    documents: spec.documents,
+    inputBytes: Math.round(view.inputBytes),
+    snapshotTs: spec.readTs ?? 0,
+    workers: view.workers.map(({ node, mapOutputs, ...running }) => ({
+      nodeId: node,
+      unfetchedMapOutputs: mapOutputs,
+      ...running,
+    })),
+    submittedAtMs: Math.round(view.submittedMs),
+    // The clock of an earlier leader may have been ahead.
+    elapsedMs: Math.max(0, Math.round(view.elapsedMs)),
+    ...(remainingMs !== undefined && { remainingMs: Math.round(remainingMs) }),
+    skipped: view.skippedCount,
+    machineFaults: view.faultCount,
+    lastFault: fault === undefined ? '' : `${fault.node}: ${fault.reason}`,
+    backups: view.backupCount,
+  };
+}
+
+export function taskMessage({ kind, state, node, ...rest }: TaskView): mapreduceV1.Task {
+  return {
+    ...rest,
+    kind: kind === 'map' ? 'TASK_KIND_MAP' : 'TASK_KIND_REDUCE',
+    state: TASK_STATES[state],
+    nodeId: node,
+  };
+}
+
+function stateOf({ outcome, phase, maps, reduces }: JobView): mapreduceV1.JobState {
+  if (outcome !== undefined) return FINAL_STATES[outcome.kind];
+  if (phase === 'planning') return 'JOB_STATE_PLANNING';
+  if (phase === 'committing' || (reduces.total > 0 && reduces.completed === reduces.total))
+    return 'JOB_STATE_COMMITTING';
+  // A failed or cancelled job shows its last phase until its resources are released.
+  if (maps.completed < maps.total) return 'JOB_STATE_MAPPING';
+  return reduces.total > 0 ? 'JOB_STATE_REDUCING' : 'JOB_STATE_COMMITTING';
+}

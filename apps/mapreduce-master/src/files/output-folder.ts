@@ -1,0 +1,123 @@
+import { lstat, mkdir, rename, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
+import { SynodError } from '@synod/runtime';
+import { isSystemError } from '../waiting';
+import { syncFolder } from './sync-folder';
+
+/** Number of characters of the output's name in the name of the staging folder. A file name has at most 255 bytes. */
+const NAME_LENGTH_MAX = 40;
+
+/**
+ * Output folder of a job. Attempts write to a staging folder beside the output, and one rename publishes all parts.
+ *
+ *   out                            the output, after the job has succeeded
+ *   .out.synod-<job>/attempts/…    one folder for each attempt
+ *   .out.synod-<job>/result        the committed parts, until the folder is renamed to `out`
+ *
+ * A new leader and a deposed leader may commit at the same time. Both have the same list of parts from the journal, and a commit only
+ * renames. So each step happens once, and a late commit finds nothing to move.
+ */
+export class OutputFolder {
+  private readonly parent: string;
+  private readonly staging: string;
+  private readonly attempts: string;
+  private readonly result: string;
+
+  constructor(
+    private readonly folder: string,
+    job: JobId,
+  ) {
+    const name = [...path.basename(folder)].slice(0, NAME_LENGTH_MAX).join('');
+    this.parent = path.dirname(folder);
+    this.staging = path.join(this.parent, `.${name}.synod-${job}`);
+    this.attempts = path.join(this.staging, 'attempts');
+    this.result = path.join(this.staging, 'result');
+  }
+
+  /**
+   * Creates the staging folder.
+   * @throws {SynodError} `already-exists` if the output exists; `failed-precondition` if the output cannot be created
+   */
+  async prepare(): Promise<void> {
+    try {
+      await this.refuseExisting();
+      await makeFolder(this.staging);
+      await Promise.all([makeFolder(this.attempts), makeFolder(this.result)]);
+    } catch (cause) {
+      if (!isSystemError(cause)) throw cause;
+      const [reason] = cause.message.split(',');
+      throw new SynodError(
+        'failed-precondition',
+        `cannot create the output ${this.folder} (${reason}); choose another`,
+        { cause },
+      );
+    }
+  }
+
+  /** Returns the output path of an attempt. The attempt itself creates the parent folder. */
+  partFile(attempt: AttemptId): string {
+    return path.join(this.attempts, attempt, 'part');
+  }
+
+  /**
+   * Publishes the output and makes it durable. Continues a commit that another master has begun or finished.
+   * @param parts the successful attempt of each task, in order
+   */
+  async commit(parts: readonly AttemptId[], extension: string): Promise<void> {
+    try {
+      for (const [index, attempt] of parts.entries()) {
+        await moveOnce(this.partFile(attempt), path.join(this.result, partName(index) + extension));
+      }
+      await syncFolder(this.result);
+      await this.refuseExisting();
+      await rename(this.result, this.folder);
+    } catch (error) {
+      if (!(await this.published())) throw error;
+    }
+    await syncFolder(this.parent);
+  }
+
+  /** Removes the staging folder. */
+  async release(): Promise<void> {
+    // After the rename, no late attempt can add a file, and no late commit can publish a half-removed result.
+    const removed = `${this.staging}.removed`;
+    await rename(this.staging, removed).catch(ignore('ENOENT'));
+    await rm(removed, { recursive: true, force: true, maxRetries: 3 });
+  }
+
+  private async published(): Promise<boolean> {
+    return !(await exists(this.result)) && (await exists(this.attempts)) && exists(this.folder);
+  }
+
+  private async refuseExisting(): Promise<void> {
+    if (await exists(this.folder))
+      throw new SynodError('already-exists', `the output ${this.folder} exists; remove it or choose another`);
+  }
+}
+
+/** Creates a folder and its parents durably. The recursive `mkdir` of Node.js would loop forever below /proc. */
+async function makeFolder(folder: string): Promise<void> {
+  const parent = path.dirname(folder);
+  if (!(await exists(parent))) await makeFolder(parent);
+  await mkdir(folder).catch(ignore('EEXIST'));
+  await syncFolder(parent);
+}
+
+async function moveOnce(from: string, to: string): Promise<void> {
+  try {
+    await rename(from, to);
+  } catch (error) {
+    if (!(await exists(to))) throw error;
+  }
+}
+
+async function exists(file: string): Promise<boolean> {
+  return (await lstat(file).catch(ignore('ENOENT'))) !== undefined;
+}
+
+function ignore(code: string): (error: NodeJS.ErrnoException) => undefined {
+  return (error) => {
+    if (error.code !== code) throw error;
+  };
+}

@@ -1,0 +1,95 @@
+import { type Compare, type Coordination, jobKeys, type Operation } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import type { Ports } from '../ports';
+import { pause, RETRY_US } from '../waiting';
+import { GroupCommit } from './group-commit';
+
+/** Maximum number of operations in a transaction. With values of 16 KiB, a transaction stays below the default limits of etcd. */
+const OPERATIONS_MAX = 64;
+
+/** Returns the condition that holds until another master takes over. */
+export function epochIs(epoch: number): Compare {
+  return { key: jobKeys.epoch, target: 'version', equals: BigInt(epoch) };
+}
+
+/** Returns the error for the callers of a master that has stopped leading. */
+export function deposed(): SynodError {
+  return new SynodError('unavailable', 'this master no longer leads; send the request again');
+}
+
+/**
+ * Writes to the coordination store for the leader of one epoch. Invariant `journal-is-fenced`: operations take effect in order, at most
+ * once, and never after the next epoch has begun.
+ */
+export class FencedWriter {
+  private readonly batches: GroupCommit<Operation>;
+
+  /**
+   * @param sequence number of transactions that earlier leaders have written
+   * @param term aborted at the end of the epoch, possibly by this writer
+   */
+  constructor(
+    private readonly ports: Pick<Ports, 'timers' | 'log'> & { readonly coordination: Coordination },
+    readonly epoch: number,
+    private sequence: bigint,
+    private readonly term: AbortController,
+  ) {
+    this.batches = new GroupCommit(ports.timers, async (batch) => {
+      for (const operations of transactionsOf(batch)) await this.commit(operations);
+    });
+  }
+
+  write(operation: Operation): void {
+    this.batches.add(operation);
+  }
+
+  /** Waits until all earlier operations have taken effect. @throws {SynodError} `unavailable` if the epoch ends first */
+  durable(): Promise<void> {
+    return this.batches.written();
+  }
+
+  private async commit(operations: readonly Operation[]): Promise<void> {
+    const { signal } = this.term;
+    // A transaction with an unknown outcome is sent again. The sequence number stops a late copy from overwriting newer entries.
+    const request = {
+      compare: [epochIs(this.epoch), { key: jobKeys.sequence, target: 'version', equals: this.sequence++ }],
+      success: [...operations, { kind: 'put', key: jobKeys.sequence, value: Buffer.alloc(0) }],
+      failure: [{ kind: 'range', key: jobKeys.epoch }],
+    } as const;
+    for (let tries = 1; !signal.aborted; tries++) {
+      try {
+        const { succeeded, ranges } = await this.ports.coordination.transaction(request);
+        // Within the epoch, only an earlier copy of this transaction can have changed the sequence number.
+        if (succeeded || ranges[0]?.[0]?.version === BigInt(this.epoch)) return;
+        this.term.abort();
+      } catch (error) {
+        if (!(error instanceof SynodError)) throw error;
+        if (tries === 1) this.ports.log.warn('the journal cannot be written; trying again', { error: error.message });
+        await pause(this.ports.timers, RETRY_US, signal);
+      }
+    }
+    throw deposed();
+  }
+}
+
+/** Divides operations into transactions. The etcd API forbids a transaction that puts a key and also changes the key in another way. */
+function* transactionsOf(operations: readonly Operation[]): Generator<Operation[]> {
+  let current: Operation[] = [];
+  for (const operation of operations) {
+    if (current.length === OPERATIONS_MAX || current.some((earlier) => overlap(earlier, operation))) {
+      yield current;
+      current = [];
+    }
+    current.push(operation);
+  }
+  yield current;
+}
+
+function overlap(a: Operation, b: Operation): boolean {
+  return covers(a, b.key) || covers(b, a.key);
+}
+
+function covers(operation: Operation, key: Buffer): boolean {
+  const end = operation.kind === 'put' ? undefined : operation.rangeEnd;
+  return end === undefined ? key.equals(operation.key) : key.compare(operation.key) >= 0 && key.compare(end) < 0;
+}

@@ -1,0 +1,14 @@
+/** Durable map of texts that one leader hands on to the next. Each change is atomic, and changes become durable in the order of the calls. */
+export interface Journal {
+  /** Returns all entries by key. Called once, before the first change. */
+  load(): Promise<ReadonlyMap<string, string>>;
+  /** Stores an entry. The key must not contain `#`. */
+  put(key: string, value: string): void;
+  /** Removes all entries whose keys begin with the prefix. */
+  erase(prefix: string): void;
+  /**
+   * Waits until all earlier changes are durable.
+   * @throws {SynodError} `unavailable` if this master no longer leads; the changes may still be durable
+   */
+  durable(): Promise<void>;
+}

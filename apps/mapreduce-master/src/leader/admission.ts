@@ -1,0 +1,127 @@
+import { createHash } from 'node:crypto';
+import path from 'node:path';
+import type { JobId } from '@synod/mapreduce';
+import { createJobToken } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import { findFiles } from '../files/glob-walk';
+import type { PathCheck } from '../files/job-folders';
+import { OutputFolder } from '../files/output-folder';
+import type { AcceptedJob, JobSpec } from '../job';
+import { isQuickToPlan, journalBytes, type Plan, planFiles } from '../planning/job-plan';
+import { isSystemError } from '../waiting';
+import type { Bundles } from './bundles';
+import type { ResourcePorts } from './job-resources';
+
+/** Limits on all jobs that have not ended. They bound the memory of a master and the duration of a takeover. */
+const JOBS_MAX = 2_000;
+const JOURNAL_BYTES_MAX = 256 * 2 ** 20;
+
+/** A client's request to run a job. */
+export interface Submission {
+  readonly spec: JobSpec;
+  /** Code of a user program. */
+  readonly bundle: Buffer | undefined;
+  readonly owner: string;
+  readonly requestId: string;
+  readonly checkPath: PathCheck;
+}
+
+/** Returns the id of a submitted job. A repeated request gets the same id at every master, and so reuses the staging folder. */
+export function jobIdOf({ spec, owner, requestId }: Submission): JobId {
+  const name = spec.program.name
+    .toLowerCase()
+    .replace(/\.[a-z]+$/, '')
+    .replace(/[^a-z0-9]/g, '')
+    .slice(0, 20);
+  const hash = createHash('sha256')
+    .update(JSON.stringify([owner, requestId]))
+    .digest('hex');
+  return `${name === '' ? 'job' : name}-${hash.slice(0, 10)}`;
+}
+
+/** Checks submissions before anything runs. Reserves the output folder and room in the journal for each job. */
+export class Admission {
+  private readonly reserved = new Map<
+    JobId,
+    { readonly owner: string; readonly output: JobSpec['output']; bytes: number }
+  >();
+
+  constructor(
+    private readonly ports: ResourcePorts,
+    private readonly bundles: Bundles,
+    private readonly termEnded: AbortSignal,
+  ) {}
+
+  /**
+   * Prepares a job for the scheduler. Returns a plan too if planning is quick, which saves a round trip to the journal.
+   * @throws {SynodError} `not-found` if there is no input; `already-exists` if the output is taken; `overloaded` if too many jobs wait
+   */
+  async admit(id: JobId, submission: Submission, slots: number): Promise<{ job: AcceptedJob; plan: Plan | undefined }> {
+    const { spec, owner, bundle, checkPath } = submission;
+    const { output } = spec;
+    if (output.kind === 'folder') {
+      // The staging folder lies beside the output, so the parent folder must be allowed too.
+      for (const folder of [output.path, path.dirname(output.path)]) await checkPath(Buffer.from(folder));
+      this.refuseRival(output.path, owner);
+    }
+    if (this.reserved.size >= JOBS_MAX)
+      throw new SynodError('overloaded', `${JOBS_MAX} jobs are running or waiting; try again later`);
+    this.reserved.set(id, { owner, output, bytes: 0 });
+    try {
+      this.reserve(id, bundle?.length ?? 0);
+      return await this.prepare(id, submission, slots);
+    } catch (cause) {
+      this.release(id);
+      throw isSystemError(cause)
+        ? new SynodError('failed-precondition', `cannot read the input: ${cause.message}`, { cause })
+        : cause;
+    }
+  }
+
+  /** Notes a job that an earlier leader has admitted. */
+  inherit(id: JobId, { owner, output }: AcceptedJob, plan: Plan | undefined): void {
+    this.reserved.set(id, { owner, output, bytes: plan === undefined ? 0 : journalBytes(plan) });
+  }
+
+  /** Sets the room that a job takes in the journal. @throws {SynodError} `overloaded` */
+  reserve(id: JobId, bytes: number): void {
+    const own = this.reserved.get(id);
+    if (own === undefined) return;
+    own.bytes = 0;
+    const used = [...this.reserved.values()].reduce((sum, other) => sum + other.bytes, 0);
+    // A job that has the journal to itself must not wait: only a job that ends can free the room of a bundle.
+    if (used > 0 && used + this.bundles.bytes + bytes > JOURNAL_BYTES_MAX) {
+      throw new SynodError(
+        'overloaded',
+        `other jobs fill the journal of ${JOURNAL_BYTES_MAX / 2 ** 20} MiB; wait until some have ended`,
+      );
+    }
+    own.bytes = bytes;
+  }
+
+  release(id: JobId): void {
+    this.reserved.delete(id);
+  }
+
+  private async prepare(id: JobId, { spec, owner, requestId, checkPath }: Submission, slots: number) {
+    const { input, output } = spec;
+    const readTs = input.kind === 'store' ? String(await this.ports.store.openSnapshot()) : undefined;
+    const files = input.kind === 'files' ? await findFiles(input.glob, checkPath) : undefined;
+    const quick = files !== undefined && isQuickToPlan(spec, files, slots) && output.kind === 'folder';
+    const plan = quick ? await planFiles(spec, files, slots, this.termEnded) : undefined;
+    if (plan !== undefined) this.reserve(id, journalBytes(plan));
+    // Last, so that a refused job leaves nothing behind.
+    if (output.kind === 'folder') await new OutputFolder(output.path, id).prepare();
+    const token = owner === '' ? undefined : createJobToken(this.ports.random);
+    return { job: { ...spec, owner, requestId, token, readTs, documents: files?.files.length ?? 0 }, plan };
+  }
+
+  private refuseRival(folder: string, submitter: string): void {
+    for (const [id, { owner, output }] of this.reserved) {
+      // A staging folder below the rival's output would create that output too early.
+      if (output.kind !== 'folder' || !`${folder}/`.startsWith(`${output.path}/`)) continue;
+      const writer = owner === submitter ? `job ${id}` : 'another job';
+      throw new SynodError('already-exists', `${writer} is writing ${output.path}; choose another output`);
+    }
+  }
+}

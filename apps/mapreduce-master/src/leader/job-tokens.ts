@@ -1,0 +1,69 @@
+import type { Guard } from '@synod/access';
+import type { JobId } from '@synod/mapreduce';
+import { jobTokenCodec, jobTokenKey } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import type { AcceptedJob } from '../job';
+import type { Term } from '../leadership/term';
+import type { Ports } from '../ports';
+import { pause } from '../waiting';
+
+/** Interval at which the leader checks that the owners of jobs still exist. */
+const CHECK_US = 2_000_000;
+
+/**
+ * Secrets with which jobs act as their owners. Invariant `token-ends-with-its-job`: tokens are granted and revoked through the journal's
+ * writer. A token therefore survives any outage, and a deposed leader cannot bring a revoked token back.
+ */
+export class JobTokens {
+  private readonly watched = new Map<JobId, AcceptedJob>();
+
+  /** @param lost called if the cluster no longer accepts the token of a job */
+  constructor(
+    private readonly ports: Ports & { readonly guard: Guard },
+    private readonly term: Term,
+    private readonly lost: (job: JobId, reason: string) => void,
+  ) {
+    this.checkUntilTermEnds().catch(ports.fault);
+  }
+
+  /** Makes a job's token valid, no later than the next journal entry becomes durable. */
+  grant(job: JobId, { owner: user, token }: AcceptedJob): void {
+    if (token !== undefined)
+      this.term.writer?.write({ kind: 'put', key: jobTokenKey(token), value: jobTokenCodec.encode({ user, job }) });
+  }
+
+  /** Starts to check a token that has become valid. */
+  watch(id: JobId, job: AcceptedJob): void {
+    if (job.token !== undefined) this.watched.set(id, job);
+  }
+
+  async revoke(id: JobId, { token }: AcceptedJob): Promise<void> {
+    if (token === undefined) return;
+    this.watched.delete(id);
+    this.term.writer?.write({ kind: 'delete', key: jobTokenKey(token) });
+    await this.term.writer?.durable();
+  }
+
+  private async checkUntilTermEnds(): Promise<void> {
+    for (;;) {
+      await pause(this.ports.timers, CHECK_US, this.term.ended);
+      const checked = new Set<string>();
+      for (const [id, { owner, token }] of this.watched) {
+        if (checked.has(owner) || this.term.ended.aborted) continue;
+        if (await this.isRejected(id, token)) this.lost(id, `the job has lost its rights: user ${owner} was removed`);
+        else checked.add(owner);
+      }
+      if (this.term.ended.aborted) return;
+    }
+  }
+
+  private async isRejected(id: JobId, token: string | undefined): Promise<boolean> {
+    try {
+      await this.ports.guard.admit({ peer: 'this master', token }, `job ${id}`, ['job']);
+      return false;
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      return error.kind === 'unauthenticated';
+    }
+  }
+}

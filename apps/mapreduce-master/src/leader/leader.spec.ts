@@ -1,0 +1,169 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { SynodError } from '@synod/runtime';
+import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
+
+const user = { name: 'job.ts', bundle: Buffer.from('code') };
+const SUCCEEDED = { state: 'JOB_STATE_SUCCEEDED' };
+
+let bench: MasterBench;
+let first: BenchMaster;
+
+beforeEach(async () => {
+  bench = new MasterBench();
+  first = await bench.addMaster('master1');
+});
+afterEach(() => bench.close());
+
+describe('a job', () => {
+  it('runs without any timer, and leaves only its output and one journal entry', async () => {
+    const id = await first.submit({ user });
+    const watch = first.watch(id);
+    await watch.next();
+    const last = watch.next();
+    const worker = await bench.addWorker('w1');
+    await first.runToEnd(id, () => worker.finish());
+    expect((await last).value).toMatchObject({
+      job: { ...SUCCEEDED, documents: 3, inputBytes: 24, counters: { tasks: 5 } },
+    });
+    expect([bench.list(), bench.list('out')]).toEqual([
+      ['in', 'out'],
+      ['part-00000', 'part-00001'],
+    ]);
+    expect(await bench.journalKeys()).toEqual([`scheduler/ended/${id}/view`, 'scheduler/roster']);
+  });
+
+  it('has one part for each map if it has no reducer', async () => {
+    const worker = await bench.addWorker('w1');
+    writeFileSync(bench.at('rows.csv'), 'name,age\n"a\n\nb",12\nc,2\n');
+    const settings = JSON.stringify({ mapOnly: true, format: 'csv', outputFormat: 'jsonl' });
+    await first.runToEnd(await first.submit({ user, settings, files: { glob: bench.at('rows.csv') } }), () =>
+      worker.finish(),
+    );
+    expect(bench.list('out')).toEqual(['part-00000.jsonl', 'part-00001.jsonl', 'part-00002.jsonl']);
+  });
+
+  it('names its bad record, leaves no output, and can be retried after a takeover', async () => {
+    const worker = await bench.addWorker('w1');
+    const jobId = await first.submit({ user });
+    const record = { id: 'a:0', document: 'a', source: 'job.ts:3:1' };
+    await first.runToEnd(jobId, () => worker.fail({ userError: { reason: 'boom', record } }));
+    expect(await first.job(jobId)).toMatchObject({ failureKind: 'failed-precondition', badRecord: record });
+    expect(bench.list()).toEqual(['in']);
+    await first.kill();
+    const next = await bench.addMaster('master1');
+    await next.runToEnd(jobId);
+    const retry = (id: string) => bench.answer(next.service.RetryJob({ jobId: id, requestId: '' }, callerNamed()));
+    const { jobId: again = '' } = await retry(jobId);
+    await next.runToEnd(again, () => worker.finish());
+    await expect(retry(again)).rejects.toThrow('has succeeded');
+  });
+
+  it('frees its output when it is cancelled', async () => {
+    expect(await first.cancel(await first.submit())).toMatchObject({ state: 'JOB_STATE_CANCELLED' });
+    expect(bench.list()).toEqual(['in']);
+    await first.submit();
+  });
+
+  it('waits while the store is unavailable, and shows the cause', async () => {
+    const worker = await bench.addWorker('w1');
+    jest.spyOn(bench.store, 'split').mockRejectedValueOnce(new SynodError('unavailable', 'shard 3 has no leader'));
+    const id = await first.submit({ store: {} });
+    expect(await first.job(id)).toMatchObject({ state: 'JOB_STATE_PLANNING', lastFault: 'master1: shard 3 has no leader' });
+    await bench.time.advance(SECOND_US);
+    expect(worker.orders).toMatchObject([{ store: { readTs: '42' } }]);
+  });
+
+  it('does not end before its output in the store is closed', async () => {
+    const worker = await bench.addWorker('w1');
+    jest.spyOn(bench.store, 'closeOutput').mockRejectedValueOnce(new SynodError('unavailable', 'no leader'));
+    const id = await first.submit({ storeOutput: { prefix: Buffer.from('p/') } });
+    await bench.until(() => worker.running.size > 0);
+    first.master.leader?.cancel(id, 'enough');
+    await bench.time.settle();
+    expect(await first.job(id)).toMatchObject({ state: 'JOB_STATE_MAPPING' });
+    await bench.time.advance(SECOND_US);
+    expect(await first.job(id)).toMatchObject({ state: 'JOB_STATE_CANCELLED' });
+  });
+
+  it('has the logs of all workers', async () => {
+    await Promise.all([bench.addWorker('w1'), bench.addWorker('w2')]);
+    const jobId = await first.submit();
+    const logs = first.service.GetJobLogs({ jobId }, callerNamed())[Symbol.asyncIterator]();
+    for (const nodeId of ['w1', 'w2'])
+      expect((await bench.answer(logs.next())).value).toMatchObject({ log: { nodeId, text: jobId } });
+  });
+});
+
+describe('a worker', () => {
+  it('loses its tasks at once if its process has ended', async () => {
+    const dying = await bench.addWorker('w1');
+    const id = await first.submit();
+    dying.finish();
+    dying.dead = true;
+    dying.disconnect();
+    const other = await bench.addWorker('w2');
+    await first.runToEnd(id, () => other.finish());
+    expect(await first.job(id)).toMatchObject({ ...SUCCEEDED, mapsRerun: 2, counters: { tasks: 5 } });
+  });
+
+  it('keeps its tasks if only its stream breaks', async () => {
+    const worker = await bench.addWorker('w1');
+    const id = await first.submit();
+    worker.disconnect();
+    worker.finish();
+    await bench.time.advance(SECOND_US / 2);
+    worker.connect(first.sessions);
+    await first.runToEnd(id, () => worker.finish());
+    expect(worker.orders).toHaveLength(5);
+    expect(await first.job(id)).toMatchObject({ ...SUCCEEDED, machineFaults: 0 });
+  });
+
+  it('is given up after a silence, and its late output stays invisible', async () => {
+    const zombie = await bench.addWorker('w1');
+    const id = await first.submit({ splitBytes: 99, reducers: 1 });
+    await bench.time.advance(4 * SECOND_US);
+    zombie.finish();
+    await bench.time.advance(4 * SECOND_US);
+    expect(first.sessions.size).toBe(1);
+    await bench.time.advance(2 * SECOND_US);
+    const other = await bench.addWorker('w2');
+    zombie.finish();
+    await first.runToEnd(id, () => other.finish());
+    expect(readFileSync(bench.at('out/part-00000'), 'utf8')).toBe('w2');
+  });
+
+  it('is refused with a reason if it speaks another protocol', () => {
+    const send = jest.fn(() => true);
+    first.sessions.accept({ send, close: () => undefined }).receive({ hello: { nodeId: 'w', protocol: 1 } });
+    expect(send.mock.calls).toEqual([[{ refusal: { reason: expect.stringContaining('same release') as string } }]]);
+  });
+});
+
+describe('a submission', () => {
+  it('is the same job when it is repeated', async () => {
+    const [one, two] = await Promise.all([first.submit({}, 'r'), first.submit({}, 'r')]);
+    expect([two, await first.submit({}, 'r')]).toEqual([one, one]);
+  });
+
+  it('is refused if another job is writing the output or a folder above it', async () => {
+    const answers = await Promise.allSettled([first.submit(), first.submit()]);
+    expect(answers.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+    await expect(first.submit({ output: bench.at('out/below') })).rejects.toThrow(/is writing .*out; choose/);
+  });
+
+  it.each([
+    ['missing/*', 'new/out', 'not-found', /^there is no folder .*missing\/$/],
+    ['in/*.md', 'out', 'not-found', /^no file matches .*in\/\*\.md$/],
+    ['in/[z-a]', 'out', 'invalid-argument', /is not a glob/],
+    ['/etc/passwd', 'out', 'permission-denied', /^cannot use "\/etc\/passwd" in a job; use a path below/],
+    ['in', '/etc/out', 'permission-denied', /--job-folders/],
+    ['in', 'there', 'already-exists', /there exists; remove it/],
+    ['in', 'in/a/out', 'failed-precondition', /^cannot create the output .*ENOTDIR/],
+    ['in', '/proc/none/out', 'failed-precondition', /^cannot create the output \/proc\/none\/out/],
+  ])('from %s to %s is refused as %s, and leaves nothing', async (glob, output, kind, message) => {
+    mkdirSync(bench.at('there'));
+    const refused = first.submit({ user, files: { glob: bench.at(glob) }, output: bench.at(output) });
+    await expect(refused).rejects.toMatchObject({ kind, message: expect.stringMatching(message) as string });
+    expect([bench.list(), await bench.journalKeys()]).toEqual([['in', 'there'], []]);
+  });
+});

@@ -1,0 +1,240 @@
+import type { Guard } from '@synod/access';
+import { invariant } from '@synod/invariant';
+import {
+  type JobId,
+  type JournalEntry,
+  type JournalWrite,
+  Scheduler,
+  type SchedulerEffect,
+  type SchedulerEvent,
+  TICK_MS,
+} from '@synod/mapreduce';
+import { type Cancel, SynodError } from '@synod/runtime';
+import type { AcceptedJob, JobPayloads, Program } from '../job';
+import { deposed } from '../journal/fenced-writer';
+import type { Term } from '../leadership/term';
+import { describeSplit, journalBytes } from '../planning/job-plan';
+import { Deferred, pause, sharedController } from '../waiting';
+import { messageOf } from '../workers/task-messages';
+import type { WorkerSessions } from '../workers/worker-sessions';
+import { Admission, jobIdOf, type Submission } from './admission';
+import { Bundles } from './bundles';
+import { JobResources, type ResourcePorts } from './job-resources';
+import { JobTokens } from './job-tokens';
+
+/** Prefix of the scheduler's entries in the journal. */
+const SCHEDULER = 'scheduler/';
+
+export interface LeaderParts extends ResourcePorts {
+  readonly guard: Guard;
+  readonly sessions: WorkerSessions;
+}
+
+interface RunningJob {
+  readonly job: AcceptedJob;
+  readonly resources: JobResources;
+  readonly accepted: Deferred;
+  /** Controller that aborts at the end of the job or the term. */
+  readonly over: AbortController;
+}
+
+/** Host of the scheduler for one term. Passes events to the scheduler and carries out its effects. */
+export class Leader {
+  readonly bundles: Bundles;
+  private readonly scheduler: Scheduler<JobPayloads>;
+  private readonly admission: Admission;
+  private readonly tokens: JobTokens;
+  private readonly submitting = new Map<JobId, Promise<void>>();
+  private readonly running = new Map<JobId, RunningJob>();
+  /** Programs of the failed and cancelled jobs in the history. */
+  private readonly retryable = new Map<JobId, Program>();
+  /** Wall time at which the monotonic clock was zero. Fixed for the term, so that a jump of the wall clock triggers no timeout. */
+  private readonly originMs: number;
+  private cancelTick: Cancel = () => undefined;
+
+  /** Resumes all jobs from the entries of the journal. */
+  constructor(
+    private readonly parts: LeaderParts,
+    readonly term: Term,
+    entries: ReadonlyMap<string, string>,
+  ) {
+    this.originMs = parts.clock.wallMs() - parts.clock.monotonicUs() / 1_000;
+    const journal = [...entries]
+      .filter(([key]) => key.startsWith(SCHEDULER))
+      .map(([, json]) => JSON.parse(json) as JournalEntry<JobPayloads>);
+    this.scheduler = new Scheduler({ epoch: term.epoch, journal, nowMs: this.nowMs, describeSplit });
+    this.bundles = new Bundles(term.journal, entries);
+    this.admission = new Admission(parts, this.bundles, term.ended);
+    this.tokens = new JobTokens(parts, term, (job, reason) => this.cancel(job, reason));
+    this.inheritJobs();
+    term.ended.addEventListener('abort', () => this.stop());
+    parts.sessions.open(term.epoch, (event) => this.step(event));
+    this.tick();
+  }
+
+  /** State of all jobs and workers. */
+  get state(): Omit<Scheduler<JobPayloads>, 'step'> {
+    return this.scheduler;
+  }
+
+  /**
+   * Starts a job, and returns its id once the job is durable. A repeated request returns the same job.
+   * @throws {SynodError} the reason for refusing the job; `outcome-unknown` if the term ends first
+   */
+  async submit(submission: Submission): Promise<JobId> {
+    const id = jobIdOf(submission);
+    if (!this.submitting.has(id) && this.scheduler.spec(id) === undefined) {
+      this.submitting.set(
+        id,
+        this.start(id, submission).finally(() => this.submitting.delete(id)),
+      );
+    }
+    await this.submitting.get(id);
+    const job = this.scheduler.spec(id);
+    if (job?.owner === submission.owner && job.requestId === submission.requestId) return id;
+    throw new SynodError('conflict', `another job has the id ${id}; submit the job with a new request_id`);
+  }
+
+  cancel(job: JobId, reason: string): void {
+    this.step({ kind: 'cancel', job, reason });
+  }
+
+  /** Waits until a job ends, but at most `timeoutUs`. @throws {SynodError} `unavailable` if the term has ended */
+  async awaitEnd(id: JobId, timeoutUs: number, signal: AbortSignal): Promise<void> {
+    const over = this.running.get(id)?.over.signal;
+    if (over !== undefined) await pause(this.parts.timers, timeoutUs, over, signal);
+    if (this.term.ended.aborted) throw deposed();
+  }
+
+  /** Returns the error that keeps this master from planning, committing or releasing a job. */
+  obstacleOf(id: JobId): string | undefined {
+    return this.running.get(id)?.resources.obstacle;
+  }
+
+  private get nowMs(): number {
+    return this.originMs + this.parts.clock.monotonicUs() / 1_000;
+  }
+
+  private get slots(): number {
+    return this.scheduler.workers().reduce((sum, { slots }) => sum + slots, 0);
+  }
+
+  private inheritJobs(): void {
+    for (const { job: id, spec: job, outcome } of this.scheduler.views()) {
+      if (outcome === undefined) {
+        this.track(id, job);
+        this.admission.inherit(id, job, this.scheduler.plan(id));
+        this.tokens.watch(id, job);
+      } else if (outcome.kind !== 'succeeded') this.retryable.set(id, job.program);
+    }
+    this.collectBundles();
+  }
+
+  private async start(id: JobId, submission: Submission): Promise<void> {
+    const { job, plan } = await this.admission.admit(id, submission, this.slots).catch(async (refusal: unknown) => {
+      await this.term.confirm(); // A later leader may have accepted the same request.
+      throw refusal;
+    });
+    if (this.term.ended.aborted) throw deposed();
+    const { program, owner } = job;
+    if (program.kind === 'user' && submission.bundle !== undefined) this.bundles.add(program.sha256, submission.bundle);
+    this.tokens.grant(id, job);
+    const { accepted } = this.track(id, job);
+    this.step({ kind: 'submit', job: id, owner, spec: job, plan });
+    await accepted.promise;
+    this.tokens.watch(id, job);
+    this.parts.log.info('a job was submitted', { job: id, user: owner });
+  }
+
+  private track(id: JobId, job: AcceptedJob): RunningJob {
+    const resources = new JobResources(this.parts, id, job, this.term.ended);
+    const running = { job, resources, accepted: new Deferred(), over: sharedController() };
+    this.running.set(id, running);
+    return running;
+  }
+
+  private tick(): void {
+    this.cancelTick = this.parts.timers.after(TICK_MS * 1_000, () => this.tick());
+    this.parts.sessions.tick();
+    this.step({ kind: 'tick' });
+  }
+
+  private step(event: SchedulerEvent<JobPayloads>): void {
+    if (this.term.ended.aborted) return;
+    for (const effect of this.scheduler.step(event, this.nowMs)) this.obey(effect);
+  }
+
+  private obey(effect: SchedulerEffect<JobPayloads>): void {
+    if ('worker' in effect) return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler));
+    if (effect.kind === 'journal') return this.answer(this.write(effect.write, effect.position));
+    const id = effect.job;
+    switch (effect.kind) {
+      case 'accepted':
+        return this.job(id).accepted.resolve();
+      case 'plan':
+        return this.answer(
+          this.job(id).resources.plan(this.slots, (plan) => this.admission.reserve(id, journalBytes(plan))),
+        );
+      case 'commit':
+        return this.answer(this.job(id).resources.commit(effect.parts));
+      case 'release':
+        return this.answer(this.job(id).resources.release(this.tokens));
+      case 'ended':
+        return this.end(id);
+      case 'evicted':
+        return void this.retryable.delete(id);
+    }
+  }
+
+  /** Passes the result of slow work to the scheduler. */
+  private answer(work: Promise<SchedulerEvent<JobPayloads>>): void {
+    work
+      .then((event) => this.step(event))
+      .catch((error: unknown) => {
+        if (!(this.term.ended.aborted && error instanceof SynodError)) this.parts.fault(error);
+      });
+  }
+
+  private async write(write: JournalWrite<JobPayloads>, position: number): Promise<SchedulerEvent<JobPayloads>> {
+    const { journal } = this.term;
+    if (write.kind === 'put') journal.put(SCHEDULER + write.key, JSON.stringify(write.entry));
+    else journal.erase(SCHEDULER + write.prefix);
+    await journal.durable();
+    return { kind: 'journaled', position };
+  }
+
+  private job(id: JobId): RunningJob {
+    const running = this.running.get(id);
+    invariant(running !== undefined, 'effects-name-running-jobs', () => id);
+    return running;
+  }
+
+  private end(id: JobId): void {
+    const { job, over } = this.job(id);
+    const outcome = this.scheduler.view(id)?.outcome?.kind;
+    this.parts.log.info('a job ended', { job: id, outcome });
+    this.running.delete(id);
+    this.admission.release(id);
+    if (outcome !== 'succeeded') this.retryable.set(id, job.program);
+    this.collectBundles();
+    over.abort();
+  }
+
+  private collectBundles(): void {
+    this.bundles.collect(
+      [...this.running.values()].map(({ job }) => job.program),
+      this.retryable.values(),
+    );
+  }
+
+  private stop(): void {
+    this.cancelTick();
+    this.parts.sessions.close();
+    const unknown = new SynodError('outcome-unknown', 'this master stopped leading; send the same request again');
+    for (const { resources, accepted, over } of this.running.values()) {
+      resources.abandon();
+      accepted.reject(unknown);
+      over.abort();
+    }
+  }
+}

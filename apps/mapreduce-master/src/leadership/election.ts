@@ -1,0 +1,155 @@
+import { type Coordination, jobKeys, leaderCodec, type LeaderRecord, prefixRange, RangeMirror } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import { ConsensusJournal } from '../journal/consensus-journal';
+import { deposed, epochIs, FencedWriter } from '../journal/fenced-writer';
+import type { Ports } from '../ports';
+import { either, pause, RETRY_US, sharedController } from '../waiting';
+import type { Candidate } from './term';
+
+/** Time after which a standby replaces a silent leader. */
+const LEASE_SECONDS = 3;
+const RENEW_US = 750_000;
+/** Time limit for giving up the lease when the master stops. */
+const FAREWELL_US = 500_000;
+
+export interface ElectionPorts extends Ports {
+  readonly coordination: Coordination;
+  /** Opens a stream to another master. The stream yields that master's epoch, and stays open while that master leads. */
+  readonly followLeader: (address: string, signal: AbortSignal) => AsyncIterable<{ readonly epoch: string }>;
+}
+
+/**
+ * Chooses the leading master. Safety rests on the epoch alone, so a needless takeover costs only time. A standby takes over if the leader's
+ * lease has ended, or if an established stream to the leader breaks. A stream that cannot be opened does not count: otherwise, two masters
+ * without a link between them would depose each other forever.
+ */
+export class Election {
+  private readonly mirror: RangeMirror;
+  private readonly stopping = new AbortController();
+  /** Controller that aborts at the next change of the election's keys. */
+  private unchanged = new AbortController();
+  /** Latest term that this master has won. */
+  private won = { epoch: 0, term: new AbortController() };
+  private lease: bigint | undefined;
+
+  constructor(
+    private readonly ports: ElectionPorts,
+    private readonly self: LeaderRecord,
+    private readonly candidate: Candidate,
+  ) {
+    this.mirror = new RangeMirror(ports, prefixRange(jobKeys.election));
+    this.mirror.onChange(() => {
+      if (this.epoch > this.won.epoch) this.won.term.abort();
+      this.unchanged.abort();
+      this.unchanged = new AbortController();
+    });
+    this.run().catch(ports.fault);
+  }
+
+  /** Stops leading, so that a standby takes over at once. */
+  async stop(): Promise<void> {
+    for (const controller of [this.stopping, this.unchanged, this.won.term]) controller.abort();
+    this.mirror.close();
+    if (this.lease === undefined) return;
+    const answered = new AbortController();
+    const proceed = (): void => answered.abort();
+    this.ports.coordination.revokeLease(this.lease).then(proceed, proceed);
+    await pause(this.ports.timers, FAREWELL_US, answered.signal);
+  }
+
+  /** Latest epoch that the mirror shows. */
+  private get epoch(): number {
+    return Number(this.mirror.get(jobKeys.epoch)?.version ?? 0n);
+  }
+
+  private async run(): Promise<void> {
+    while (!this.stopping.signal.aborted) {
+      const { epoch, unchanged } = this;
+      try {
+        const current = this.mirror.ready && epoch >= this.won.epoch;
+        if (current && (await this.leaderIsGone(epoch, unchanged.signal))) await this.takeOver(epoch + 1);
+      } catch (error) {
+        if (!(error instanceof SynodError) || error.kind === 'corrupt') throw error;
+        if (!this.stopping.signal.aborted) this.ports.log.warn('this master cannot lead', { error: error.message });
+      }
+      await pause(this.ports.timers, RETRY_US, unchanged.signal);
+    }
+  }
+
+  /** Follows the leader of an epoch for as long as possible. Returns true if this master should take over. */
+  private async leaderIsGone(epoch: number, changed: AbortSignal): Promise<boolean> {
+    const entry = this.mirror.get(jobKeys.leader);
+    const leader = entry && leaderCodec.decode(entry);
+    // Only one process can hold a data folder, so an earlier leader with this master's folder has stopped.
+    if (leader === undefined || leader.incarnation === this.self.incarnation) return true;
+    this.candidate.follow(leader.address === this.self.address ? undefined : leader.address);
+    let established = false;
+    // Each call adds a listener to its signal, so the calls must not share one.
+    const { signal, unlink } = either(changed);
+    try {
+      for await (const answer of this.ports.followLeader(leader.address, signal))
+        established = Number(answer.epoch) === epoch;
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+    } finally {
+      unlink();
+    }
+    return established && !changed.aborted;
+  }
+
+  /** Begins an epoch unless another master is faster, and leads until the term ends. */
+  private async takeOver(epoch: number): Promise<void> {
+    const { coordination } = this.ports;
+    this.candidate.follow(undefined);
+    const announcement = await this.announcement();
+    if (this.stopping.signal.aborted) return;
+    const { succeeded, ranges } = await coordination.transaction({
+      compare: [epochIs(epoch - 1)],
+      success: [
+        { kind: 'range', key: jobKeys.sequence },
+        { kind: 'put', key: jobKeys.epoch, value: Buffer.alloc(0) },
+        announcement,
+      ],
+      failure: [],
+    });
+    if (!succeeded || this.stopping.signal.aborted || this.epoch > epoch) return;
+    const term = sharedController();
+    this.won = { epoch, term };
+    const writer = new FencedWriter(this.ports, epoch, ranges[0]?.[0]?.version ?? 0n, term);
+    try {
+      await Promise.all([this.openTerm(writer, term.signal), this.holdLease(epoch, term.signal)]);
+    } finally {
+      term.abort();
+    }
+  }
+
+  private async openTerm(writer: FencedWriter, ended: AbortSignal): Promise<void> {
+    const { coordination } = this.ports;
+    const { epoch } = writer;
+    const confirm = async (): Promise<void> => {
+      if ((await coordination.range(jobKeys.epoch)).entries[0]?.version !== BigInt(epoch)) throw deposed();
+    };
+    const journal = new ConsensusJournal(coordination, writer);
+    // If a later leader has written between two pages, neither the entries nor a sign of corruption can be trusted.
+    const entries = await journal.load().finally(confirm);
+    if (!ended.aborted) this.candidate.lead({ epoch, journal, writer, ended, confirm }, entries);
+  }
+
+  /** Renews the lease until the term ends. @throws {SynodError} if the coordination store is out of reach; clients must then look elsewhere */
+  private async holdLease(epoch: number, ended: AbortSignal): Promise<void> {
+    const { coordination, timers } = this.ports;
+    for (;;) {
+      await pause(timers, RENEW_US, ended);
+      if (ended.aborted) return;
+      if ((await coordination.keepLeaseAlive(this.lease ?? 0n)) > 0 || ended.aborted) continue;
+      const request = { compare: [epochIs(epoch)], success: [await this.announcement()], failure: [] };
+      if (!(await coordination.transaction(request)).succeeded) return;
+    }
+  }
+
+  /** Returns the operation that names this master as the leader, under a new lease. */
+  private async announcement() {
+    this.lease = await this.ports.coordination.grantLease(LEASE_SECONDS);
+    return { kind: 'put', key: jobKeys.leader, value: leaderCodec.encode(this.self), lease: this.lease } as const;
+  }
+}

@@ -1,0 +1,113 @@
+import { jobKeys } from '@synod/metadata';
+import { type BenchMaster, MasterBench, SECOND_US } from '../testing/master-bench';
+
+let bench: MasterBench;
+let first: BenchMaster;
+
+beforeEach(async () => {
+  bench = new MasterBench();
+  first = await bench.addMaster('master1');
+});
+afterEach(() => bench.close());
+
+const expireLease = () => bench.coordination.expire(bench.coordination.get(jobKeys.leader)?.lease ?? 0n);
+
+describe('a standby', () => {
+  it('forwards calls to the leader', async () => {
+    const standby = await bench.addMaster('master2');
+    await bench.time.advance(60 * SECOND_US);
+    const { value } = (await standby.watch(await standby.submit()).next()) as { value: unknown };
+    expect(value).toMatchObject({ job: { master: 'master1', epoch: 1 } });
+  });
+
+  it('takes over at once from a killed leader, and only one standby wins', async () => {
+    const standbys = [await bench.addMaster('master2'), await bench.addMaster('master3')];
+    await first.kill();
+    expect(standbys.flatMap(({ epoch }) => epoch ?? [])).toEqual([2]);
+  });
+
+  it('takes over only once if the link between the masters is cut', async () => {
+    const standby = await bench.addMaster('master2');
+    bench.link.abort();
+    await bench.time.advance(60 * SECOND_US);
+    expect([first.epoch, standby.epoch]).toEqual([undefined, 2]);
+    await standby.election.stop();
+    await bench.time.settle();
+    expect(first.epoch).toBe(3);
+  });
+});
+
+describe('a leader', () => {
+  it('keeps its epoch if its lease expires and no other master takes over', async () => {
+    expireLease();
+    await bench.time.advance(SECOND_US);
+    expect([(await bench.addMaster('master2')).epoch, first.epoch]).toEqual([undefined, 1]);
+  });
+
+  it('ends its watches if it loses the coordination store, and leads again later', async () => {
+    const id = await first.submit();
+    const watch = first.watch(id);
+    await watch.next();
+    first.connected = false;
+    await bench.time.advance(SECOND_US);
+    await expect(watch.next()).rejects.toMatchObject({ kind: 'unavailable' });
+    first.connected = true;
+    await bench.time.advance(SECOND_US);
+    expect(await first.job(id)).toMatchObject({ epoch: 2, state: 'JOB_STATE_MAPPING' });
+  });
+
+  it('can neither deny nor cancel a job after a takeover that it has not noticed', async () => {
+    const older = await first.submit();
+    const next = await bench.addMaster('master2');
+    first.watching = false;
+    expireLease();
+    await bench.until(() => next.epoch === 2);
+    const newer = await next.submit({ output: bench.at('newer') });
+    const before = [bench.list(), await bench.journalKeys()];
+    await expect(first.job(newer)).rejects.toMatchObject({ kind: 'unavailable' });
+    await expect(first.cancel(older)).rejects.toMatchObject({ kind: 'unavailable' });
+    expect([bench.list(), await bench.journalKeys()]).toEqual(before);
+  });
+});
+
+describe('the next leader', () => {
+  // The six transactions: submission, two rounds of maps, reduces, decision, end.
+  const crashes = [1, 2, 3, 4, 5, 6].flatMap((at) => [['lost-request', at] as const, ['lost-reply', at] as const]);
+
+  it.each(crashes)('finishes a job and repeats no task after a %s of journal transaction %d', async (fate, at) => {
+    const next = await bench.addMaster('master2');
+    const worker = await bench.addWorker('w1');
+    let transactions = 0;
+    bench.coordination.fate = (call) => {
+      if (call !== 'transaction' || ++transactions !== at) return 'answered';
+      void first.kill();
+      return fate;
+    };
+    const spec = { user: { name: 'job.ts', bundle: Buffer.alloc(40_000, 'code') } };
+    await first.submit(spec, 'r').catch((error: unknown) => expect(error).toMatchObject({ kind: 'outcome-unknown' }));
+    await bench.until(() => {
+      worker.finish();
+      return next.epoch === 2;
+    });
+    const id = await next.submit(spec, 'r');
+    await next.runToEnd(id, () => worker.finish());
+    expect(await next.job(id)).toMatchObject({ state: 'JOB_STATE_SUCCEEDED', counters: { tasks: 5 } });
+    expect(worker.orders).toHaveLength(5);
+    expect([bench.list(), bench.list('out')]).toEqual([
+      ['in', 'out'],
+      ['part-00000', 'part-00001'],
+    ]);
+    expect(await bench.journalKeys()).toEqual([`scheduler/ended/${id}/view`, 'scheduler/roster']);
+  });
+
+  it('holds the snapshot and reserves the output of an inherited job until its end', async () => {
+    const id = await first.submit({ store: {} });
+    await first.kill();
+    expect(bench.holds.size).toBe(0);
+    const restarted = await bench.addMaster('master1');
+    expect([...bench.holds]).toMatchObject([{ ts: 42n }]);
+    await expect(restarted.submit()).rejects.toMatchObject({ kind: 'already-exists' });
+    await restarted.cancel(id);
+    expect(bench.holds.size).toBe(0);
+  });
+});

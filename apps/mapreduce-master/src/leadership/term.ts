@@ -1,0 +1,47 @@
+import type { Timers } from '@synod/runtime';
+import type { FencedWriter } from '../journal/fenced-writer';
+import { FileJournal } from '../journal/file-journal';
+import type { Journal } from '../journal/journal';
+import { sharedController } from '../waiting';
+
+/** Period in which one master leads. */
+export interface Term {
+  /** Number of the term. Higher than the number of every earlier term. */
+  readonly epoch: number;
+  readonly journal: Journal;
+  /** Writer behind the journal; absent without a cluster. */
+  readonly writer?: FencedWriter;
+  /** Signal that aborts when this master stops leading. The next term may begin before the signal aborts. */
+  readonly ended: AbortSignal;
+  /** Checks that no later term had begun before this call. @throws {SynodError} `unavailable` */
+  confirm(): Promise<void>;
+}
+
+/** The master, as the source of its terms sees it. */
+export interface Candidate {
+  /** Starts to lead. @param entries contents of the journal at the start of the term */
+  lead(term: Term, entries: ReadonlyMap<string, string>): void;
+  /** Notes the address of another master that leads, or undefined if no such master is known. */
+  follow(address: string | undefined): void;
+}
+
+/** Makes a master without a cluster lead, with its journal in a local file. Each start begins a new term. */
+export async function leadAlone(
+  candidate: Candidate,
+  file: string,
+  timers: Timers,
+): Promise<{ stop(): Promise<void> }> {
+  const journal = new FileJournal(file, timers);
+  const entries = await journal.load();
+  const epoch = Number(entries.get('epoch') ?? 0) + 1;
+  journal.put('epoch', String(epoch));
+  await journal.durable();
+  const term = sharedController();
+  candidate.lead({ epoch, journal, ended: term.signal, confirm: () => Promise.resolve() }, entries);
+  return {
+    stop: () => {
+      term.abort();
+      return journal.durable();
+    },
+  };
+}

@@ -1,0 +1,62 @@
+import { SynodError } from '@synod/runtime';
+import { Leader, type LeaderParts } from './leader/leader';
+import type { Candidate, Term } from './leadership/term';
+import { pause, sharedController } from './waiting';
+
+/** Maximum time for which a call waits for the end of a takeover. */
+const TAKEOVER_US = 2_000_000;
+
+/** Another master that leads. */
+export interface RemoteLeader {
+  readonly address: string;
+  /** Signal that aborts when the master at `address` is no longer known to lead. */
+  readonly ended: AbortSignal;
+}
+
+/** MapReduce master. Knows the current leader, and hosts a new `Leader` for each term of its own. */
+export class Master implements Candidate {
+  private known: Leader | string | undefined;
+  private unchanged = sharedController();
+
+  constructor(private readonly parts: LeaderParts) {}
+
+  /** Host of all jobs; undefined while this master does not lead. */
+  get leader(): Leader | undefined {
+    return this.known instanceof Leader ? this.known : undefined;
+  }
+
+  /** Returns the reason why a job submitted here would not start, or undefined if there is none. */
+  obstacle(): string | undefined {
+    if (this.known === undefined) return 'no master leads';
+    return this.parts.sessions.size === 0 ? 'no worker is connected' : undefined;
+  }
+
+  lead(term: Term, entries: ReadonlyMap<string, string>): void {
+    const { log } = this.parts;
+    log.info('this master leads', { epoch: term.epoch });
+    this.change(new Leader(this.parts, term, entries));
+    term.ended.addEventListener('abort', () => {
+      log.info('this master no longer leads', { epoch: term.epoch });
+      this.change(undefined);
+    });
+  }
+
+  follow(address: string | undefined): void {
+    if (address !== this.known) this.change(address);
+  }
+
+  /** Returns the leader, and waits briefly if there is none. @throws {SynodError} `unavailable` */
+  async findLeader(signal: AbortSignal): Promise<Leader | RemoteLeader> {
+    if (this.known === undefined) await pause(this.parts.timers, TAKEOVER_US, this.unchanged.signal, signal);
+    const { known } = this;
+    if (known === undefined)
+      throw new SynodError('unavailable', 'no master leads; check that the coordination service has a quorum');
+    return known instanceof Leader ? known : { address: known, ended: this.unchanged.signal };
+  }
+
+  private change(known: Leader | string | undefined): void {
+    this.known = known;
+    this.unchanged.abort();
+    this.unchanged = sharedController();
+  }
+}

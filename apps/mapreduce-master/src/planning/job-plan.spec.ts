@@ -1,0 +1,89 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { DEFAULT_SETTINGS } from '@synod/engine';
+import { findFiles } from '../files/glob-walk';
+import { bytesOf, type JobSpec } from '../job';
+import { describeSplit, planFiles } from './job-plan';
+import { splitBytesFor } from './sizes';
+
+const MIB = 2 ** 20;
+const folder = mkdtempSync(path.join(tmpdir(), 'synod-plan-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const SPEC: JobSpec = {
+  program: { kind: 'built-in', name: 'wordcount' },
+  input: { kind: 'files', glob: folder },
+  output: { kind: 'folder', path: '/out' },
+  settings: { ...DEFAULT_SETTINGS, format: 'auto' },
+};
+
+async function plan(name: string, text: string, change: Partial<JobSpec>) {
+  const file = path.join(folder, name);
+  writeFileSync(file, name.endsWith('.gz') ? gzipSync(text) : text);
+  return planFiles(
+    { ...SPEC, ...change },
+    await findFiles(file, () => Promise.resolve()),
+    2,
+    new AbortController().signal,
+  );
+}
+
+describe('the plan of a job', () => {
+  it('cuts CSV only between rows, for every split size', async () => {
+    const rows = ['\uFEFF"a\nb",c\r\n', '5" disk,"x""\n,"\n', '"\n\n",é\n', 'last,row'];
+    const edges = [0, 1, 2, 3, 4].map((count) => Buffer.byteLength(rows.slice(0, count).join('')));
+    for (let splitBytes = 1; splitBytes < 50; splitBytes++) {
+      const { input } = await plan('rows.csv', rows.join(''), { splitBytes });
+      const ranges = input.splits.flatMap(({ files }) => files?.ranges ?? []);
+      const cuts = [0, ...ranges.map(({ end }) => end)];
+      expect([...ranges.map(({ start }) => start), edges.at(-1)]).toEqual(cuts);
+      expect(edges).toEqual(splitBytes === 1 ? cuts : expect.arrayContaining(cuts));
+    }
+  });
+
+  it('keeps a gzip file whole', async () => {
+    const { input, splitBytes } = await plan('rows.csv.gz', 'a\nb\n', { splitBytes: 2 });
+    expect([splitBytes, describeSplit(input, 0)]).toEqual([[24], 'bytes 0 to 24 of rows.csv.gz']);
+  });
+
+  it('has no task for an empty file', async () => {
+    expect((await plan('empty', '', {})).splitBytes).toEqual([]);
+  });
+
+  it.each([
+    ['sorted', (index: number) => index],
+    ['shuffled.gz', (index: number) => (index * 7_919) % 10_000],
+  ])('balances the range partitions of the skewed file %s', async (name, rank) => {
+    const lines = Array.from(
+      { length: 10_000 },
+      (_, index) => `https://example.com/${String(rank(index) ** 3).padStart(12, '0')}`,
+    );
+    const { input } = await plan(name, lines.join('\n'), { program: { kind: 'built-in', name: 'sort' }, reducers: 4 });
+    const shares = input.boundaries
+      .map((key) => bytesOf(key).toString())
+      .map((key) => lines.filter((line) => line < key).length / lines.length);
+    expect(shares).toEqual([0.25, 0.5, 0.75].map((share): unknown => expect.closeTo(share, 1)));
+  });
+
+  it('runs one map at a time, without backups, if the job has a rate', async () => {
+    const limited = await plan('text', 'a', { settings: { ...SPEC.settings, rate: 5 } });
+    expect(limited).toMatchObject({ mapsRunningMax: 1, backups: { map: false } });
+  });
+
+  it.each([
+    [100_001, 1, 'more than 100000 map tasks'],
+    [30_000, 4_096, 'more than 128 MiB of journal'],
+  ])('is refused with %d maps and %d reducers', async (maps, reducers, limit) => {
+    await expect(plan('text', 'x'.repeat(maps), { splitBytes: 1, reducers })).rejects.toThrow(limit);
+  });
+
+  it.each([
+    [0.1, 4, 1],
+    [64, 4, 8],
+    [10_000, 4, 64],
+  ])('divides %d MiB among %d slots into splits of %d MiB', (input, slots, split) => {
+    expect(splitBytesFor(SPEC, input * MIB, slots)).toBe(split * MIB);
+  });
+});

@@ -1,0 +1,66 @@
+// Range partitions for a sort in one total order. Source: O'Malley, "TeraByte Sort on Apache Hadoop", 2008.
+// The sample affects only the balance of the partitions. Any boundaries give a correct order.
+import { open } from 'node:fs/promises';
+import { constants, gunzipSync } from 'node:zlib';
+import { fileFormat, type JobSettings } from '@synod/engine';
+import { type InputFiles, totalBytes } from '../files/glob-walk';
+import type { Base64 } from '../job';
+
+/** Number of evenly spaced places at which the input is read. */
+const PROBES = 256;
+const PROBE_BYTES = 16 * 1024;
+const LINES_PER_PROBE = 16;
+const BOUNDARY_BYTES_MAX = 128;
+
+/** Returns the beginnings of some lines from all over the input. A gzip file contributes only its first lines. */
+export async function sampleLines(input: InputFiles, settings: JobSettings): Promise<Buffer[]> {
+  const step = Math.max(BOUNDARY_BYTES_MAX, Math.ceil(totalBytes(input) / PROBES));
+  const buffer = Buffer.alloc(PROBE_BYTES);
+  const sample: Buffer[] = [];
+  let offset = 0;
+  for (const { document, size } of input.files) {
+    if (offset < size) {
+      const file = await open(Buffer.concat([input.folder, document]));
+      const readAt = async (at: number) => buffer.subarray(0, (await file.read(buffer, 0, PROBE_BYTES, at)).bytesRead);
+      try {
+        const probes = Math.ceil((size - offset) / step);
+        if (fileFormat(document.toString(), settings).gzip) {
+          sample.push(...firstLines(inflateStart(await readAt(0)), probes * LINES_PER_PROBE));
+        } else {
+          // A probe begins in the middle of a line, so the first line is no sample.
+          for (let at = offset; at < size; at += step)
+            sample.push(...firstLines(await readAt(at), LINES_PER_PROBE + 1).slice(at === 0 ? 0 : 1));
+        }
+        offset += probes * step;
+      } finally {
+        await file.close();
+      }
+    }
+    offset -= size;
+  }
+  return sample;
+}
+
+/** Returns the keys that divide a sample into partitions of equal size. Equal boundaries enclose an empty partition. */
+export function boundariesOf(sample: readonly Buffer[], partitions: number): Base64[] {
+  const sorted = [...sample].sort((a, b) => a.compare(b));
+  return Array.from({ length: partitions - 1 }, (_, index) => {
+    const key = sorted[Math.floor(((index + 1) * sorted.length) / partitions)];
+    return key?.toString('base64', 0, BOUNDARY_BYTES_MAX) ?? '';
+  });
+}
+
+function firstLines(bytes: Buffer, count: number): Buffer[] {
+  const lines = bytes.toString('latin1').split('\n', count);
+  return lines
+    .filter((line, index) => index === 0 || line !== '')
+    .map((line) => Buffer.from(line.slice(0, BOUNDARY_BYTES_MAX), 'latin1'));
+}
+
+function inflateStart(bytes: Buffer): Buffer {
+  try {
+    return gunzipSync(bytes, { finishFlush: constants.Z_SYNC_FLUSH });
+  } catch {
+    return Buffer.alloc(0); // The map task reports the corrupt file by name.
+  }
+}

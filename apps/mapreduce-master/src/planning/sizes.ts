@@ -1,0 +1,40 @@
+import { SynodError } from '@synod/runtime';
+import type { JobSpec } from '../job';
+
+const MIB = 2 ** 20;
+/** Maximum number of map tasks in a job. */
+const SPLITS_MAX = 100_000;
+export const PARTITIONS_MAX = 4_096;
+
+/** Returns the size of a job's splits. @throws {SynodError} `invalid-argument` if the requested size is far too small */
+export function splitBytesFor({ splitBytes, settings }: JobSpec, inputBytes: number, slots: number): number {
+  if (splitBytes !== undefined) {
+    checkSplitCount(inputBytes / splitBytes);
+    return splitBytes;
+  }
+  // A map that waits for other systems is slow, and repeats its calls after a crash. Small tasks limit the repeated calls.
+  // For other maps, two tasks for each slot even out differences in speed. More tasks would let the combiner save less.
+  const slow = settings.asynchronous || settings.rate !== undefined;
+  const wanted = slow
+    ? clamp(inputBytes / 100, MIB / 16, MIB)
+    : clamp(inputBytes / (2 * Math.max(2, slots)), MIB, 64 * MIB);
+  // Splits of small files are not always full, so aim well below the limit.
+  return Math.ceil(Math.max(wanted, inputBytes / (SPLITS_MAX / 4)));
+}
+
+/** Returns the number of partitions that each map writes. The scheduler later joins small partitions into reduce tasks. */
+export function partitionsFor({ reducers, settings }: JobSpec, inputBytes: number): number {
+  if (settings.mapOnly) return 0;
+  const fine = clamp(inputBytes / (4 * MIB), 16, 256);
+  return reducers ?? Math.ceil(clamp(inputBytes / (256 * MIB), fine, PARTITIONS_MAX));
+}
+
+/** @throws {SynodError} `invalid-argument` if a job cannot have so many map tasks */
+export function checkSplitCount(count: number): void {
+  if (count <= SPLITS_MAX) return;
+  throw new SynodError('invalid-argument', `the input needs more than ${SPLITS_MAX} map tasks; raise split_bytes`);
+}
+
+function clamp(value: number, min: number, max: number): number {
+  return Math.min(max, Math.max(min, value));
+}

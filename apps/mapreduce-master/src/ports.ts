@@ -1,0 +1,11 @@
+import type { Clock, Log, Random, Timers } from '@synod/runtime';
+
+/** Access to the machine that all parts of the master share. */
+export interface Ports {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly log: Log;
+  /** Called after an unexpected error. Must end the process. */
+  readonly fault: (error: unknown) => void;
+}

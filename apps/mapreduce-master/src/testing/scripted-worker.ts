@@ -1,0 +1,91 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { type mapreduceV1, messageCodec } from '@synod/messages';
+import type { ConnectionHandler, Timers } from '@synod/runtime';
+import { PROTOCOL_VERSION, type WorkerMessage } from '../workers/session-protocol';
+import type { WorkerSessions } from '../workers/worker-sessions';
+
+const UP = messageCodec('synod.mapreduce.v1.WorkerMessage');
+const DOWN = messageCodec('synod.mapreduce.v1.MasterMessage');
+
+type Order = mapreduceV1.RunMap__Output | mapreduceV1.RunReduce__Output;
+
+/** Test double of a worker with two slots. The test decides when each attempt ends. */
+export class ScriptedWorker {
+  /** Every order that the worker has received. */
+  readonly orders: Order[] = [];
+  readonly running = new Map<string, Order>();
+  dead = false;
+  private readonly outputs: string[] = [];
+  private readonly reports = new Map<string, mapreduceV1.AttemptReport>();
+  /** Stream to the master that sent the latest Welcome. */
+  private stream: ConnectionHandler<WorkerMessage> | undefined;
+
+  constructor(
+    readonly nodeId: string,
+    private readonly timers: Timers,
+  ) {}
+
+  connect(sessions: WorkerSessions): void {
+    const stream = sessions.accept({
+      send: (message) => {
+        this.timers.after(0, () => this.receive(stream, DOWN.decode(DOWN.encode(message))));
+        return true;
+      },
+      close: () => undefined,
+    });
+    this.send({ hello: { nodeId: this.nodeId, protocol: PROTOCOL_VERSION } }, stream);
+  }
+
+  send(message: mapreduceV1.WorkerMessage, stream = this.stream): void {
+    stream?.receive(UP.decode(UP.encode(message)));
+  }
+
+  disconnect(): void {
+    this.stream?.closed('reset');
+  }
+
+  /** Finishes the running attempts. A part file receives the worker's node id. */
+  finish(): void {
+    for (const { attempt, outputFile, program } of [...this.running.values()]) {
+      if (outputFile === '') this.outputs.push(attempt);
+      else {
+        mkdirSync(path.dirname(outputFile));
+        writeFileSync(outputFile, this.nodeId);
+      }
+      const outputBytes = Array.from({ length: program?.partitions ?? 0 }, () => 10);
+      this.report(attempt, { finished: { counters: { tasks: 1 }, outputBytes } });
+    }
+  }
+
+  fail(outcome: mapreduceV1.AttemptReport): void {
+    for (const attempt of [...this.running.keys()]) this.report(attempt, outcome);
+  }
+
+  private report(attempt: string, outcome: mapreduceV1.AttemptReport): void {
+    const report = { attempt, ...outcome };
+    this.running.delete(attempt);
+    this.reports.set(attempt, report);
+    this.send({ report });
+  }
+
+  private receive(stream: ConnectionHandler<WorkerMessage>, message: mapreduceV1.MasterMessage__Output): void {
+    const { welcome, runMap, runReduce, acknowledge, forgetJob, readLogs } = message;
+    const { nodeId, outputs } = this;
+    if (welcome) {
+      this.stream = stream;
+      const state = { running: [...this.running.keys()], outputs, reports: [...this.reports.values()] };
+      this.send({ register: { nodeId, address: nodeId, slots: 2, ...state } });
+    }
+    if (stream !== this.stream) return;
+    const order = runMap ?? runReduce;
+    if (order) {
+      this.orders.push(order);
+      this.running.set(order.attempt, order);
+    }
+    if (acknowledge) this.reports.delete(acknowledge.attempt);
+    if (forgetJob)
+      for (const attempt of this.running.keys()) if (attempt.startsWith(forgetJob.jobId)) this.running.delete(attempt);
+    if (readLogs) this.send({ logs: { request: readLogs.request, logs: [{ nodeId, text: readLogs.jobId }] } });
+  }
+}

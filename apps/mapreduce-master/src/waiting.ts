@@ -1,0 +1,62 @@
+import { setMaxListeners } from 'node:events';
+import { SynodError, type Timers } from '@synod/runtime';
+
+/** Pause between two tries of an action that has failed for a passing reason. */
+export const RETRY_US = 200_000;
+
+const TRANSIENT_KINDS = ['unavailable', 'outcome-unknown', 'overloaded', 'conflict', 'no-space'];
+const TRANSIENT_CODES = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'];
+
+/** Reports whether an idempotent action may succeed later, although it has failed with `error`. */
+export function isTransient(error: unknown): error is Error {
+  if (error instanceof SynodError) return TRANSIENT_KINDS.includes(error.kind);
+  return isSystemError(error) && TRANSIENT_CODES.includes(error.code ?? '');
+}
+
+export function isSystemError(error: unknown): error is NodeJS.ErrnoException {
+  return typeof error === 'object' && error !== null && 'syscall' in error;
+}
+
+/** Waits until the delay has passed or one of the signals has aborted. Never rejects. */
+export function pause(timers: Timers, delayUs: number, ...signals: AbortSignal[]): Promise<void> {
+  if (signals.some(({ aborted }) => aborted)) return Promise.resolve();
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      for (const signal of signals) signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const cancel = timers.after(delayUs, end);
+    for (const signal of signals) signal.addEventListener('abort', end);
+  });
+}
+
+/** Promise that its owner settles from outside. A rejection needs no listener. */
+export class Deferred<T = void> {
+  resolve: (value: T) => void = () => undefined;
+  reject: (error: unknown) => void = () => undefined;
+  readonly promise = new Promise<T>((resolve, reject) => Object.assign(this, { resolve, reject }));
+
+  constructor() {
+    this.promise.catch(() => undefined);
+  }
+}
+
+/** Returns an abort controller for which any number of callers may wait. */
+export function sharedController(): AbortController {
+  const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
+  return controller;
+}
+
+/** Returns a signal that aborts with the first of `signals`. Unlike `AbortSignal.any`, it leaves nothing on a long-lived signal after `unlink`. */
+export function either(...signals: AbortSignal[]): { signal: AbortSignal; unlink: () => void } {
+  const controller = new AbortController();
+  const abort = (): void => controller.abort();
+  for (const signal of signals) signal.addEventListener('abort', abort);
+  if (signals.some(({ aborted }) => aborted)) abort();
+  return {
+    signal: controller.signal,
+    unlink: () => signals.forEach((signal) => signal.removeEventListener('abort', abort)),
+  };
+}

@@ -1,0 +1,74 @@
+import { invariant } from '@synod/invariant';
+import type { Assignment, AttemptReport, Scheduler, WorkerEffect } from '@synod/mapreduce';
+import type { mapreduceV1 } from '@synod/messages';
+import { OutputFolder } from '../files/output-folder';
+import { type AcceptedJob, BUILT_IN_PROGRAMS, type JobPayloads } from '../job';
+import type { MasterMessage } from './session-protocol';
+
+type Jobs = Pick<Scheduler<JobPayloads>, 'spec' | 'plan'>;
+
+/** Converts an effect of the scheduler into the message to the worker. */
+export function messageOf(effect: WorkerEffect<JobPayloads>, jobs: Jobs): MasterMessage {
+  switch (effect.kind) {
+    case 'assign-map': {
+      const { common, plan, outputFile } = assignmentOf(effect, jobs);
+      const { splits, boundaries } = plan.input;
+      const output = plan.partitions === 0 ? { outputFile } : { boundaries: [...boundaries] };
+      return { runMap: { ...common, ...splits[effect.index], ...output } };
+    }
+    case 'assign-reduce': {
+      const { common, outputFile } = assignmentOf(effect, jobs);
+      const { start: partition, end: partitionEnd } = effect.partitions;
+      const sources = effect.sources.map(({ address, attempts }) => ({ address, attempts: [...attempts] }));
+      return { runReduce: { ...common, partition, partitionEnd, sources, outputFile } };
+    }
+    case 'stop':
+    case 'acknowledge':
+    case 'discard':
+      return { [effect.kind]: { attempt: effect.attempt } };
+    case 'forget-job':
+      return { forgetJob: { jobId: effect.job } };
+  }
+}
+
+/** Converts a worker's report for the scheduler. */
+export function reportOf(report: mapreduceV1.AttemptReport__Output): AttemptReport<JobPayloads> {
+  const { attempt, finished, userError, inputError, machineFault, fetchFailed } = report;
+  if (finished) {
+    const counters = Object.fromEntries(
+      Object.entries(finished.counters).map(([name, value]) => [name, Number(value)]),
+    );
+    return {
+      attempt,
+      kind: 'finished',
+      result: { ...finished, counters, outputBytes: finished.outputBytes.map(Number) },
+    };
+  }
+  if (userError) {
+    const { reason, record } = userError;
+    return { attempt, kind: 'user-error', reason, record: record === null || record.id === '' ? undefined : record };
+  }
+  if (inputError) return { attempt, kind: 'input-error', reason: inputError.reason };
+  if (machineFault) return { attempt, kind: 'machine-fault', reason: machineFault.reason };
+  if (fetchFailed) return { attempt, kind: 'fetch-failed', reason: fetchFailed.reason, sources: fetchFailed.sources };
+  return { attempt, kind: 'stopped' };
+}
+
+function assignmentOf({ job: jobId, attempt, careful, skip }: Assignment<JobPayloads>, jobs: Jobs) {
+  const [job, plan] = [jobs.spec(jobId), jobs.plan(jobId)];
+  invariant(job !== undefined && plan !== undefined, 'effects-name-running-jobs', () => attempt);
+  const program = { jobId, partitions: plan.partitions, ...programOf(job) };
+  const outputFile = job.output.kind === 'folder' ? new OutputFolder(job.output.path, jobId).partFile(attempt) : '';
+  return { common: { attempt, program, careful, skip: skip.map(({ id }) => id) }, plan, outputFile };
+}
+
+function programOf({ program, output, settings, token = '' }: AcceptedJob): mapreduceV1.JobProgram {
+  return {
+    ...(program.kind === 'user'
+      ? { bundleSha256: Buffer.from(program.sha256, 'hex') }
+      : { builtIn: BUILT_IN_PROGRAMS[program.name] }),
+    token,
+    settings: JSON.stringify(settings),
+    storeOutput: output.kind === 'store' ? { prefix: output.prefix } : null,
+  };
+}

@@ -1,0 +1,170 @@
+import { type JobId, type SchedulerEvent, TICK_MS, type WorkerId } from '@synod/mapreduce';
+import type { mapreduceV1 } from '@synod/messages';
+import type { Connection, ConnectionHandler } from '@synod/runtime';
+import type { JobPayloads } from '../job';
+import type { Ports } from '../ports';
+import { type MasterMessage, PROTOCOL_VERSION, type WorkerMessage } from './session-protocol';
+import { reportOf } from './task-messages';
+
+/** Interval at which workers send heartbeats. */
+const HEARTBEAT_MS = 500;
+
+export interface SessionPorts extends Ports {
+  /** Silence after which a worker counts as lost. */
+  readonly sessionTimeoutMs: number;
+  readonly refusesConnections: (address: string) => Promise<boolean>;
+}
+
+/** Stream of one worker. */
+interface Session {
+  readonly connection: Connection<MasterMessage>;
+  /** Identity of the worker; absent until the worker registers. */
+  worker?: { readonly id: WorkerId; readonly address: string };
+  /** Time since the last message. Counted in ticks, so a pause of the master does not count as silence of the worker. */
+  silentMs: number;
+  readonly logReaders: Map<number, (logs: readonly mapreduceV1.AttemptLog[]) => void>;
+}
+
+/** Streams of all workers. A standby keeps the streams waiting. A leader turns their messages into events for the scheduler. */
+export class WorkerSessions {
+  private readonly greeted = new Set<Session>();
+  private readonly registered = new Map<WorkerId, Session>();
+  private term: { readonly epoch: number; readonly step: (event: SchedulerEvent<JobPayloads>) => void } | undefined;
+  private logRequests = 0;
+
+  constructor(private readonly ports: SessionPorts) {}
+
+  get size(): number {
+    return this.greeted.size;
+  }
+
+  accept(connection: Connection<MasterMessage>): ConnectionHandler<WorkerMessage> {
+    const session: Session = { connection, silentMs: 0, logReaders: new Map() };
+    let first = true;
+    return {
+      receive: (message) => {
+        if (first) this.greet(session, message);
+        else if (this.greeted.has(session)) this.receive(session, message);
+        first = false;
+      },
+      closed: (reason) => this.disconnect(session, reason),
+    };
+  }
+
+  /** Asks all present and future workers to register with a new leader. */
+  open(epoch: number, step: (event: SchedulerEvent<JobPayloads>) => void): void {
+    this.term = { epoch, step };
+    for (const session of this.greeted) this.welcome(session);
+  }
+
+  /** Closes all streams, because each stream belongs to one epoch. The workers connect again. */
+  close(): void {
+    this.term = undefined;
+    for (const session of this.greeted) this.drop(session);
+  }
+
+  /** Gives up silent workers. The leader calls this method every `TICK_MS`. */
+  tick(): void {
+    const { sessionTimeoutMs } = this.ports;
+    for (const session of this.greeted) {
+      session.silentMs += TICK_MS;
+      if (session.silentMs <= sessionTimeoutMs) continue;
+      this.drop(session);
+      if (session.worker !== undefined) this.lose(session.worker.id, `it was silent for ${sessionTimeoutMs} ms`);
+    }
+  }
+
+  send(worker: WorkerId, message: MasterMessage): void {
+    const session = this.registered.get(worker);
+    if (session === undefined || session.connection.send(message)) return;
+    // A lost message could leave a task unfinished forever. The next registration shows which messages have arrived.
+    session.connection.close();
+    this.ports.timers.after(0, () => this.disconnect(session, 'its queue is full'));
+  }
+
+  /** Yields the logs of a job from each connected worker in turn. */
+  async *logsOf(jobId: JobId): AsyncGenerator<mapreduceV1.AttemptLog> {
+    for (const worker of [...this.registered.keys()]) {
+      const session = this.registered.get(worker);
+      if (session === undefined) continue;
+      const request = ++this.logRequests;
+      const logs = new Promise<readonly mapreduceV1.AttemptLog[]>((resolve) =>
+        session.logReaders.set(request, resolve),
+      );
+      this.send(worker, { readLogs: { request, jobId } });
+      yield* await logs.finally(() => session.logReaders.delete(request));
+    }
+  }
+
+  private greet(session: Session, { hello, register }: WorkerMessage): void {
+    if (hello?.protocol === PROTOCOL_VERSION) {
+      this.greeted.add(session);
+      return this.welcome(session);
+    }
+    // Version 1 had no Hello.
+    const reason = `the worker has protocol version ${hello?.protocol ?? 1} and the master ${PROTOCOL_VERSION}; run the same release on both`;
+    this.ports.log.warn('a worker was refused', { worker: (hello ?? register)?.nodeId, reason });
+    session.connection.send({ refusal: { reason } });
+    session.connection.close();
+  }
+
+  private welcome({ connection }: Session): void {
+    if (this.term === undefined) return;
+    connection.send({
+      welcome: { epoch: this.term.epoch, heartbeatMs: HEARTBEAT_MS, sessionTimeoutMs: this.ports.sessionTimeoutMs },
+    });
+  }
+
+  private receive(session: Session, { register, heartbeat, report, logs }: WorkerMessage): void {
+    if (this.term === undefined) return;
+    session.silentMs = 0;
+    if (session.worker === undefined) return register ? this.register(session, register) : undefined;
+    const worker = session.worker.id;
+    for (const { attempt, fraction } of heartbeat?.progress ?? [])
+      this.term.step({ kind: 'progress', worker, attempt, fraction });
+    if (logs) session.logReaders.get(logs.request)?.(logs.logs);
+    if (!report) return;
+    const fault = report.machineFault ?? report.fetchFailed;
+    if (fault) this.ports.log.warn('an attempt failed', { attempt: report.attempt, worker, reason: fault.reason });
+    this.term.step({ kind: 'report', worker, report: reportOf(report) });
+  }
+
+  private register(
+    session: Session,
+    { nodeId: node, incarnation, reports, ...rest }: mapreduceV1.Register__Output,
+  ): void {
+    for (const [id, earlier] of this.registered) if (id.startsWith(`${node}#`)) this.drop(earlier);
+    const worker = `${node}#${incarnation}`;
+    session.worker = { id: worker, address: rest.address };
+    this.registered.set(worker, session);
+    this.ports.log.info('a worker joined', { worker, slots: rest.slots, running: rest.running.length });
+    this.term?.step({ kind: 'register', worker, node, reports: reports.map(reportOf), ...rest });
+  }
+
+  private disconnect(session: Session, reason: string): void {
+    if (!this.greeted.has(session)) return;
+    this.drop(session);
+    if (session.worker === undefined) return;
+    const { id: worker, address } = session.worker;
+    this.ports.log.info('a worker has disconnected', { worker, reason });
+    this.term?.step({ kind: 'worker-disconnected', worker });
+    this.ports
+      .refusesConnections(address)
+      .then((gone) => {
+        if (gone && !this.registered.has(worker)) this.lose(worker, 'its process has ended');
+      })
+      .catch(this.ports.fault);
+  }
+
+  private lose(worker: WorkerId, reason: string): void {
+    this.ports.log.warn('a worker is lost', { worker, reason });
+    this.term?.step({ kind: 'worker-lost', worker, reason });
+  }
+
+  private drop(session: Session): void {
+    this.greeted.delete(session);
+    if (session.worker !== undefined) this.registered.delete(session.worker.id);
+    session.connection.close();
+    for (const resolve of session.logReaders.values()) resolve([]);
+  }
+}
