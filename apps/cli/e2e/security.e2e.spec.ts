@@ -217,14 +217,15 @@ describe('a secure cluster', () => {
     ['files outside the job folders', () => __filename],
     ['private keys', () => path.join(cluster.certs.path, '*.key')],
     ['the files of a storage node', () => path.join(place.data, 'storage-shard-1')],
-  ])('fails a job over %s', async (name, glob) => {
+  ])('refuses a job over %s', async (name, glob) => {
     const spec = {
       builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT',
       files: { glob: glob() },
       output: cluster.file(name),
     } as const;
-    const { jobId } = await cluster.ask('ann', 'mapreduce-master', JOBS.SubmitJob, { spec });
-    expect(await endOf(jobId)).toMatchObject({ failureKind: 'permission-denied', documents: 0 });
+    await expect(cluster.ask('ann', 'mapreduce-master', JOBS.SubmitJob, { spec })).rejects.toMatchObject({
+      kind: 'permission-denied',
+    });
   });
 
   it('accepts the token of a job only until the job ends', async () => {

@@ -93,7 +93,7 @@ describe('synod up --single', () => {
     const up = place.up(['--single']);
     expect(await up.ended()).toBe(1);
     expect(up.stderr).toBe(
-      `error: ${place.data} belongs to a cluster of 12 nodes; start it without --single, or use another --data folder\n`,
+      `error: ${place.data} belongs to a cluster of 13 nodes; start it without --single, or use another --data folder\n`,
     );
     expect(readdirSync(place.data)).toEqual(['cluster.json']);
   });

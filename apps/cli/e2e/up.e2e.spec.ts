@@ -30,7 +30,7 @@ describe('synod up', () => {
       consensus: [at(0), at(10), at(20)],
       storage: [at(121), at(122), at(123)],
       coordinators: [at(321), at(322)],
-      masters: [at(421)],
+      masters: [at(421), at(422)],
       workers: [at(521), at(522), at(523)],
       processes: expect.any(Array) as unknown,
     });
@@ -43,7 +43,7 @@ describe('synod up', () => {
       'workers',
       'processes',
     ]);
-    expect(first.processes).toHaveLength(12);
+    expect(first.processes).toHaveLength(13);
     expect(first.processes[3]).toEqual({
       service: 'storage-shard',
       id: 'storage-shard-1',

@@ -36,7 +36,6 @@ describe('synod', () => {
     ['a duration without a unit', ['settings', '--grace', '10'], /expected a duration such as/],
     ['a grant without a right', ['role', 'grant', 'shop'], /^error: name a right/],
     ['a password as an argument', ['user', 'add', 'ann', 'secret'], /^error: too many arguments(?!.*secret)/],
-    ['job folders without --secure', ['up', '--job-folders', 'a'], 'error: --job-folders needs --secure\n'],
     ['a name with a password', ['user', 'add', 'ann:secret'], /^error: a user name has no colon(?!.*secret)/],
     ['a --user with a password', ['status', '--user', 'ann:secret'], /^error: a user name has no colon(?!.*secret)/],
     ['an unknown service', ['serve', 'frob', '--data', '/nowhere'], /^error: unknown service frob; one of .*\n$/],

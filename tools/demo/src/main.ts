@@ -60,7 +60,7 @@ async function run(report: Report, cluster: DemoCluster, input: string | undefin
     await cluster.supervisor.start();
     await cluster.supervisor.ready(READY_MS);
     const running = cluster.supervisor.running();
-    report.check('start: every process is ready', running.length === 12, `${running.length} processes`);
+    report.check('start: every process is ready', running.length === 13, `${running.length} processes`);
     report.say(`${running.length} processes started in ${((performance.now() - startedAt) / 1000).toFixed(1)} s.`);
     return { processes: running.length };
   });

@@ -5,12 +5,12 @@ export interface Chapter {
 }
 
 export const OPENING = `Synod coordinates services, stores data and runs jobs on many machines.
-It goes on when some of them fail. This demo starts 12 processes on this
+It goes on when some of them fail. This demo starts 13 processes on this
 machine, kills 4 of them while they work, and checks every result. It takes
 about two minutes. Ctrl-C stops the demo and removes everything.`;
 
 export const START: Chapter = {
-  name: 'Starting a cluster: 3 consensus, 3 storage, 2 coordinators, 1 master, 3 workers',
+  name: 'Starting a cluster: 3 consensus, 3 storage, 2 coordinators, 2 masters, 3 workers',
   introduction: `
 Consensus members agree on who does what. Storage nodes keep the data,
 coordinators run transactions, and a master hands out jobs to workers.`,

@@ -2,6 +2,7 @@ import { ownedTxnId } from '@synod/access';
 import type { MethodShape, ServiceName, ServiceTypes } from '@synod/messages';
 import {
   clusterKey,
+  jobKeys,
   jobTokensPrefix,
   nodeKey,
   oracleKey,
@@ -84,11 +85,11 @@ function coordinationProbes() {
         Range: [
           ...root({ key }),
           ...only([...USERS, ...TRUSTED_NODES, 'jobOfAnn', 'stolenWorkerKey'], { key: clusterKey() }),
-          ...only(['master', 'root'], prefixRange(jobTokensPrefix())),
+          ...only(['master', 'root'], prefixRange(jobTokensPrefix()), prefixRange(jobKeys.all)),
         ],
         Put: [
           ...root({ key: other, value }),
-          ...only(['master'], { key: jobTokensPrefix(), value }),
+          ...only(['master'], { key: jobTokensPrefix(), value }, { key: jobKeys.all, value }),
           ...only([], ...metadataKeys.map((each) => ({ key: each, value }))),
         ],
         DeleteRange: [
@@ -279,7 +280,7 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
 }
 
 function jobProbes({ jobId, mapAttempt, bundleSha256, output }: Fixtures) {
-  const register = (nodeId: string) => ({ messages: [{ register: { nodeId, address: '127.0.0.1:1', slots: 0 } }] });
+  const hello = (nodeId: string) => ({ messages: [{ hello: { nodeId, protocol: 2 } }] });
   const sources = [{ attempt: mapAttempt }];
   return {
     'synod.mapreduce.v1.MapReduce': {
@@ -302,10 +303,7 @@ function jobProbes({ jobId, mapAttempt, bundleSha256, output }: Fixtures) {
     'synod.mapreduce.v1.Master': {
       at: 'mapreduce-master',
       methods: {
-        WorkerSession: [
-          ...only(['stolenWorkerKey'], register(STOLEN_WORKER)),
-          ...only([], register('mapreduce-worker-1')),
-        ],
+        WorkerSession: [...only(['stolenWorkerKey'], hello(STOLEN_WORKER)), ...only([], hello('mapreduce-worker-1'))],
         GetBundle: only(['stolenWorkerKey'], { sha256: bundleSha256 }),
         FollowLeader: only(['master'], {}),
       },

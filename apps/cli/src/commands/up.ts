@@ -17,7 +17,7 @@ import {
   SINGLE_SHAPE,
   Supervisor,
 } from '@synod/launcher';
-import { lineOf, UsageError } from '../failure';
+import { lineOf } from '../failure';
 import {
   DEFAULT_FOLDER,
   type ForegroundCluster,
@@ -71,7 +71,7 @@ export function upCommand(): Command {
     .option('--secure', 'TLS and users on every port; creates the certificates, and stays on for later starts')
     .option(
       '--job-folders <folders>',
-      'with --secure: folders a,b,… that jobs may use (default: the working and the temporary folder)',
+      'folders a,b,… that jobs may use (default: working and temporary folder; without --secure also home)',
       (text) => text.split(',').filter((each) => each !== ''),
     )
     .option('--no-restart', 'do not restart processes that die')
@@ -81,7 +81,6 @@ export function upCommand(): Command {
 
 async function up(options: UpOptions, command: Command): Promise<void> {
   const folder = path.resolve(options.data);
-  if (options.secure !== true && options.jobFolders !== undefined) throw new UsageError('--job-folders needs --secure');
   const locks = await lockCluster(folder, options);
   try {
     const fresh = freshPlan(options);
@@ -109,7 +108,7 @@ async function up(options: UpOptions, command: Command): Promise<void> {
 
 /** Applies the `--secure` flag and saves it. Later starts stay secure even if the flag is omitted. */
 async function withSecurity(plan: ClusterPlan, folder: string, options: UpOptions): Promise<ClusterPlan> {
-  if (options.secure !== true && plan.security === undefined) return plan;
+  if (options.secure !== true && plan.security === undefined) return { ...plan, jobFolders: options.jobFolders };
   const jobFolders = options.jobFolders ?? plan.security?.jobFolders ?? [process.cwd(), tmpdir()];
   const secured = await securePlan(plan, folder, jobFolders);
   await savePlan(folder, secured);

@@ -28,9 +28,9 @@ export class LocalCoordination implements Coordination {
   async range(
     key: Buffer,
     rangeEnd: Buffer = POINT,
-limit = 0,
+    limit = 0,
   ): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }> {
-    return read(this.host.range({ ...rangeRequest(key, rangeEnd), limit }, false, 'service'));
+    return read(this.host.range({ ...rangeRequest(key, rangeEnd), limit: BigInt(limit) }, false, 'service'));
   }
 
   /** Reads a key from this member's store, without asking the leader. The result may be stale. */

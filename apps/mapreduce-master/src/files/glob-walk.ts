@@ -1,4 +1,5 @@
 import { readdir, stat } from 'node:fs/promises';
+import { fileStamp } from '@synod/engine';
 import { everythingBelow, type Glob, type GlobSegment, parseGlob } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import type { PathCheck } from './job-folders';
@@ -8,6 +9,7 @@ export interface InputFile {
   /** Path of the file, relative to `InputFiles.folder`. */
   readonly document: Buffer;
   readonly size: number;
+  readonly stamp: string;
 }
 
 export interface InputFiles {
@@ -38,8 +40,11 @@ export async function findFiles(pattern: string, check: PathCheck): Promise<Inpu
   for (const segments of glob.alternatives) await walk({ folder, check, found }, Buffer.alloc(0), segments);
   if (found.size === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
   const documents = [...found.values()].sort((a, b) => a.compare(b));
-  const sizes = await inParallel(documents, async (document) => (await stat(Buffer.concat([folder, document]))).size);
-  return { folder, files: documents.map((document, at) => ({ document, size: sizes[at] as number })) };
+  const files = await inParallel(documents, async (document) => {
+    const found = await stat(Buffer.concat([folder, document]));
+    return { document, size: found.size, stamp: fileStamp(found) };
+  });
+  return { folder, files };
 }
 
 /** Parses a glob pattern. If the pattern is the path of a folder, the result matches all files below the folder. */

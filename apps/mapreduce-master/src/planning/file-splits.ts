@@ -19,14 +19,14 @@ export async function splitFiles(
   splitBytes: number,
   signal: AbortSignal,
 ): Promise<SizedSplit[]> {
-  const pieces: { document: string; start: number; end: number }[] = [];
+  const pieces: { document: string; stamp: string; start: number; end: number }[] = [];
   for (const file of files) {
     const starts = needsScan(file, settings, splitBytes)
       ? await rowStarts(Buffer.concat([folder, file.document]), file.size, settings.delimiter, splitBytes, signal)
       : evenStarts(file, settings, splitBytes);
     const document = file.document.toString('base64');
     for (const [index, start] of starts.entries())
-      pieces.push({ document, start, end: starts[index + 1] ?? file.size });
+      pieces.push({ document, stamp: file.stamp, start, end: starts[index + 1] ?? file.size });
   }
   // A piece must stay whole, so a piece that is too large counts as exactly one split.
   const sizes = pieces.map(({ start, end }) => Math.min(end - start, splitBytes));

@@ -81,8 +81,8 @@ describe('the plan of a job', () => {
 
   it.each([
     [0.1, 4, 1],
-    [64, 4, 8],
-    [10_000, 4, 64],
+    [64, 4, 16],
+    [10_000, 4, 62.5],
   ])('divides %d MiB among %d slots into splits of %d MiB', (input, slots, split) => {
     expect(splitBytesFor(SPEC, input * MIB, slots)).toBe(split * MIB);
   });

@@ -13,11 +13,11 @@ export function splitBytesFor({ splitBytes, settings }: JobSpec, inputBytes: num
     return splitBytes;
   }
   // A map that waits for other systems is slow, and repeats its calls after a crash. Small tasks limit the repeated calls.
-  // For other maps, two tasks for each slot even out differences in speed. More tasks would let the combiner save less.
+  // Other maps get few large tasks, so that the combiner saves most. Each slot gets the same number of tasks.
+  const slotBytes = inputBytes / Math.max(2, slots);
+  const rounds = Math.max(1, Math.ceil(slotBytes / (64 * MIB)));
   const slow = settings.asynchronous || settings.rate !== undefined;
-  const wanted = slow
-    ? clamp(inputBytes / 100, MIB / 16, MIB)
-    : clamp(inputBytes / (2 * Math.max(2, slots)), MIB, 64 * MIB);
+  const wanted = slow ? clamp(inputBytes / 100, MIB / 16, MIB) : Math.max(slotBytes / rounds, MIB);
   // Splits of small files are not always full, so aim well below the limit.
   return Math.ceil(Math.max(wanted, inputBytes / (SPLITS_MAX / 4)));
 }

@@ -7,7 +7,7 @@ export const DEFAULT_SHAPE: ClusterShape = {
   consensus: 3,
   'storage-shard': 3,
   'txn-coordinator': 2,
-  'mapreduce-master': 1,
+  'mapreduce-master': 2,
   'mapreduce-worker': 3,
 };
 
@@ -38,6 +38,8 @@ export interface ProcessPlan {
 /** Plan of a whole cluster on one machine. */
 export interface ClusterPlan {
   readonly processes: readonly ProcessPlan[];
+  /** Folders below which jobs may use files if the cluster is not secure. Not saved. By default, the masters choose the folders. */
+  readonly jobFolders?: readonly string[] | undefined;
   /** Settings of secure mode, from `securePlan`. Absent for a cluster without TLS and users. */
   readonly security?: {
     readonly certsDir: string;
@@ -151,12 +153,9 @@ export function flagsOf(plan: ClusterPlan, process: ProcessPlan, dataFolder: str
   } else {
     flags.push(['--consensus', addressesOf(plan, 'consensus').join(',')]);
   }
-  if (plan.security !== undefined) {
-    const { certsDir, jobFolders } = plan.security;
-    flags.push(['--certs-dir', certsDir]);
-    if (process.service === 'mapreduce-master' && jobFolders.length > 0) {
-      flags.push(['--job-folders', jobFolders.join(',')]);
-    }
-  }
+  if (plan.security !== undefined) flags.push(['--certs-dir', plan.security.certsDir]);
+  const { jobFolders = [] } = plan.security ?? plan;
+  if (process.service === 'mapreduce-master' && jobFolders.length > 0)
+    flags.push(['--job-folders', jobFolders.join(',')]);
   return flags.flat();
 }

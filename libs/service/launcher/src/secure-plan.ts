@@ -25,7 +25,7 @@ export async function securePlan(
   plan: ClusterPlan,
   folder: string,
   jobFolders: readonly string[] = [],
-): Promise<Required<ClusterPlan>> {
+): Promise<ClusterPlan & Required<Pick<ClusterPlan, 'security'>>> {
   const certsDir = certsDirOf(folder);
   await new CertsFolder(certsDir).ensure(holdersOf(plan));
   return { ...plan, security: { certsDir, jobFolders: jobFolders.map((each) => path.resolve(each)) } };

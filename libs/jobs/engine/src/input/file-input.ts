@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { type ByteRange, type RecordChunk, recordChunks, RecordTooLongError, type Separators } from '@synod/mapreduce';
@@ -8,6 +8,7 @@ import { badInput } from '../tasks/failure';
 import type { FileRange } from '../tasks/orders';
 import { type Block, BLOCK_BYTES, Document, RECORD_BYTES_MAX } from './block';
 import { CsvScanner } from './csv';
+import { matchesStamp } from './file-stamp';
 import { byteOrderMarkSize, takePreamble } from './preamble';
 import { type LastRecordEnd, streamRecords } from './stream-records';
 
@@ -45,13 +46,21 @@ export class FileInput {
     let file: number | undefined;
     try {
       file = openSync(Buffer.concat([this.folder, range.document]), 'r');
+      this.checkUnchanged(file);
       if (document.format === 'csv' && range.start > 0) await this.readHeader(file);
       for await (const chunk of this.chunks(file, range)) yield this.block(chunk);
+      this.checkUnchanged(file);
     } catch (error) {
       throw this.classified(error);
     } finally {
       if (file !== undefined) closeSync(file);
     }
+  }
+
+  private checkUnchanged(file: number): void {
+    const { stamp = '' } = this.range;
+    if (stamp === '' || matchesStamp(fstatSync(file), stamp)) return;
+    throw badInput(`${this.document.name} changed while the job ran; run the job again`);
   }
 
   private async readHeader(file: number): Promise<void> {

@@ -15,6 +15,8 @@ export interface FileRange {
   readonly document: Uint8Array;
   readonly start: number;
   readonly end: number;
+  /** Result of `fileStamp` at planning. Without a stamp, the file is not checked. */
+  readonly stamp?: string;
 }
 
 /** Input of a map attempt. */

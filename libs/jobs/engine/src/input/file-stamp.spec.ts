@@ -1,0 +1,38 @@
+import { appendFileSync, mkdtempSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { LINE_SEPARATORS } from '@synod/mapreduce';
+import { DEFAULT_SETTINGS } from '../settings/settings';
+import { FileInput } from './file-input';
+import { fileStamp } from './file-stamp';
+
+const folder = mkdtempSync(path.join(tmpdir(), 'synod-stamp-'));
+const file = path.join(folder, 'log');
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** Plans a range of a file, changes the file, and reads the range. */
+async function readAfter(change: () => void): Promise<string> {
+  writeFileSync(file, 'old\n');
+  utimesSync(file, 1, 1);
+  const range = { document: Buffer.from('log'), start: 0, end: 4, stamp: fileStamp(statSync(file)) };
+  change();
+  let text = '';
+  for await (const { bytes } of new FileInput(
+    Buffer.from(`${folder}/`),
+    range,
+    LINE_SEPARATORS,
+    DEFAULT_SETTINGS,
+  ).blocks())
+    text += bytes.toString();
+  return text;
+}
+
+it('a task reads only the planned records of a file that has grown', async () => {
+  expect(await readAfter(() => appendFileSync(file, 'new\n'))).toBe('old\n');
+});
+
+it('a task refuses a file that was rewritten or replaced', async () => {
+  await expect(readAfter(() => writeFileSync(file, 'new\n'))).rejects.toThrow('log changed while the job ran');
+  writeFileSync(`${file}.new`, 'longer\n');
+  await expect(readAfter(() => renameSync(`${file}.new`, file))).rejects.toThrow('log changed while the job ran');
+});
