@@ -98,6 +98,14 @@ describe('the kernel agrees with its twin', () => {
     );
   });
 
+  it('on keys that stay tied for many rounds of the sort', () => {
+    const keys = Array.from(
+      { length: 900 },
+      (_, index) => 'a\0'[index % 2]!.repeat((index * 37) % 101) + 'b'.repeat(index % 3),
+    );
+    expectKeys((table) => table.addLines(bytesOf(`${keys.join('\n')}\n`)), keys);
+  });
+
   it('on hash and range partitions', () => {
     const ranges = fc.array(bytes).map((boundaries) => boundaries.sort().map(bytesOf));
     fc.assert(
