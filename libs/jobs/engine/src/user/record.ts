@@ -25,7 +25,8 @@ export class LazyRecord implements JobRecord {
   }
 
   get data(): unknown {
-    return (this.parsed ??= this.span.block.document.format === 'csv' ? this.parseRow() : JSON.parse(this.value));
+    return (this.parsed ??=
+      this.span.block.document.format === 'csv' ? this.parseRow() : (JSON.parse(this.value) as unknown));
   }
 
   get key(): string {

@@ -1,0 +1,51 @@
+import { writeFileSync } from 'node:fs';
+import { type ErrorKind, SynodError } from '@synod/runtime';
+import { ALL_ROWS, pagesOf } from '../local/local-input';
+import { inTemporaryFolder } from '../local/local-tasks';
+import { DEFAULT_SETTINGS } from '../settings/settings';
+import { Executor } from './executor';
+import type { ExecutorReport } from './orders';
+
+interface Scenario {
+  readonly bundle?: string;
+  readonly storeError?: ErrorKind;
+  readonly runFile?: string;
+}
+
+const withMap = (body: string): string => `exports.default = { map(_, emit) { ${body} }, reduce() {} };`;
+
+function lastReport({ bundle = withMap('emit(1, 1)'), storeError, runFile = 'run' }: Scenario): Promise<unknown> {
+  return inTemporaryFolder(async (folder) => {
+    const path = `${folder}/bundle.cjs`;
+    writeFileSync(path, bundle);
+    const pages = () => {
+      if (storeError !== undefined) throw new SynodError(storeError, 'the store says no');
+      return pagesOf([['k', Buffer.from('v')]]);
+    };
+    const reports: ExecutorReport[] = [];
+    const ports = { store: { pages, openSink: jest.fn() }, shuffle: { fetch: jest.fn() } };
+    await new Executor({ ...ports, report: (report) => reports.push(report) }).run({
+      kind: 'map',
+      attempt: 'm0',
+      program: { kind: 'user', path },
+      settings: DEFAULT_SETTINGS,
+      scratchPrefix: `${folder}/m0`,
+      split: ALL_ROWS,
+      output: { kind: 'shuffle', partitions: 1, runFile: `${folder}/${runFile}` },
+    });
+    return reports.at(-1);
+  });
+}
+
+it.each<[string, string, string, Scenario]>([
+  ['an unusable scratch folder', 'machine', 'ENOENT', { runFile: 'gone/run' }],
+  ['an unavailable store', 'machine', 'says no', { storeError: 'unavailable' }],
+  ['a missing right', 'input', 'says no', { storeError: 'permission-denied' }],
+  ['a throw at load', 'input', 'does not load: Error: no', { bundle: 'throw new Error("no")' }],
+  ['a file error in map', 'user', 'bundle.cjs:1:', { bundle: withMap('require("fs").readFileSync("/no/file")') }],
+  ['a thrown undefined', 'user', 'of k: undefined', { bundle: withMap('throw undefined') }],
+])('an executor reports %s as a failure of the %s', async (_, kind, message, scenario) => {
+  expect(await lastReport(scenario)).toMatchObject({
+    failure: { kind, message: expect.stringContaining(message) as string },
+  });
+});
