@@ -6,7 +6,7 @@ import type { Place } from '../tasks/failure';
 import { readPlace } from '../tasks/place-file';
 import { runJob } from '../testing/local-engine';
 
-const LINES = { d: 'one\ntwo\nsix\n' };
+const LINES = { d: 'one\ntwo\nzap\n' };
 const pass = ({ value, emit }: JobRecord): void => emit(value, 1);
 const max: Combine = (key, values, emit) => emit(key, Math.max(...[...values].map(Number)));
 
@@ -43,7 +43,7 @@ describe.each(Object.keys(throwing))('a %s', (name) => {
 
   it('keeps no pair and no count of a skipped record', async () => {
     const { text, counters, reports } = await runJob(defineJob({ ...throwing[name]!, onError: 'skip' }), LINES);
-    expect(text).toBe('one\t1\nsix\t1\n');
+    expect(text).toBe('one\t1\nzap\t1\n');
     expect(counters['seen']).toBe(2);
     expect(reports.flatMap(({ skipped }) => skipped)).toMatchObject([{ place: { preview: 'two' } }]);
   });
@@ -56,7 +56,7 @@ describe.each(Object.keys(throwing))('a %s', (name) => {
       await runJob(job, LINES, { placeFile });
       for (const [word, place] of places) expect(place?.preview).toBe(word);
       expect(readPlace(placeFile)).toBeUndefined();
-      expect((await runJob(job, LINES, { skip: [places.get('two')!.id] })).text).toBe('one\t1\nsix\t1\n');
+      expect((await runJob(job, LINES, { skip: [places.get('two')!.id] })).text).toBe('one\t1\nzap\t1\n');
     }));
 });
 
