@@ -46,7 +46,7 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
 
   function stream<Response, Answer>(
     method: CalledMethod<{ jobId: string }, Response>,
-    answer: (requests: JobRequests, jobId: string, context: CallContext) => AsyncIterable<Answer>,
+    answer: (requests: JobRequests, jobId: string, context: CallContext) => AsyncIterable<Answer, void>,
   ) {
     return async function* (request: { jobId: string }, context: CallContext, permit: Permit) {
       const to = await route(context, permit);

@@ -17,6 +17,7 @@ function anyInt64(min: bigint): fc.Arbitrary<unknown> {
 }
 
 const SCALARS: Readonly<Record<string, fc.Arbitrary<unknown>>> = {
+  double: fc.double(),
   bool: fc.boolean(),
   int32: fc.integer(),
   uint32: fc.nat(2 ** 32 - 1),

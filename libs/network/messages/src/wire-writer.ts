@@ -80,6 +80,12 @@ export class WireWriter {
     return this.varint((low << 1) ^ sign, ((high << 1) | (low >>> 31)) ^ sign);
   }
 
+  double(value: number): this {
+    this.reserve(Float64Array.BYTES_PER_ELEMENT);
+    this.size = this.buffer.writeDoubleLE(value, this.size);
+    return this;
+  }
+
   /** Writes a field of type bytes. A string is read as base64. */
   bytes(value: Uint8Array | string): this {
     const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : value;
