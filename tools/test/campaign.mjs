@@ -6,6 +6,8 @@ import { checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs'
 
 /** Number of seeds for each simulation area. A run of this size is expected to reach every rare state. */
 const SEEDS = 1_000;
+/** Number of seeds for the area `jobs`, whose runs take only milliseconds. */
+const JOB_SEEDS = 100_000;
 /** Number of end-to-end suite runs under load. */
 const RUNS_UNDER_LOAD = 5;
 /** Number of random frame sequences in the differential test against node:http2. */
@@ -13,7 +15,10 @@ const HTTP2_RUNS = 500_000;
 /** Time limit for a stage. A stage that takes longer counts as hung. */
 const LIMIT = { minutesMax: 12 * 60 };
 
-const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEEDS)], LIMIT);
+const seedsOf =
+  (area, seeds = SEEDS) =>
+  () =>
+    simulator(['--area', area, '--seeds', String(seeds)], LIMIT);
 
 async function underLoad() {
   const load = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
@@ -40,6 +45,7 @@ const STAGES = {
     seedsOf('users'),
     seedsOf('backup'),
     seedsOf('healing'),
+    seedsOf('jobs', JOB_SEEDS),
   ),
   mutants: () => simulator(['--mutants'], LIMIT),
   e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),

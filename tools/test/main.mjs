@@ -10,7 +10,17 @@ import { bin, check, checkNames, inSequence, jest, runLanes, simulator } from '.
 const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e: 'apps' };
 
 /** Number of simulated seeds for each area. */
-const SEEDS = { cluster: 20, store: 24, elastic: 8, forgetting: 4, healing: 5, backup: 4, consensus: 60, users: 20 };
+const SEEDS = {
+  cluster: 20,
+  store: 24,
+  elastic: 8,
+  forgetting: 4,
+  healing: 5,
+  backup: 4,
+  consensus: 60,
+  users: 20,
+  jobs: 300,
+};
 /** Number of seeds per area that the `simulation` stage runs on unmodified code. The `mutants` stage need not repeat these runs. */
 const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
 

@@ -9,9 +9,11 @@ import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
 import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
+import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
 
 /** Subject of a simulation. The simulator's README describes each area. */
-export type AreaName = 'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup';
+export type AreaName =
+  'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup' | 'jobs';
 
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
@@ -54,5 +56,6 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStates: ['digests-equal', 'digests-outvoted', 'folder-quarantined'],
     rareStatesFromSeeds: 50,
   },
+  jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 300 },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },
 };

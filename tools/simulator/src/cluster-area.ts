@@ -1,4 +1,3 @@
-import { simulateJob } from '@synod/mapreduce/testing';
 import { drawFaultPlan, Nemesis, World } from '@synod/simulation';
 import { Broken } from './broken';
 import { withGroupCuts } from './group-cuts';
@@ -32,11 +31,10 @@ class ClusterArea {
   private readonly cluster: SimulatedCluster;
   private readonly nemesis: Nemesis;
   private readonly run: SeedRun<ClientHost>;
-  private readonly jobStates = new Map<string, number>();
 
   constructor(
     private readonly scenario: Scenario,
-    private readonly options: SeedOptions,
+    options: SeedOptions,
   ) {
     const { seed } = options;
     const { shape } = scenario;
@@ -72,7 +70,6 @@ class ClusterArea {
 
   async go(): Promise<void> {
     const { run, cluster, scenario } = this;
-    if (scenario.runsJob) this.runJob();
     cluster.start();
     await run.until('cluster-bootstrapped', () => cluster.healthy);
     const [first] = cluster.clients;
@@ -100,13 +97,8 @@ class ClusterArea {
     return this.run.result(fault, {
       cpuSeconds,
       leaderChanges: this.cluster.watcher.leaderChanges,
-      states: Object.fromEntries([...this.world.probes.counts(), ...this.jobStates]),
+      states: Object.fromEntries(this.world.probes.counts()),
     });
-  }
-
-  /** Runs a separate MapReduce simulation, using the seed of the cluster simulation. */
-  private runJob(): void {
-    for (const [state, count] of simulateJob(this.options.seed).reached) this.jobStates.set(state, count);
   }
 
   private inDoubt(): number {

@@ -81,7 +81,7 @@ async function campaign(options: Options): Promise<{ passed: number; failed: num
   for await (const result of runSeeds(SEED_PROGRAM, area, seeds, { processes: availableParallelism() })) {
     sum.add(result);
     if (result.fault !== undefined) printFailure(result, areaOf(options));
-    if (sum.seeds % 50 === 0)
+    if (sum.seeds % Math.max(50, Math.ceil(options.seeds / 20)) === 0)
       process.stderr.write(`${sum.seeds} of ${options.seeds} seeds, ${sum.failures.length} failed\n`);
   }
   process.stdout.write(`${sum.lines(rareStates).join('\n')}\n`);

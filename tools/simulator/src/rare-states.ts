@@ -22,10 +22,6 @@ export const CLUSTER_STATES: readonly string[] = [
   'younger-died',
   'outcome-decided-by-asking',
   'decide-answer-lost',
-  'completed-map-lost-with-its-worker',
-  'late-message-of-a-lost-worker',
-  'fetch-failed',
-  'zombie',
 ];
 
 /** Rare states that the simulations of the store must reach. */

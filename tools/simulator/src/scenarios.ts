@@ -24,8 +24,6 @@ export interface Scenario {
   readonly turbulent: boolean;
   /** Whether one storage node lags in replication while clients can still reach it. */
   readonly lagging?: boolean;
-  /** Whether the run includes a MapReduce job. */
-  readonly runsJob: boolean;
   workloads(context: WorkloadContext, cluster: SimulatedCluster): Workload[];
 }
 
@@ -45,7 +43,6 @@ export function clusterScenario(seed: number): Scenario {
     workUs: 15_000_000,
     thinkUsMax: 1_000_000,
     turbulent: draws.chance(1, 4),
-    runsJob: true,
     workloads: (context) => [
       new KeyValueRegisters(context, 2),
       new ListAppend(context, 3),
@@ -102,7 +99,6 @@ function racingScenario(seed: number): Scenario {
     workUs: 4_000_000,
     thinkUsMax: 10_000,
     turbulent: true,
-    runsJob: false,
     workloads: (context) => [
       new KeyValueRegisters(context, 4),
       new ListAppend(context, 8),

@@ -38,6 +38,9 @@ export type {
 } from './events';
 export type { Task } from './task-table';
 export { addCounters, type Counters } from './counters';
+// Rules for workers: which master to obey, and how to write each result into the store once.
+export { WorkerLedger, type Inventory } from './worker/ledger';
+export { advanceFence, claimFence, type Fence, type FenceRow, type FenceVerdict } from './worker/fence';
 // Input: documents, splits and records.
 export { everythingBelow, parseGlob, type Glob, type GlobSegment } from './glob';
 export { planSplits, type DocumentRange, type Split } from './splits';

@@ -44,7 +44,6 @@ export function elasticScenario(seed: number): Scenario {
     thinkUsMax: 500_000,
     patienceUs: 2 * SETTLE_US,
     turbulent: !countsMoves && draws.chance(1, 4),
-    runsJob: false,
     workloads: (context, cluster) => {
       const fleet = new Fleet(cluster);
       return [

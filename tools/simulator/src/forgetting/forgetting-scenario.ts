@@ -34,7 +34,6 @@ export function forgettingScenario(seed: number): Scenario {
     workUs: 12_000_000,
     thinkUsMax: 300_000,
     turbulent: draws.chance(1, 4),
-    runsJob: false,
     workloads: (context, cluster) => [
       new KeyValueRegisters(context, 3),
       new ListAppend(context, 3),

@@ -74,14 +74,4 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     killedBy: HISTORIES,
     seed: 18,
   },
-  {
-    name: 'reduce-before-all-maps',
-    area: 'cluster',
-    breaks: 'The reduce phase begins only after all map tasks have finished.',
-    file: 'libs/algorithms/mapreduce/src/scheduler.ts',
-    find: 'return this.maps.completedCount === this.maps.size;',
-    replace: 'return this.maps.completedCount > 0;',
-    killedBy: ['reduce-after-all-maps', 'output-equals-sequential'],
-    seed: 2,
-  },
 ];

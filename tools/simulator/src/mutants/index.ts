@@ -4,6 +4,7 @@ import { CONSENSUS_MUTANTS } from './consensus';
 import { ELASTIC_MUTANTS } from './elastic';
 import { FORGETTING_MUTANTS } from './forgetting';
 import { HEALING_MUTANTS } from './healing';
+import { JOBS_MUTANTS } from './jobs';
 import type { Mutant } from './mutant';
 import { STORE_MUTANTS } from './store';
 import { USERS_MUTANTS } from './users';
@@ -20,4 +21,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ELASTIC_MUTANTS,
   ...BACKUP_MUTANTS,
   ...FORGETTING_MUTANTS,
+  ...JOBS_MUTANTS,
 ];

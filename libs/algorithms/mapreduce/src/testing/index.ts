@@ -1,2 +1,0 @@
-// Simulation of a job whose workers fail.
-export { simulateJob, type SimulatedJob } from './simulation';

@@ -1,0 +1,201 @@
+import { invariant } from '@synod/invariant';
+import type { SeedFault, SeedResult } from '../seed-result';
+import { runSeed, type SeedOptions } from '../seed-run';
+import { JobWorld, promise } from './job-world';
+import { SimJob } from './sim-job';
+import { SimJournal, SimMaster } from './sim-master';
+import { SimWorker, type Site } from './sim-worker';
+
+/** Rare states that the simulations of jobs must reach. */
+export const JOBS_STATES: readonly string[] = [
+  'job-succeeded',
+  'job-cancelled',
+  'job-failed-user',
+  'job-failed-nondeterministic',
+  'crashing-record-skipped',
+  'backup-started',
+  'map-output-lost',
+  'fetch-failed',
+  'registered-with-attempts',
+  'report-repeated',
+  'deposed-master-rejected',
+  'journal-write-fenced',
+  'journal-write-outlived-its-master',
+  'commit-repeated',
+  'fence-refused',
+  'fence-written',
+  'task-resumed',
+];
+
+/** Time within which all jobs must end after the last fault. */
+const PATIENCE_MS = 60_000;
+/** Interval at which a client repeats its request. */
+const RETRY_MS = 300;
+
+/** Simulates a few jobs while masters, workers and sessions fail. */
+export function runJobsSeed(options: SeedOptions): Promise<SeedResult> {
+  return runSeed(() => new JobsArea(options));
+}
+
+class JobsArea implements Site {
+  readonly world: JobWorld;
+  readonly workers = new Map<string, SimWorker>();
+  private readonly jobs: SimJob[];
+  private readonly journal = new SimJournal();
+  private readonly masters: SimMaster[] = [];
+  private readonly faultCounts: Record<string, number> = {};
+  private readonly climate: SimJob['climate'];
+  private leader: SimMaster;
+
+  constructor(options: SeedOptions) {
+    this.world = new JobWorld(options);
+    const { random } = this.world;
+    this.climate = random.chance(1, 4) ? 'gentle' : 'harsh';
+    this.jobs = Array.from(
+      { length: random.between(1, 3) },
+      (_, index) => new SimJob(this.world, `j${index}`, this.climate),
+    );
+    for (let node = random.between(1, 3); node > 0; node--) this.startWorker(`w${node}`);
+    this.leader = this.elect();
+  }
+
+  job(id: string): SimJob {
+    const job = this.jobs.find((other) => other.id === id);
+    invariant(job !== undefined, 'job-exists', () => id);
+    return job;
+  }
+
+  go(): Promise<void> {
+    const { world, jobs, workers, journal } = this;
+    // A new master waits only for the workers in the journal. Without this pause, even a gentle run could repeat a task.
+    world.runUntil('workers-joined', PATIENCE_MS, () =>
+      [...workers.values()].every(({ id }) => journal.values.get('roster')?.includes(id) === true),
+    );
+    for (const job of jobs) world.later(world.random.below(500), () => this.submit(job));
+    this.scheduleFaults();
+    world.runUntil('jobs-end', PATIENCE_MS, () => jobs.every(({ outcome }) => outcome !== undefined));
+    world.runUntil(
+      'nothing-left-behind',
+      PATIENCE_MS,
+      () => journal.values.size === jobs.length + 1 && [...workers.values()].every(({ clean }) => clean),
+    );
+    // Calls in flight arrive within a second. A last master must then show the same outcomes.
+    world.stormy = false;
+    for (const { process } of this.masters) process.state = 'dead';
+    const { epoch } = journal;
+    world.later(1_000, () => this.elect());
+    world.runUntil('last-takeover', PATIENCE_MS, () => journal.epoch > epoch);
+    return Promise.resolve();
+  }
+
+  result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult {
+    const { world } = this;
+    const ended = this.jobs.filter(({ outcome }) => outcome !== undefined).length;
+    return {
+      seed: world.seed,
+      digest: world.trace.digest(),
+      virtualSeconds: world.nowMs / 1_000,
+      events: world.events,
+      cpuSeconds,
+      acknowledged: ended,
+      unknown: this.jobs.length - ended,
+      leaderChanges: this.masters.length - 1,
+      faults: this.faultCounts,
+      states: Object.fromEntries(world.probes.counts()),
+      fault,
+      trace: fault === undefined ? [] : world.trace.lines(),
+    };
+  }
+
+  private elect(): SimMaster {
+    this.leader = new SimMaster(this, this.journal);
+    this.masters.push(this.leader);
+    for (const { id, accepted } of this.jobs) {
+      promise(!accepted || this.leader.scheduler.spec(id) !== undefined, 'accepted-job-is-kept', id);
+      this.leader.show(id);
+    }
+    return this.leader;
+  }
+
+  private startWorker(node: string): void {
+    this.workers.set(node, new SimWorker(this, node));
+  }
+
+  /** Returns a master that answers requests. Clients cannot tell a deposed master from the leader. */
+  private anyMaster(): SimMaster | undefined {
+    const running = this.masters.filter(({ process }) => process.state === 'running');
+    return running.length === 0 ? undefined : this.world.random.pick(running);
+  }
+
+  private submit(job: SimJob): void {
+    const { random } = this.world;
+    if (job.accepted) return;
+    const plan = random.chance(1, 2) ? job.plan : undefined;
+    this.anyMaster()?.step({ kind: 'submit', job: job.id, owner: random.pick(['ann', 'bob']), spec: job.id, plan });
+    this.world.later(RETRY_MS, () => this.submit(job));
+  }
+
+  /** Schedules faults of a random subset of all kinds, so that some runs have many faults of one kind. */
+  private scheduleFaults(): void {
+    const { world } = this;
+    const { random } = world;
+    const all = Object.entries({ ...this.gentleFaults(), ...(this.climate === 'harsh' ? this.harshFaults() : {}) });
+    const kinds = random.shuffled(all).slice(random.below(all.length));
+    // A gentle run leaves a worker enough time to register between two faults.
+    const gapMsMin = this.climate === 'gentle' ? 200 : 1;
+    let atMs = 0;
+    for (let left = random.between(1, 16); left > 0; left--) {
+      const [kind, inject] = random.pick(kinds);
+      atMs += random.between(gapMsMin, 600);
+      world.later(atMs, () => {
+        if (!world.stormy) return;
+        world.log('nemesis', kind, '');
+        this.faultCounts[kind] = (this.faultCounts[kind] ?? 0) + 1;
+        inject();
+      });
+    }
+    world.later(atMs + 500, () => (world.stormy = false));
+  }
+
+  private gentleFaults(): Record<string, () => void> {
+    const { world } = this;
+    return {
+      'kill-master': () => {
+        this.leader.checkReplay();
+        this.leader.process.state = 'dead';
+        world.later(world.random.below(100), () => this.elect());
+      },
+      'depose-master': () => void this.elect(),
+      'break-sessions': () => {
+        for (const session of this.anyMaster()?.sessions.values() ?? []) session.broken ||= world.random.chance(2, 3);
+      },
+    };
+  }
+
+  private harshFaults(): Record<string, () => void> {
+    const { world } = this;
+    const { random } = world;
+    const anyWorker = (): SimWorker => random.pick([...this.workers.values()]);
+    return {
+      'suspend-master': () => {
+        this.leader.process.suspend(random.below(3_000));
+        if (random.chance(3, 4)) this.elect();
+      },
+      'kill-worker': () => {
+        const { process, node } = anyWorker();
+        if (process.alive) world.later(random.between(30, 1_500), () => this.startWorker(node));
+        process.state = 'dead';
+      },
+      'suspend-worker': () => anyWorker().process.suspend(random.below(3_000)),
+      'delete-outputs': () => anyWorker().outputs.clear(),
+      'ail-worker': () => {
+        anyWorker().ailment = random.pick(['full-disk', 'slow', 'unreachable', 'none']);
+      },
+      cancel: () => {
+        // Only one job is ever cancelled, so that most jobs run to their end.
+        this.job('j0').cancelled = true;
+        this.anyMaster()?.step({ kind: 'cancel', job: 'j0', reason: 'cancelled by the client' });
+      },
+    };
+  }
+}

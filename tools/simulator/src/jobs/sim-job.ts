@@ -1,0 +1,143 @@
+import type { AttemptId, FenceRow, JobOutcome, JobPlan, JobView, TaskKind } from '@synod/mapreduce';
+import { type JobWorld, promise } from './job-world';
+
+const SPLIT_RECORDS = 3;
+
+/** Progress of a task. */
+export interface Checkpoint {
+  readonly cursor: number;
+  readonly emitted: number;
+  readonly skipped: readonly number[];
+}
+
+/** Bug in the user's code. A `crash` names its record only in careful mode. A `hiccup` is one throw in the whole job. */
+interface Bug {
+  readonly kind: 'throw' | 'crash' | 'hiccup';
+  readonly task: TaskKind;
+  readonly record: number;
+}
+
+/** A job as its user sees it. Records are numbers, and map and reduce pass them on, so the output must hold each record once. */
+export class SimJob {
+  readonly plan: JobPlan;
+  readonly target: 'files' | 'store';
+  /** Whether each map attempt partitions its records differently. Reduces that mix two attempts would lose or repeat records. */
+  readonly nondeterministic: boolean;
+  bug: Bug | undefined;
+  /** Files in the staging folder. */
+  readonly staged = new Map<AttemptId, readonly number[]>();
+  readonly fences = new Map<string, FenceRow<Checkpoint>>();
+  open = true;
+  accepted = false;
+  cancelled = false;
+  outcome: JobOutcome | undefined;
+  private readonly output: number[] = [];
+  private committedParts: string | undefined;
+  private executions = 0;
+
+  /** @param climate `gentle` if only masters and sessions fail, so that no task may run twice */
+  constructor(
+    private readonly world: JobWorld,
+    readonly id: string,
+    readonly climate: 'gentle' | 'harsh',
+  ) {
+    const { random } = world;
+    const harsh = climate === 'harsh';
+    const splits = random.between(0, 6);
+    const partitions = random.pick([0, 2, 4]);
+    this.target = random.pick(['files', 'store']);
+    this.nondeterministic = harsh && partitions > 0 && random.chance(1, 5);
+    if (harsh && splits > 0 && random.chance(1, 2)) {
+      const task = partitions > 0 && random.chance(1, 3) ? 'reduce' : 'map';
+      this.bug = {
+        kind: random.pick(['throw', 'crash', 'hiccup']),
+        task,
+        record: random.below(splits * SPLIT_RECORDS),
+      };
+    }
+    const toFiles = this.target === 'files';
+    this.plan = {
+      input: id,
+      splitBytes: new Array<number>(splits).fill(100),
+      partitions,
+      reduceStarts: random.chance(1, 2) ? 'by-size' : [0, 1],
+      deterministic: true,
+      backups: { map: harsh && (toFiles || partitions > 0), reduce: harsh && toFiles },
+      skipsMax: this.bug?.kind !== 'hiccup' && random.chance(3, 4) ? 1 : 0,
+      mapsRunningMax: random.chance(1, 8) ? 1 : undefined,
+    };
+  }
+
+  split(index: number): number[] {
+    return Array.from({ length: SPLIT_RECORDS }, (_, offset) => index * SPLIT_RECORDS + offset);
+  }
+
+  taskStarted(): void {
+    this.executions++;
+  }
+
+  /** Makes results visible to the user. */
+  publish(records: readonly number[]): void {
+    promise(this.outcome === undefined, 'no-write-after-the-end', this.id);
+    promise(!records.some((record) => this.output.includes(record)), 'results-are-written-once', [this.id, records]);
+    this.output.push(...records);
+  }
+
+  /** Publishes staged files. The file system knows no epochs, so a deposed master can commit, too. */
+  commit(parts: readonly AttemptId[]): void {
+    if (this.target === 'store') return;
+    if (this.committedParts === undefined) this.publish(parts.flatMap((part) => this.staged.get(part) ?? []));
+    else this.world.probes.sometimes('commit-repeated');
+    this.committedParts ??= parts.join();
+    promise(this.committedParts === parts.join(), 'one-committed-attempt-per-task', [this.committedParts, parts]);
+  }
+
+  /** Closes the output. The fence rows stay, because a real master removes them only in later transactions. */
+  release(): void {
+    this.open = false;
+    this.staged.clear();
+  }
+
+  /** Checks the final view that a master has given to the client. */
+  ended(view: JobView, skipped: readonly unknown[]): void {
+    const { outcome } = view;
+    if (outcome === undefined) return;
+    this.outcome ??= outcome;
+    promise(JSON.stringify(outcome) === JSON.stringify(this.outcome), 'job-outcome-is-final', [this.outcome, outcome]);
+    this.world.probes.sometimes(outcome.kind === 'failed' ? `job-failed-${outcome.cause}` : `job-${outcome.kind}`);
+    if (outcome.kind === 'succeeded') return this.checkSuccess(view, skipped);
+    promise(this.committedParts === undefined, 'only-success-has-files', view);
+    promise(this.deserves(outcome), 'machine-faults-fail-no-job', outcome);
+  }
+
+  private deserves(outcome: JobOutcome): boolean {
+    if (outcome.kind !== 'failed') return this.cancelled;
+    if (outcome.cause === 'nondeterministic') return this.nondeterministic;
+    return this.plan.skipsMax === 0 && this.bug !== undefined && outcome.record === this.bug.record;
+  }
+
+  private checkSuccess(view: JobView, skipped: readonly unknown[]): void {
+    const { plan, bug } = this;
+    const bad = bug !== undefined && plan.skipsMax > 0 ? [bug.record] : [];
+    const records = plan.splitBytes.flatMap((_, index) => this.split(index));
+    const expected = records.filter((record) => !bad.includes(record));
+    const output = [...this.output].sort((a, b) => a - b);
+    promise(output.join() === expected.join(), 'output-equals-sequential', { job: this.id, output, expected });
+    const { map = 0, reduce = 0 } = view.counters;
+    const exact = [
+      (bug?.task === 'map' ? expected : records).length,
+      plan.partitions > 0 ? expected.length : 0,
+      bad.length,
+      bad,
+    ];
+    promise(JSON.stringify([map, reduce, view.skippedCount, skipped]) === JSON.stringify(exact), 'counters-are-exact', [
+      view,
+      exact,
+    ]);
+    const repeats = this.executions - view.maps.total - view.reduces.total;
+    promise(this.climate === 'harsh' || repeats === 0, 'finished-work-is-kept', { job: this.id, repeats });
+    if (view.backupCount > 0) this.world.probes.sometimes('backup-started');
+    if (view.mapsRerun > 0) this.world.probes.sometimes('map-output-lost');
+    if (bug?.kind === 'crash') this.world.probes.sometimes('crashing-record-skipped');
+  }
+}

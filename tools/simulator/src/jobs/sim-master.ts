@@ -1,0 +1,176 @@
+import { invariant, unreachable } from '@synod/invariant';
+import {
+  type JournalEntry,
+  type JournalWrite,
+  Scheduler,
+  type SchedulerEffect,
+  type SchedulerEvent,
+  TICK_MS,
+} from '@synod/mapreduce';
+import { SimProcess } from './job-world';
+import { SimSession } from './sim-session';
+import type { SimWorker, Site } from './sim-worker';
+
+/** Model of the journal in the consensus service. */
+export class SimJournal {
+  epoch = 0;
+  readonly values = new Map<string, string>();
+
+  /** Applies writes. Returns false instead if a newer master exists. */
+  append(epoch: number, writes: readonly JournalWrite[]): boolean {
+    if (epoch !== this.epoch) return false;
+    for (const write of writes) {
+      if (write.kind === 'put') this.values.set(write.key, JSON.stringify(write.entry));
+      else for (const key of this.values.keys()) if (key.startsWith(write.prefix)) this.values.delete(key);
+    }
+    return true;
+  }
+}
+
+/** One epoch of a master around the production `Scheduler`. A deposed master keeps working until the journal rejects one of its writes. */
+export class SimMaster {
+  readonly epoch: number;
+  readonly process: SimProcess;
+  readonly scheduler: Scheduler;
+  readonly sessions = new Map<SimWorker, SimSession>();
+  private readonly unwritten: (SchedulerEffect & { kind: 'journal' })[] = [];
+  private writing = false;
+
+  constructor(
+    private readonly site: Site,
+    private readonly journal: SimJournal,
+  ) {
+    this.epoch = ++journal.epoch;
+    this.process = new SimProcess(site.world, `master#${this.epoch}`);
+    this.scheduler = this.replay();
+    this.tick();
+  }
+
+  step(event: SchedulerEvent): void {
+    const { world } = this.site;
+    if (event.kind !== 'tick') world.log(this.process.node, 'event', event);
+    for (const effect of this.scheduler.step(event, world.nowMs)) {
+      world.log(this.process.node, 'effect', effect);
+      this.obey(effect);
+    }
+    this.write();
+  }
+
+  /** Shows a job to its client. */
+  show(id: string): void {
+    const view = this.scheduler.view(id);
+    if (view?.outcome !== undefined) this.site.job(id).ended(view, this.scheduler.skipped(id));
+  }
+
+  /** Checks that a replay of the journal gives the state of this master. Does nothing while writes are pending. */
+  checkReplay(): void {
+    if (this.writing) return;
+    const [live, replayed] = [this.scheduler, this.replay()].map((scheduler) =>
+      scheduler
+        .views()
+        .map(({ job, outcome, counters, skippedCount, reduceStarts, maps, reduces }) =>
+          JSON.stringify([
+            job,
+            outcome,
+            Object.entries(counters).sort(),
+            skippedCount,
+            reduceStarts,
+            maps.total,
+            maps.failures,
+            reduces.completed,
+            reduces.failures,
+          ]),
+        )
+        .sort()
+        .join(),
+    );
+    invariant(live === replayed, 'replay-equals-state', () => `live ${live}, replayed ${replayed}`);
+  }
+
+  private replay(): Scheduler {
+    const { random, nowMs } = this.site.world;
+    const journal = random.shuffled([...this.journal.values.values()]).map((json) => JSON.parse(json) as JournalEntry);
+    return new Scheduler({ epoch: this.epoch, journal, nowMs, describeSplit: (_, index) => `split ${index}` });
+  }
+
+  private tick(): void {
+    const { world, workers } = this.site;
+    for (const [worker, session] of this.sessions) {
+      const silent = worker.process.state !== 'running' && world.random.chance(1, 4);
+      if (!silent && !session.broken) continue;
+      session.broken = true;
+      this.sessions.delete(worker);
+      this.step(
+        silent
+          ? { kind: 'worker-lost', worker: worker.id, reason: 'silent' }
+          : { kind: 'worker-disconnected', worker: worker.id },
+      );
+    }
+    for (const worker of workers.values()) {
+      if (worker.process.state !== 'running' || this.sessions.has(worker)) continue;
+      const session = new SimSession(world, this, worker.process);
+      this.sessions.set(worker, session);
+      session.toWorker(() => worker.welcome(session));
+    }
+    this.step({ kind: 'tick' });
+    world.later(TICK_MS, () => this.tick(), this.process);
+  }
+
+  private obey(effect: SchedulerEffect): void {
+    if ('worker' in effect) {
+      for (const [worker, session] of this.sessions)
+        if (worker.id === effect.worker) session.toWorker(() => worker.receive(session, effect));
+      return;
+    }
+    if (effect.kind === 'journal') return void this.unwritten.push(effect);
+    const job = this.site.job(effect.job);
+    switch (effect.kind) {
+      case 'accepted':
+        job.accepted = true;
+        return;
+      case 'plan':
+        return this.call(() => undefined, { kind: 'planned', job: job.id, plan: job.plan });
+      case 'commit':
+        return this.call(() => job.commit(effect.parts), { kind: 'committed', job: job.id });
+      case 'release':
+        return this.call(() => job.release(), { kind: 'released', job: job.id });
+      case 'ended':
+        return this.show(job.id);
+      case 'evicted':
+        return;
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  /** Calls another service. The call takes effect even if this master dies meanwhile. */
+  private call(action: () => void, answer: SchedulerEvent): void {
+    const { world } = this.site;
+    world.later(world.callMs(), () => {
+      action();
+      world.later(1, () => this.step(answer), this.process);
+    });
+  }
+
+  /** Sends a batch of random length, so that a master can die between any two writes. */
+  private write(): void {
+    const { world } = this.site;
+    if (this.writing || this.unwritten.length === 0) return;
+    this.writing = true;
+    const batch = this.unwritten.splice(0, world.random.between(1, 4));
+    world.later(world.callMs(), () => {
+      const written = this.journal.append(
+        this.epoch,
+        batch.map(({ write }) => write),
+      );
+      if (!written) world.probes.sometimes('journal-write-fenced');
+      else if (!this.process.alive) world.probes.sometimes('journal-write-outlived-its-master');
+      const answer = (): void => {
+        this.writing = false;
+        if (written) this.step({ kind: 'journaled', position: batch.at(-1)?.position ?? 0 });
+        else this.process.state = 'dead';
+      };
+      world.later(world.callMs(), answer, this.process);
+    });
+  }
+}

@@ -1,0 +1,139 @@
+import { invariant, unreachable } from '@synod/invariant';
+import { type AttemptId, type AttemptReport, type WorkerEffect, WorkerLedger } from '@synod/mapreduce';
+import { type JobWorld, SimProcess } from './job-world';
+import { type Order, type Partitions, SimAttempt } from './sim-attempt';
+import type { SimJob } from './sim-job';
+import type { SimSession } from './sim-session';
+
+/** Parts of a run that masters and workers share. */
+export interface Site {
+  readonly world: JobWorld;
+  /** Latest worker of each node. */
+  readonly workers: Map<string, SimWorker>;
+  job(id: string): SimJob;
+}
+
+/** One worker process around the production `WorkerLedger`. */
+export class SimWorker {
+  readonly process: SimProcess;
+  readonly outputs = new Map<AttemptId, Partitions>();
+  /** Trouble of the machine. Has no effect after the faults have ended. */
+  ailment: 'full-disk' | 'slow' | 'unreachable' | 'none' = 'none';
+  private readonly ledger = new WorkerLedger<SimSession, AttemptReport>();
+  private readonly running = new Set<AttemptId>();
+  private readonly slots: number;
+  private obeyedEpoch = 0;
+
+  constructor(
+    private readonly site: Site,
+    readonly node: string,
+  ) {
+    this.process = new SimProcess(site.world, `${node}#${site.world.events}`);
+    this.slots = site.world.random.between(1, 2);
+  }
+
+  get id(): string {
+    return this.process.node;
+  }
+
+  get clean(): boolean {
+    return this.running.size + this.outputs.size === 0;
+  }
+
+  welcome(session: SimSession): void {
+    const { probes } = this.site.world;
+    const inventory = this.ledger.welcome(session, session.master.epoch);
+    if (inventory === undefined) return probes.sometimes('deposed-master-rejected');
+    if (inventory.running.length > 0) probes.sometimes('registered-with-attempts');
+    if (inventory.reports.length > 0) probes.sometimes('report-repeated');
+    session.toMaster({
+      kind: 'register',
+      worker: this.id,
+      node: this.node,
+      address: this.node,
+      slots: this.slots,
+      ...inventory,
+    });
+  }
+
+  receive(session: SimSession, order: WorkerEffect): void {
+    if (session !== this.ledger.session) return;
+    invariant(session.master.epoch >= this.obeyedEpoch, 'workers-obey-the-newest-master');
+    this.obeyedEpoch = session.master.epoch;
+    switch (order.kind) {
+      case 'assign-map':
+      case 'assign-reduce':
+        return this.start(order);
+      case 'stop':
+        return this.end({ kind: 'stopped', attempt: order.attempt });
+      case 'acknowledge':
+        return this.ledger.acknowledged(order.attempt);
+      case 'discard':
+        this.outputs.delete(order.attempt);
+        return this.ledger.discarded(order.attempt);
+      case 'forget-job': {
+        const { running, outputs } = this.ledger.forget(order.job);
+        for (const attempt of running) this.running.delete(attempt);
+        for (const attempt of outputs) this.outputs.delete(attempt);
+        return;
+      }
+      default:
+        return unreachable(order);
+    }
+  }
+
+  private start(order: Order): void {
+    const { attempt } = order;
+    const job = this.site.job(order.job);
+    job.taskStarted();
+    this.ledger.assigned(order.job, attempt);
+    this.running.add(attempt);
+    const input = order.kind === 'assign-map' ? job.split(order.index) : this.fetch(order);
+    if (input === undefined) return;
+    new SimAttempt(this.site.world, job, order, input, {
+      work: (fraction, next) => this.work(attempt, fraction, next),
+      end: (report, output) => this.end(report, output),
+    }).start();
+  }
+
+  /** Returns the sorted input of a reduce attempt. Ends the attempt and returns undefined if a map output is missing. */
+  private fetch({ attempt, sources, partitions }: Order & { kind: 'assign-reduce' }): number[] | undefined {
+    const records: number[] = [];
+    const missing: AttemptId[] = [];
+    for (const { address, attempts } of sources) {
+      const holder = this.site.workers.get(address);
+      const reachable = holder === this || (holder?.process.state === 'running' && !holder.suffers('unreachable'));
+      for (const source of attempts) {
+        const output = reachable ? holder.outputs.get(source) : undefined;
+        if (output === undefined) missing.push(source);
+        else records.push(...output.slice(partitions.start, partitions.end).flat());
+      }
+    }
+    if (missing.length === 0) return records.sort((a, b) => a - b);
+    this.site.world.probes.sometimes('fetch-failed');
+    this.end({ kind: 'fetch-failed', attempt, sources: missing, reason: 'no output' });
+    return undefined;
+  }
+
+  private work(attempt: AttemptId, fraction: number, next: () => void): void {
+    const { world } = this.site;
+    const resume = (): void => {
+      if (!this.running.has(attempt)) return;
+      if (this.suffers('full-disk')) return this.end({ kind: 'machine-fault', attempt, reason: 'no space left' });
+      if (this.suffers('slow')) this.ledger.session?.toMaster({ kind: 'progress', worker: this.id, attempt, fraction });
+      next();
+    };
+    world.later(world.random.between(1, this.suffers('slow') ? 3_000 : 100), resume, this.process);
+  }
+
+  private end(report: AttemptReport, output?: Partitions): void {
+    this.running.delete(report.attempt);
+    if (!this.ledger.ended(report.attempt, report, output === undefined ? 'nothing' : 'map-output')) return;
+    if (output !== undefined) this.outputs.set(report.attempt, output);
+    this.ledger.session?.toMaster({ kind: 'report', worker: this.id, report });
+  }
+
+  private suffers(ailment: SimWorker['ailment']): boolean {
+    return this.site.world.stormy && this.ailment === ailment;
+  }
+}
