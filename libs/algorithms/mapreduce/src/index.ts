@@ -1,5 +1,5 @@
 // Ids of jobs, workers and attempts.
-export { attemptId, type AttemptId, type JobId, type TaskKind, type WorkerId } from './ids';
+export type { AttemptId, JobId, TaskKind, WorkerId } from './ids';
 export {
   compareRanks,
   formatAttemptId,
@@ -29,14 +29,6 @@ export {
   type TaskView,
   type WorkerView,
 } from './scheduler/views';
-// Scheduler of one job without a journal.
-export { JobScheduler } from './scheduler';
-export type {
-  JobOutcome as OldJobOutcome,
-  SchedulerEffect as OldSchedulerEffect,
-  SchedulerEvent as OldSchedulerEvent,
-} from './events';
-export type { Task } from './task-table';
 export { addCounters, type Counters } from './counters';
 // Rules for workers: which master to obey, and how to write each result into the store once.
 export { WorkerLedger, type Inventory } from './worker/ledger';
@@ -52,14 +44,7 @@ export {
   type RecordChunk,
   type RecordLimits,
 } from './records';
-export {
-  firstSeparator,
-  forEachLine,
-  forEachWord,
-  LINE_SEPARATORS,
-  WORD_SEPARATORS,
-  type Separators,
-} from './separators';
+export { firstSeparator, LINE_SEPARATORS, WORD_SEPARATORS, type Separators } from './separators';
 // Output: partitions and file names.
 export { hashKey, partitionOf } from './partition';
 export { escapeDocumentName } from './document-name';

@@ -1,4 +1,4 @@
-import { attemptId } from './ids';
+import { formatAttemptId } from './scheduler/attempt-id';
 import { escapeDocumentName } from './document-name';
 import { parseGlob, type GlobSegment } from './glob';
 import { hashKey, partitionOf } from './partition';
@@ -39,7 +39,7 @@ describe('escapeDocumentName', () => {
 describe('ids and file names', () => {
   it('sort in numeric order', () => {
     expect(partName(7)).toBe('part-00007');
-    expect(attemptId('wc-1', 'map', 12, 3)).toBe('wc-1-m00012.3');
+    expect(formatAttemptId({ job: 'wc-1', kind: 'map', index: 12, epoch: 3, counter: 45 })).toBe('wc-1-m00012.3.45');
   });
 });
 

@@ -1,10 +1,42 @@
 import fc from 'fast-check';
-import { recordChunks, RecordTooLongError, type RecordLimits } from './records';
-import { forEachLine, forEachWord, LINE_SEPARATORS, WORD_SEPARATORS, type Separators } from './separators';
-import { bytesSource } from './testing/simulated-input';
+import { recordChunks, RecordTooLongError, type ByteSource, type RecordLimits } from './records';
+import { firstSeparator, LINE_SEPARATORS, WORD_SEPARATORS, type Separators } from './separators';
 import { planSplits } from './splits';
 
 const LIMITS: RecordLimits = { blockBytes: 16, recordBytesMax: 4096 };
+
+/** Calls `visit` with the start and end of each word. The end is exclusive. */
+function forEachWord(bytes: Uint8Array, visit: (start: number, end: number) => void): void {
+  const length = bytes.length;
+  let at = 0;
+  while (at < length) {
+    while (at < length && WORD_SEPARATORS[bytes[at] as number] === 1) at++;
+    const start = at;
+    while (at < length && WORD_SEPARATORS[bytes[at] as number] === 0) at++;
+    if (at > start) visit(start, at);
+  }
+}
+
+/** Calls `visit` with the `[start, end)` offsets of each line, excluding LF or CRLF. An unterminated last line is included. */
+function forEachLine(bytes: Uint8Array, visit: (start: number, end: number) => void): void {
+  let start = 0;
+  while (start < bytes.length) {
+    const at = firstSeparator(bytes, start, bytes.length, LINE_SEPARATORS);
+    const end = at < 0 ? bytes.length : at;
+    visit(start, at > start && bytes[at - 1] === 0x0d ? at - 1 : end);
+    start = end + 1;
+  }
+}
+
+function bytesSource(bytes: Uint8Array): ByteSource {
+  return {
+    read: (offset, into) => {
+      const piece = bytes.subarray(offset, offset + into.length);
+      into.set(piece);
+      return piece.length;
+    },
+  };
+}
 
 function readRange(bytes: Uint8Array, start: number, end: number, table: Separators, limits = LIMITS): string[] {
   const chunks: string[] = [];

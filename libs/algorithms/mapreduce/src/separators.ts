@@ -7,7 +7,7 @@ export function separators(...values: readonly number[]): Separators {
   return table;
 }
 
-/** Line separator (LF). `forEachLine` also strips a CR before the LF. */
+/** Line separator (LF). */
 export const LINE_SEPARATORS = separators(0x0a);
 
 /** Word separators: ASCII whitespace only (0x09 to 0x0D, and 0x20). */
@@ -23,27 +23,4 @@ export function firstSeparator(bytes: Uint8Array, from: number, to: number, tabl
 export function lastSeparator(bytes: Uint8Array, from: number, to: number, table: Separators): number {
   for (let at = to - 1; at >= from; at--) if (table[bytes[at] as number] === 1) return at;
   return -1;
-}
-
-/** Calls `visit` with the start and end of each word. The end is exclusive. */
-export function forEachWord(bytes: Uint8Array, visit: (start: number, end: number) => void): void {
-  const length = bytes.length;
-  let at = 0;
-  while (at < length) {
-    while (at < length && WORD_SEPARATORS[bytes[at] as number] === 1) at++;
-    const start = at;
-    while (at < length && WORD_SEPARATORS[bytes[at] as number] === 0) at++;
-    if (at > start) visit(start, at);
-  }
-}
-
-/** Calls `visit` with the `[start, end)` offsets of each line, excluding LF or CRLF. An unterminated last line is included. */
-export function forEachLine(bytes: Uint8Array, visit: (start: number, end: number) => void): void {
-  let start = 0;
-  while (start < bytes.length) {
-    const at = firstSeparator(bytes, start, bytes.length, LINE_SEPARATORS);
-    const end = at < 0 ? bytes.length : at;
-    visit(start, at > start && bytes[at - 1] === 0x0d ? at - 1 : end);
-    start = end + 1;
-  }
 }

@@ -47,7 +47,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     area: 'jobs',
     breaks: 'A job frees its resources and ends only after its outcome is durable.',
     file: 'libs/algorithms/mapreduce/src/scheduler/job/job.ts',
-    find: 'outbox.whenDurable(() => this.release())',
+    find: 'effects.whenDurable(() => this.release())',
     replace: 'this.release()',
     killedBy: ['job-outcome-is-final', 'no-write-after-the-end', 'output-equals-sequential'],
     seed: 1,

@@ -20,9 +20,9 @@ export const BACKLOG_MAX = 4_096;
 /** Assigns idle tasks to the least loaded workers, sharing the slots fairly between jobs. */
 export function fillSlots<P extends Payloads>(
   jobs: ReadonlyMap<JobId, Job<P>>,
-  { roster, outbox, nowMs }: Context<P>,
+  { roster, effects, nowMs }: Context<P>,
 ): void {
-  if (outbox.backlog >= BACKLOG_MAX) return;
+  if (effects.backlog >= BACKLOG_MAX) return;
   const workers = [...roster.connected.values()];
   for (let work = 0; work < STEP_WORK_MAX; work += jobs.size) {
     const idlest = leastLoaded(workers);
@@ -85,10 +85,10 @@ function assign<P extends Payloads>(job: Job<P>, task: Task<P>, { worker, node, 
     careful: blame?.next === 'careful',
     skip: blame?.skip ?? [],
   };
-  if (kind === 'map') return context.outbox.emit({ kind: 'assign-map', ...assignment });
+  if (kind === 'map') return context.effects.emit({ kind: 'assign-map', ...assignment });
   const start = state.reduceStarts[index] ?? 0;
   const end = state.reduceStarts[index + 1] ?? state.partitionBytes.length;
-  context.outbox.emit({
+  context.effects.emit({
     kind: 'assign-reduce',
     ...assignment,
     partitions: { start, end },

@@ -1,7 +1,7 @@
 import type { JobId } from '../ids';
 import { endedPrefix, type JournalEntry, runningPrefix } from './journal';
 import type { Payloads } from './model';
-import type { Outbox } from './outbox';
+import type { EffectQueue } from './effect-queue';
 import type { TaskView } from './views';
 
 /** Limits on the ended jobs that clients can look up. The latest job is always kept. */
@@ -17,19 +17,19 @@ export class History<P extends Payloads> {
   readonly jobs = new Map<JobId, EndedEntry<P> & { readonly tasks: readonly TaskView[]; readonly bytes: number }>();
   private bytes = 0;
 
-  constructor(private readonly outbox: Outbox<P>) {}
+  constructor(private readonly effects: EffectQueue<P>) {}
 
   /** Replaces all journal entries of a job by one, and evicts the oldest jobs. */
   add(entry: EndedEntry<P>, tasks: readonly TaskView[]): void {
     this.remember(entry, tasks);
-    this.outbox.put(entry);
-    this.outbox.erase(runningPrefix(entry.job));
+    this.effects.put(entry);
+    this.effects.erase(runningPrefix(entry.job));
     for (const { job, bytes } of this.jobs.values()) {
       if (job === entry.job || (this.jobs.size <= HISTORY_JOBS_MAX && this.bytes <= HISTORY_BYTES_MAX)) return;
       this.jobs.delete(job);
       this.bytes -= bytes;
-      this.outbox.erase(endedPrefix(job));
-      this.outbox.emitWhenDurable({ kind: 'evicted', job });
+      this.effects.erase(endedPrefix(job));
+      this.effects.emitWhenDurable({ kind: 'evicted', job });
     }
   }
 

@@ -2,7 +2,7 @@ import type { AttemptId, WorkerId } from '../ids';
 import type { Registration } from './events';
 import type { WorkerName } from './journal';
 import type { Payloads } from './model';
-import type { Outbox } from './outbox';
+import type { EffectQueue } from './effect-queue';
 
 /** Time for which a worker keeps its tasks after its session has broken. */
 export const RECONNECT_MS = 1_000;
@@ -28,7 +28,7 @@ export class Roster<P extends Payloads> {
   /** Workers of the previous master that have not registered. Their running attempts are unknown. */
   private readonly awaited = new Set<WorkerId>();
 
-  constructor(private readonly outbox: Outbox<P>) {}
+  constructor(private readonly effects: EffectQueue<P>) {}
 
   get adopting(): boolean {
     return this.awaited.size > 0;
@@ -84,6 +84,6 @@ export class Roster<P extends Payloads> {
   }
 
   private save(): void {
-    this.outbox.put({ kind: 'roster', workers: this.names() });
+    this.effects.put({ kind: 'roster', workers: this.names() });
   }
 }

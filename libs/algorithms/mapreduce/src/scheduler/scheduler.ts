@@ -11,7 +11,7 @@ import { jobView, skippedRecords, taskViews } from './job/job-view';
 import { applyReport, discardIfUnused } from './job/reports';
 import { inReplayOrder, type JournalEntry, runningPrefix } from './journal';
 import type { AttemptReport, JobPlan, Payloads } from './model';
-import { Outbox } from './outbox';
+import { EffectQueue } from './effect-queue';
 import { Roster, type Worker } from './roster';
 import type { JobView, TaskView } from './views';
 
@@ -34,15 +34,15 @@ export interface SchedulerOptions<P extends Payloads> {
  * Differs from the paper: a job survives its master. The next master replays the journal and adopts the attempts that workers still run.
  */
 export class Scheduler<P extends Payloads = Payloads> {
-  private readonly outbox = new Outbox<P>();
-  private readonly roster = new Roster(this.outbox);
-  private readonly history = new History(this.outbox);
+  private readonly effects = new EffectQueue<P>();
+  private readonly roster = new Roster(this.effects);
+  private readonly history = new History(this.effects);
   private readonly jobs = new Map<JobId, Job<P>>();
   private readonly context: Context<P>;
 
   /** Replays the journal. The first `step` returns the effects that resume the jobs. */
   constructor({ epoch, journal, nowMs, describeSplit }: SchedulerOptions<P>) {
-    this.context = { epoch, outbox: this.outbox, roster: this.roster, describeSplit, counter: 0, nowMs };
+    this.context = { epoch, effects: this.effects, roster: this.roster, describeSplit, counter: 0, nowMs };
     for (const entry of inReplayOrder(journal)) this.replay(entry);
     for (const job of this.jobs.values()) {
       const lost = [...job.state.maps.doneBy.keys()].filter((worker) => !this.roster.has(worker));
@@ -60,7 +60,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     this.handle(event);
     if (event.kind !== 'progress') fillSlots(this.jobs, this.context);
     if (event.kind === 'tick') for (const job of this.jobs.values()) backUpStraggler(job);
-    return this.outbox.take();
+    return this.effects.take();
   }
 
   /** Returns the state of a job at the last step. Takes time in proportion to the job's tasks. */
@@ -108,7 +108,7 @@ export class Scheduler<P extends Payloads = Payloads> {
         for (const { worker } of this.roster.overdue(nowMs)) this.lose(worker, 'it did not reconnect');
         return;
       case 'journaled':
-        return this.outbox.journaled(event.position);
+        return this.effects.journaled(event.position);
       case 'submit':
         return this.submit(event);
       case 'planned':
@@ -151,7 +151,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     if (entry.kind === 'ended') return this.history.remember(entry, []);
     if (entry.kind !== 'submitted') return this.jobs.get(entry.job)?.state.apply(entry);
     // The previous master may have stopped between ending a job and erasing the job's other entries.
-    if (this.history.jobs.has(entry.job)) return this.outbox.erase(runningPrefix(entry.job));
+    if (this.history.jobs.has(entry.job)) return this.effects.erase(runningPrefix(entry.job));
     this.jobs.set(entry.job, new Job(new JobState(entry), this.context, 'inherited'));
   }
 
@@ -169,7 +169,7 @@ export class Scheduler<P extends Payloads = Payloads> {
       if (plan === undefined) job.proceed();
       else job.planned(plan);
     }
-    this.outbox.emitWhenDurable({ kind: 'accepted', job: id });
+    this.effects.emitWhenDurable({ kind: 'accepted', job: id });
   }
 
   private end(id: JobId): void {
@@ -186,7 +186,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     this.jobs.delete(id);
     this.history.add({ kind: 'ended', job: id, view, skipped: skippedRecords(job.state) }, taskViews(job.state));
     // Clients need not wait for the new entry: the outcome was durable before the release began.
-    this.outbox.emit({ kind: 'ended', job: id });
+    this.effects.emit({ kind: 'ended', job: id });
   }
 
   private register(registration: Registration<P>): void {
@@ -202,7 +202,7 @@ export class Scheduler<P extends Payloads = Payloads> {
       const job = this.inStage('running', id);
       if (job === undefined) {
         for (const attempt of holdings.running) from.busy.delete(attempt);
-        this.outbox.emitWhenDurable({ kind: 'forget-job', worker: from.worker, job: id });
+        this.effects.emitWhenDurable({ kind: 'forget-job', worker: from.worker, job: id });
       } else {
         adopt(job, from, holdings);
         for (const output of holdings.outputs) discardIfUnused(job, from, output);
@@ -220,7 +220,7 @@ export class Scheduler<P extends Payloads = Payloads> {
       applyReport(job, from, report);
       if (report.kind === 'finished') discardIfUnused(job, from, attempt);
     }
-    this.outbox.emitWhenDurable({ kind: 'acknowledge', worker, attempt });
+    this.effects.emitWhenDurable({ kind: 'acknowledge', worker, attempt });
   }
 
   private progress(event: SchedulerEvent<P> & { kind: 'progress' }): void {

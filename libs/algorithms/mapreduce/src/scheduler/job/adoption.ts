@@ -54,7 +54,7 @@ export function rescheduleMissing<P extends Payloads>(job: Job<P>, worker: Worke
 
 /** Takes over the useful attempts and map outputs of a worker (invariant `finished-work-is-kept`). Stops the worker's other attempts. */
 export function adopt<P extends Payloads>(job: Job<P>, { worker, node }: WorkerName, holdings: Holdings): void {
-  const { outbox, nowMs } = job.context;
+  const { effects, nowMs } = job.context;
   for (const output of holdings.outputs) {
     const map = currentTask(job, output);
     if (job.running && map?.completion?.attempt === output && !map.done) complete(job, map, map.completion);
@@ -62,7 +62,7 @@ export function adopt<P extends Payloads>(job: Job<P>, { worker, node }: WorkerN
   for (const id of holdings.running) {
     const task = currentTask(job, id);
     if (task?.running.some((attempt) => attempt.id === id) === true) continue;
-    if (task === undefined || task.done || !hasRoom(job, task)) outbox.emit({ kind: 'stop', worker, attempt: id });
+    if (task === undefined || task.done || !hasRoom(job, task)) effects.emit({ kind: 'stop', worker, attempt: id });
     else job.state.table(task.kind).start({ id, task, worker, node, startedMs: nowMs, adopted: true, fraction: 0 });
   }
 }

@@ -2,7 +2,7 @@ import { unreachable } from '@synod/invariant';
 import { parseAttemptId } from '../attempt-id';
 import type { JobEntry } from '../journal';
 import type { JobOutcome, JobPlan, Payloads } from '../model';
-import type { Outbox } from '../outbox';
+import type { EffectQueue } from '../effect-queue';
 import { joinPartitions } from '../policies/partition-sizes';
 import { Penalties } from '../policies/penalties';
 import type { Roster } from '../roster';
@@ -13,7 +13,7 @@ import { completionOf, type TaskTable } from './task-table';
 /** Parts of the scheduler that all jobs share. */
 export interface Context<P extends Payloads> {
   readonly epoch: number;
-  readonly outbox: Outbox<P>;
+  readonly effects: EffectQueue<P>;
   readonly roster: Roster<P>;
   readonly describeSplit: (input: P['input'], index: number) => string;
   /** Counter of the latest attempt that this master has assigned. */
@@ -70,14 +70,14 @@ export class Job<P extends Payloads> {
 
   /** Applies an entry and writes it to the journal. */
   record(entry: JobEntry<P>): void {
-    const { outbox } = this.context;
+    const { effects } = this.context;
     this.state.apply(entry);
-    outbox.put(entry);
+    effects.put(entry);
     // The next master adopts running attempts, so that master must know every entry from which an assignment was made.
     const blocked = dependentTasks(entry);
     if (blocked === undefined) return;
     this.blockers[blocked]++;
-    outbox.whenDurable(() => this.blockers[blocked]--);
+    effects.whenDurable(() => this.blockers[blocked]--);
   }
 
   planned(plan: JobPlan<P>): void {
@@ -98,18 +98,18 @@ export class Job<P extends Payloads> {
   /** Starts the work of the current stage. Called after each change of stage, after each finished task, and after a takeover. */
   proceed(): void {
     const { id: job, stage, shuffles, maps, reduces } = this.state;
-    const { outbox } = this.context;
+    const { effects } = this.context;
     switch (stage.kind) {
       case 'planning':
-        return outbox.emitWhenDurable({ kind: 'plan', job });
+        return effects.emitWhenDurable({ kind: 'plan', job });
       case 'running':
         return this.endPhaseIfDone();
       case 'committing': {
         const parts = (shuffles ? reduces : maps).tasks.map((task) => completionOf(task).attempt);
-        return outbox.emitWhenDurable({ kind: 'commit', job, parts });
+        return effects.emitWhenDurable({ kind: 'commit', job, parts });
       }
       case 'releasing':
-        return outbox.whenDurable(() => this.release());
+        return effects.whenDurable(() => this.release());
       default:
         return unreachable(stage);
     }
@@ -146,13 +146,13 @@ export class Job<P extends Payloads> {
 
   private release(): void {
     const { id: job, maps, reduces } = this.state;
-    const { outbox, roster } = this.context;
+    const { effects, roster } = this.context;
     for (const table of [maps, reduces]) for (const attempt of table.running.values()) table.drop(attempt);
     for (const { worker, busy } of roster.connected.values()) {
       for (const attempt of busy) if (parseAttemptId(attempt)?.job === job) busy.delete(attempt);
-      outbox.emit({ kind: 'forget-job', worker, job });
+      effects.emit({ kind: 'forget-job', worker, job });
     }
-    outbox.emit({ kind: 'release', job });
+    effects.emit({ kind: 'release', job });
   }
 }
 

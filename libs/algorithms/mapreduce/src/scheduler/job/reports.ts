@@ -59,10 +59,10 @@ export function complete<P extends Payloads>(job: Job<P>, task: Task<P>, complet
 /** Deletes a map output, unless the output is the result of its task. Final outputs are deleted with the job's staging folder. */
 export function discardIfUnused<P extends Payloads>(job: Job<P>, { worker }: WorkerName, attempt: AttemptId): void {
   if (!job.state.shuffles || parseAttemptId(attempt)?.kind !== 'map') return;
-  const { outbox } = job.context;
-  outbox.whenDurable(() => {
+  const { effects } = job.context;
+  effects.whenDurable(() => {
     const task = currentTask(job, attempt);
-    if (task?.done !== true || task.completion?.attempt !== attempt) outbox.emit({ kind: 'discard', worker, attempt });
+    if (task?.done !== true || task.completion?.attempt !== attempt) effects.emit({ kind: 'discard', worker, attempt });
   });
 }
 
@@ -93,7 +93,7 @@ function finish<P extends Payloads>(
     worker,
     node,
     counters: result.counters,
-    digest: result.digest,
+    digest: result.digest === '' ? (earlier?.digest ?? '') : result.digest,
     sizes: feedsReduces ? packSizes(result.outputBytes) : '',
     skippedCount: result.skippedCount,
     skipped: result.skipped.slice(0, SKIPPED_LISTED_MAX - skippedListed + (earlier?.skipped.length ?? 0)),
@@ -140,6 +140,6 @@ function loseSource<P extends Payloads>(job: Job<P>, source: AttemptId): void {
 function stopAttempts<P extends Payloads>(job: Job<P>, task: Task<P>): void {
   for (const attempt of task.running) {
     job.state.table(task.kind).drop(attempt);
-    job.context.outbox.emit({ kind: 'stop', worker: attempt.worker, attempt: attempt.id });
+    job.context.effects.emit({ kind: 'stop', worker: attempt.worker, attempt: attempt.id });
   }
 }

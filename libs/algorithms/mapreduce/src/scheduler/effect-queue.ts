@@ -2,9 +2,9 @@ import type { SchedulerEffect } from './events';
 import { type JournalEntry, type JournalWrite, keyOf } from './journal';
 import type { Payloads } from './model';
 
-/** Collects the effects of a step, and delays the actions that depend on journal writes (invariant `journal-before-effect`). */
-export class Outbox<P extends Payloads> {
-  private effects: SchedulerEffect<P>[] = [];
+/** Collects the effects of a step, and delays the actions that depend on journal writes. */
+export class EffectQueue<P extends Payloads> {
+  private ready: SchedulerEffect<P>[] = [];
   private written = 0;
   private durable = 0;
   private readonly waiting: { readonly position: number; readonly action: () => void }[] = [];
@@ -15,7 +15,7 @@ export class Outbox<P extends Payloads> {
   }
 
   emit(effect: SchedulerEffect<P>): void {
-    this.effects.push(effect);
+    this.ready.push(effect);
   }
 
   put(entry: JournalEntry<P>): void {
@@ -44,9 +44,9 @@ export class Outbox<P extends Payloads> {
 
   /** Removes and returns the collected effects. */
   take(): SchedulerEffect<P>[] {
-    const { effects } = this;
-    this.effects = [];
-    return effects;
+    const { ready } = this;
+    this.ready = [];
+    return ready;
   }
 
   private write(write: JournalWrite<P>): void {
