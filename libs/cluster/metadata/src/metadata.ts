@@ -202,11 +202,15 @@ export function reserved(rest: string): Buffer {
 
 /** Returns a codec that stores values as JSON, and checks them against `schema` when decoding. */
 export function codec<T>(schema: z.ZodType<T>): MetadataCodec<T> {
+  // Routing decodes the same cached entries for every request. An entry never changes, so its result can be kept.
+  const decoded = new WeakMap<object, z.ZodSafeParseResult<T>>();
   return {
     encode: (value) =>
       Buffer.from(JSON.stringify(value, (_key, field: unknown) => (typeof field === 'bigint' ? String(field) : field))),
-    decode: ({ key, value }) => {
-      const parsed = schema.safeParse(parseJson(value));
+    decode: (entry) => {
+      const { key, value } = entry;
+      const parsed = decoded.get(entry) ?? schema.safeParse(parseJson(value));
+      decoded.set(entry, parsed);
       if (parsed.success) return parsed.data;
       const issue = parsed.error.issues[0];
       const where = issue === undefined || issue.path.length === 0 ? 'value' : issue.path.join('.');
