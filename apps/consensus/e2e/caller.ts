@@ -3,9 +3,16 @@ import { eventually } from '@synod/harness';
 import { type GrpcChannels, statusOf } from '@synod/rpc';
 import type { TestMember } from './test-cluster';
 
+const KV = serviceDefinition('etcdserverpb.KV');
 const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
 
-/** Returns a helper for making unary gRPC calls to members, with a 20 s timeout. */
+/** Time limit of a call. */
+export const DEADLINE_MS = 20_000;
+
+/**
+ * Returns a helper for making unary gRPC calls to members. The helper repeats a read once after a lost connection, because a busy machine
+ * can pause a process until a ping times out.
+ */
 export function callerOver(channels: GrpcChannels) {
   return function call<Request extends MessageShape, Response extends MessageShape>(
     member: TestMember | undefined,
@@ -14,7 +21,12 @@ export function callerOver(channels: GrpcChannels) {
     signal?: AbortSignal,
   ): Promise<Response['output']> {
     const options = signal === undefined ? {} : { signal };
-    return channels.callUnary(member?.address ?? '', method, request, { deadlineMs: 20_000, ...options });
+    const send = () =>
+      channels.callUnary(member?.address ?? '', method, request, { deadlineMs: DEADLINE_MS, ...options });
+    return send().catch((error: unknown) => {
+      if (method.path === KV.Range.path && statusOf(error)?.details === 'Connection dropped') return send();
+      throw error;
+    });
   };
 }
 

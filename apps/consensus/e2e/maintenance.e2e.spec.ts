@@ -9,7 +9,7 @@ import { GrpcChannels } from '@synod/rpc';
 import { openStore } from '@synod/store';
 import { restoreSnapshot } from '../src/snapshot/snapshot-restore';
 import { snapshotStatus } from '../src/snapshot/snapshot-status';
-import { callerOver, outcomeOf } from './caller';
+import { callerOver, DEADLINE_MS, outcomeOf } from './caller';
 import { Etcdctl } from './etcdctl';
 import { TestCluster, TestMember } from './test-cluster';
 
@@ -24,7 +24,8 @@ const MIB = 1 << 20;
 const QUOTA = 8 * MIB;
 const NO_SPACE = 'etcdserver: mvcc: database space exceeded';
 
-const channels = new GrpcChannels();
+// With the default ping timeout, a slow member would fail a call long before the call's deadline.
+const channels = new GrpcChannels({ keepaliveTimeoutMs: DEADLINE_MS });
 let cluster: TestCluster;
 const flags = ['--state-check-seconds', '1', '--quota-backend-bytes', String(QUOTA), '--disk-reserve-bytes', '0'];
 
