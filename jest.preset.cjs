@@ -3,10 +3,11 @@ const { paths } = require('./tsconfig.base.json').compilerOptions;
 
 /** Shared Jest settings. They compile TypeScript with esbuild and resolve the path aliases in tsconfig.base.json. */
 module.exports = {
-  testEnvironment: 'node',
+  testEnvironment: '<rootDir>/tools/build/jest-environment.cjs',
   // The limit only stops tests that hang. A busy machine may be many times slower than a quiet one.
   testTimeout: 600_000,
   maxWorkers: 2,
+  setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs'],
   transform: { '^.+\\.ts$': '<rootDir>/tools/build/jest-transform.cjs' },
   moduleNameMapper: Object.fromEntries(
     Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),

@@ -17,6 +17,33 @@ const TAKEN_ONCE = [
 /** Version of this transform and of esbuild, for the cache key. */
 const RECIPE = `${version}\0${readFileSync(__filename, 'utf8')}`;
 
+/** Statement that esbuild writes for named imports from a file of this workspace. The groups are the variable and the `require` call. */
+const IMPORT = /^var (import_\w+) = (require\("(?:\.|@synod\/)[^"]*"\));$/gm;
+
+/** Returns whether a source file does nothing but export names of other files. */
+function isIndex(source) {
+  return (
+    source.replaceAll(/\/\*[^]*?\*\/|\/\/.*|^export (type )?\{[^}]*\} from .*|^export type \*.*/gm, '').trim() === ''
+  );
+}
+
+/** Makes an index load each file on the first use of one of the file's names. A test then loads only the needed part of a library. */
+function withLazyExports(code) {
+  const calls = new Map(Array.from(code.matchAll(IMPORT), ([, variable, call]) => [variable, call]));
+  return code.replaceAll(IMPORT, '').replaceAll(/(?<==> )import_\w+/g, (variable) => calls.get(variable) ?? variable);
+}
+
+/**
+ * Makes a module copy its imports when the module loads. Otherwise, each use of an import calls up to four getters.
+ * The copies stay correct because the workspace has no import circles and no `export let`.
+ */
+function withCopiedImports(code) {
+  return code.replaceAll(IMPORT, (_, variable, call) => {
+    const names = new Set(code.match(new RegExp(`(?<=\\b${variable}\\.)[\\w$]+`, 'g')));
+    return `const ${variable} = ((all) => ({ ${[...names].map((name) => `${name}: all.${name}`).join()} }))(${call});`;
+  });
+}
+
 module.exports = {
   process(source, filename) {
     const { code, map } = transformSync(source, {
@@ -31,7 +58,7 @@ module.exports = {
       banner: `'use strict'; const { ${TAKEN_ONCE.join(', ')} } = globalThis; {`,
       footer: '}',
     });
-    return { code, map };
+    return { code: isIndex(source) ? withLazyExports(code) : withCopiedImports(code), map };
   },
   // The key must contain the settings of Jest and of coverage, because Jest does not add them itself.
   getCacheKey: (source, filename, { instrument, configString }) =>
