@@ -25,6 +25,8 @@ const bundler = await context(
     outfile: path.join(WORKSPACE, 'dist/seed-main.js'),
     // Each mutant runs only once, so bundling its packages would take longer than loading them.
     packages: 'external',
+    // A verdict needs no stack trace, and a source map is slow to write and to read.
+    sourcemap: false,
     plugins: [patch],
     metafile: true,
     write: false,

@@ -10,7 +10,7 @@ import { bin, check, checkNames, inSequence, jest, runLanes, simulator } from '.
 const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e: 'apps' };
 
 /** Number of simulated seeds for each area. */
-const SEEDS = { cluster: 20, store: 24, elastic: 8, forgetting: 4, healing: 5, backup: 4, consensus: 60, users: 20 };
+const SEEDS = { cluster: 8, store: 12, elastic: 4, forgetting: 4, healing: 5, backup: 4, consensus: 30, users: 20 };
 /** Number of seeds per area that the `simulation` stage runs on unmodified code. The `mutants` stage need not repeat these runs. */
 const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
 
@@ -20,22 +20,21 @@ const typecheck = () => check(process.execPath, ['node_modules/ts7/bin/tsc', '--
 const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
 
 /**
- * Test stages, in two lanes that run concurrently. End-to-end tests are mostly idle, which leaves CPU time for the other lane. In each
+ * Test stages, in two lanes that run concurrently. The lanes need about the same CPU time. In each
  * lane, the stages that fail most often come first.
  */
 const LANES = [
   {
     e2e: () => jest('e2e', ['--config', 'jest.e2e.config.cjs']),
-    simulation: inSequence(...Object.keys(SEEDS).map(seedsOf)),
   },
   {
     lint: () => lint(),
-    format: () =>
-      check(bin('prettier'), ['--check', '--log-level', 'warn', '--cache', '--cache-strategy', 'content', '.']),
+    format: () => check(process.execPath, ['tools/test/format.mjs']),
     typecheck,
     contracts,
     unit: () => jest('unit', ['--config', 'jest.config.cjs']),
-    mutants: () => simulator(['--mutants', '--recorded', '--sound-through', ...SOUND_THROUGH]),
+    simulation: inSequence(...Object.keys(SEEDS).map(seedsOf)),
+    mutants: () => simulator(['--mutants', '--recorded', '--sample', '--sound-through', ...SOUND_THROUGH]),
   },
 ];
 

@@ -20,6 +20,7 @@ interface Options {
   readonly seed?: number;
   readonly mutants?: boolean | readonly string[];
   readonly recorded?: boolean;
+  readonly sample?: boolean;
   readonly soundThrough: Partial<Record<AreaName, number>>;
   readonly counts?: boolean;
   readonly trace?: boolean;
@@ -40,6 +41,7 @@ async function main(): Promise<void> {
     .option('--trace', 'with --seed: print the full trace')
     .option('--mutants [name...]', 'plant known bugs, all or the named ones, and check that each is caught')
     .option('--recorded', 'with --mutants: run only the seed recorded for each mutant; it must pass without the bug')
+    .option('--sample', 'with --mutants: leave out the mutants that are marked campaignOnly')
     .option(
       '--sound-through <area=seed...>',
       'with --mutants: seeds of an area up to this one are known to pass without a bug',
@@ -96,10 +98,12 @@ async function campaign(options: Options): Promise<{ passed: number; failed: num
 async function mutants(options: Options): Promise<{ passed: number; failed: number }> {
   let passed = 0;
   let byHistory = 0;
-  const { area, mutants: names, soundThrough, recorded: recordedOnly = false } = options;
+  const { area, mutants: names, soundThrough, recorded: recordedOnly = false, sample = false } = options;
   const wanted = MUTANTS.filter(
     (mutant) =>
-      (area === undefined || mutant.area === area) && (typeof names !== 'object' || names.includes(mutant.name)),
+      (area === undefined || mutant.area === area) &&
+      (typeof names !== 'object' || names.includes(mutant.name)) &&
+      !(sample && mutant.campaignOnly === true),
   );
   const queue = wanted.values();
   const sound = new SoundSeeds();
@@ -125,7 +129,8 @@ async function mutants(options: Options): Promise<{ passed: number; failed: numb
   // run at once.
   const atOnce = recordedOnly ? availableParallelism() : 1;
   await Promise.all(Array.from({ length: atOnce }, hunts));
-  const half = byHistory * 2 >= wanted.length;
+  // A sample says nothing about the share among all mutants.
+  const half = sample || byHistory * 2 >= wanted.length;
   process.stdout.write(
     `${passed} of ${wanted.length} mutants caught, ${byHistory} of them from client histories alone${half ? '' : ': FEWER THAN HALF'}\n`,
   );

@@ -53,6 +53,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'forgotten-commit-runs-again',
+    campaignOnly: true,
     area: 'forgetting',
     breaks: 'A shard refuses transactions that began below its floor.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',

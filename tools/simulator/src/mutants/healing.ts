@@ -43,6 +43,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'odd-replica-stays',
+    campaignOnly: true,
     area: 'healing',
     breaks: 'A replica that differs from the majority is rebuilt.',
     file: 'apps/storage-shard/src/health/digest-checks.ts',

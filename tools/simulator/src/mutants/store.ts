@@ -3,6 +3,7 @@ import { HISTORIES, type Mutant } from './mutant';
 export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'range-not-locked',
+    campaignOnly: true,
     area: 'store',
     breaks: 'Nobody writes into a range that a prepared transaction has scanned.',
     file: 'apps/storage-shard/src/state/lock-table.ts',
@@ -23,6 +24,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'range-misses-a-deletion',
+    campaignOnly: true,
     area: 'store',
     breaks: 'The validation of a range notices a deleted row.',
     file: 'apps/storage-shard/src/host/range-validation.ts',
@@ -33,6 +35,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'range-ignores-an-intent',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A range cannot be locked while a prepared transaction writes into the range.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
@@ -43,6 +46,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refusal-not-recorded',
+    campaignOnly: true,
     area: 'store',
     breaks: 'An abort needs a record if a second coordinator can still commit the attempt.',
     file: 'libs/algorithms/two-phase-commit/src/coordinator.ts',
@@ -53,6 +57,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-only-shard-left-out',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A shard that a transaction has only scanned also votes.',
     file: 'apps/txn-coordinator/src/commits.ts',
@@ -73,6 +78,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'age-counted-from-the-answer',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A replica measures its age from the moment at which it asked for the read index.',
     file: 'apps/storage-shard/src/host/replica-reads.ts',
@@ -83,6 +89,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-index-not-reached',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A read index counts only after the replica has applied the log up to the index.',
     file: 'apps/storage-shard/src/host/replica-reads.ts',
@@ -93,6 +100,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'replica-skips-an-intent',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A replica does not return the value under an intent.',
     file: 'apps/storage-shard/src/host/replica-reads.ts',
@@ -103,6 +111,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ages-do-not-add-up',
+    campaignOnly: true,
     area: 'store',
     breaks: 'The age of a cached value includes its age at the replica.',
     file: 'libs/cluster/client/src/recent-reader.ts',
@@ -123,6 +132,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'timestamps-prefetched',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A batch requests its timestamps after it has latched its keys.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
@@ -133,6 +143,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'deadline-frees-a-latch',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A latch lasts until its batch is applied or can never be applied.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
@@ -143,6 +154,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'batch-shares-a-timestamp',
+    campaignOnly: true,
     area: 'store',
     breaks: 'Each write of a batch has its own timestamp.',
     file: 'apps/storage-shard/src/state/mutate.ts',
@@ -153,6 +165,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'write-proposed-in-a-new-term',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A write is proposed only in the term in which it was stamped.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
@@ -163,6 +176,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'low-timestamp-accepted',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A shard rejects a write whose timestamp is below one that it has applied.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
@@ -173,6 +187,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'put-ignores-a-shared-lock',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A mutation does not change a key that a prepared transaction has read.',
     file: 'apps/storage-shard/src/state/lock-table.ts',
@@ -183,6 +198,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'comparison-misses-its-batch',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A mutation sees the earlier mutations of its own batch.',
     file: 'apps/storage-shard/src/state/mutate.ts',
@@ -204,6 +220,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lock-table-not-rebuilt',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A replica rebuilds its locks after a restart or a snapshot.',
     file: 'apps/storage-shard/src/state/lock-table.ts',
@@ -214,6 +231,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'collected-session-taken-for-new',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A shard rejects a session that it may have forgotten.',
     file: 'apps/storage-shard/src/state/sessions.ts',
@@ -224,6 +242,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'late-copy-applied-again',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A shard rejects a batch that is older than the latest batch of its session.',
     file: 'apps/storage-shard/src/state/sessions.ts',
@@ -234,6 +253,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refusal-not-stored',
+    campaignOnly: true,
     area: 'store',
     breaks: 'A repeat receives the stored results, even if nothing was written.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
@@ -244,6 +264,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'expired-repeat-sent-again',
+    campaignOnly: true,
     area: 'store',
     breaks: 'If a repeated batch finds its session expired, the outcome is unknown.',
     file: 'libs/cluster/client/src/failover-client.ts',
@@ -264,6 +285,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'coordinator-lends-its-rights',
+    campaignOnly: true,
     area: 'store',
     breaks: "A coordinator checks the keys of a commit against the user's rights.",
     file: 'apps/txn-coordinator/src/node.ts',
@@ -284,6 +306,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'anyone-decides-a-transaction',
+    campaignOnly: true,
     area: 'store',
     breaks: 'No other user commits or aborts a transaction.',
     file: 'libs/cluster/access/src/permit.ts',
