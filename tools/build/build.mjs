@@ -2,7 +2,7 @@
 // Bundles a project into dist/<project>/: an app's `src/main.ts` and every `*-main.ts`, or a library's `src/index.ts`.
 // Packages are included, because one file loads faster than hundreds.
 //   node tools/build/build.mjs apps/consensus [tools/demo …]     `apps` stands for all apps
-import { readdirSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -25,8 +25,7 @@ export function bundleOptions(overrides) {
     external: UNBUNDLED,
     alias: importNames(),
     sourcemap: true,
-    // Stack traces need names and lines, not sources. Every process reads the source map at startup, so it should be
-    // small.
+    // Stack traces need names and lines, not sources. A small source map loads faster.
     sourcesContent: false,
     logLevel: 'warning',
     ...overrides,
@@ -43,7 +42,29 @@ export function entriesOf(project) {
 }
 
 export async function buildProject(project) {
-  await build(bundleOptions({ entryPoints: entriesOf(project), outdir: path.join(WORKSPACE, 'dist', project) }));
+  const options = bundleOptions({ entryPoints: entriesOf(project), outdir: path.join(WORKSPACE, 'dist', project) });
+  await (project.startsWith('apps/') ? buildWithLoader(options) : build(options));
+}
+
+/** Writes each entry point as NAME.bundle.js, and a copy of program-loader.cjs as NAME.js. */
+async function buildWithLoader(options) {
+  const { outputFiles } = await build({
+    ...options,
+    entryNames: '[name].bundle',
+    // The loader provides `require`, but not `import()`.
+    supported: { 'dynamic-import': false },
+    write: false,
+  });
+  mkdirSync(options.outdir, { recursive: true });
+  for (const file of outputFiles) writeFileSync(file.path, asAscii(file.text));
+  for (const name of Object.keys(options.entryPoints)) {
+    copyFileSync(path.join(import.meta.dirname, 'program-loader.cjs'), path.join(options.outdir, `${name}.js`));
+  }
+}
+
+/** Escapes the non-ASCII characters that esbuild leaves in comments and patterns. ASCII decodes faster and needs half the memory. */
+function asAscii(code) {
+  return code.replaceAll(/[\u0080-\uffff]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

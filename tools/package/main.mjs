@@ -63,7 +63,7 @@ async function addEntry(name, { file, source, names, types }) {
 /** Copies the bundles of the CLI and of all services. */
 function addPrograms() {
   const apps = path.join(WORKSPACE, 'dist/apps');
-  const filter = (source) => !source.endsWith('.map');
+  const filter = (source) => !/\.(map|cache)$/.test(source);
   cpSync(apps, path.join(TARGET, 'programs'), { recursive: true, filter });
   mkdirSync(path.join(TARGET, 'bin'));
   for (const [name, app] of Object.entries(COMMANDS)) {

@@ -6,7 +6,6 @@ import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
 const SIZE_MAX_MB = 80;
-const NPM_INSTALL = ['install', '--no-audit', '--no-fund', '--loglevel=error'];
 
 /** Empty folder for testing a fresh install of the package. */
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-package-'));
@@ -16,6 +15,12 @@ async function run(command: string, args: readonly string[], options: RunOptions
   const { code, output } = await finished(command, args, { cwd: folder, ...options });
   if (code !== 0) throw new Error(`${command} ${args.join(' ')} ended with ${code}: ${output}`);
   return output;
+}
+
+/** Runs `npm install` with the certificates that tools/test/setup-e2e.mjs hides from other processes. */
+function install(...args: readonly string[]): Promise<string> {
+  const env = { NODE_EXTRA_CA_CERTS: process.env['NPM_EXTRA_CA_CERTS'] ?? '' };
+  return run('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...args], { env });
 }
 
 const read = (file: string): string => readFileSync(path.join(folder, file), 'utf8');
@@ -60,7 +65,7 @@ beforeAll(async () => {
   await run(process.execPath, [path.join(WORKSPACE, 'tools/run.mjs'), 'package', folder]);
   const tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
   writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }\n');
-  await run('npm', [...NPM_INSTALL, `./${tarball}`]);
+  await install(`./${tarball}`);
   program('longest-line.ts', job);
   const portBase = await freePortBase((base) =>
     planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
@@ -163,7 +168,7 @@ describe('the examples', () => {
 });
 
 it('the first program of the README runs on Node 24', async () => {
-  await run('npm', [...NPM_INSTALL, '--prefix', path.join(folder, 'node24'), 'node@24']);
+  await install('--prefix', path.join(folder, 'node24'), 'node@24');
   rmSync(path.join(folder, 'longest'), { recursive: true, force: true });
   const node = path.join(folder, 'node24/node_modules/node/bin/node');
   expect(await run(node, ['--version'])).toMatch(/^v24\./);

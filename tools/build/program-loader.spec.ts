@@ -1,0 +1,65 @@
+import { execFileSync } from 'node:child_process';
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { buildSync } from 'esbuild';
+
+let folder: string;
+let cache: string;
+const at = (name: string): string => path.join(folder, name);
+const run = (...flags: string[]): string =>
+  execFileSync(process.execPath, [...flags, at('main.js')], { encoding: 'utf8' }).trim();
+
+function bundle(source: string): void {
+  writeFileSync(at('main.ts'), source);
+  buildSync({ entryPoints: [at('main.ts')], outfile: at('main.bundle.js'), bundle: true, sourcemap: true });
+}
+
+beforeEach(() => {
+  folder = mkdtempSync(path.join(tmpdir(), 'synod-loader-'));
+  copyFileSync(path.join(__dirname, 'program-loader.cjs'), at('main.js'));
+  bundle('console.log("hello")');
+  run();
+  cache = at(readdirSync(folder).find((name) => name.endsWith('.cache'))!);
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+it('the second start accepts the cache of the first', () => {
+  utimesSync(cache, 0, 0);
+  expect(run()).toBe('hello');
+  expect(statSync(cache).mtimeMs).toBe(0);
+});
+
+it('a new bundle of the same length does not run the cached code', () => {
+  bundle('console.log("other")');
+  expect(run()).toBe('other');
+});
+
+it('a damaged cache is ignored', () => {
+  const bytes = readFileSync(cache);
+  bytes.write('wrong', bytes.indexOf('hello'));
+  writeFileSync(cache, bytes);
+  expect(run()).toBe('hello');
+});
+
+it('a program runs even if its cache cannot be written', () => {
+  rmSync(cache);
+  mkdirSync(cache);
+  expect(run()).toBe('hello');
+});
+
+it('a stack trace names source files and lines', () => {
+  writeFileSync(at('trace.ts'), `${'\n'.repeat(99)}export const trace = () => new Error().stack;`);
+  bundle('import { trace } from "./trace";\n\nconsole.log(trace());');
+  expect(run('--enable-source-maps')).toMatch(/\/trace\.ts:100\)\n.*\/main\.ts:3\n/);
+});
