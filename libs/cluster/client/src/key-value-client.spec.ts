@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from '@synod/metadata';
+import type { StorageAnswer } from './shard-router';
 import { MemoryCluster } from './testing/memory-cluster';
 import { serveMemoryCoordinator } from './testing/memory-coordinator';
 
@@ -53,6 +54,21 @@ describe('KeyValueClient', () => {
     };
     await cluster.time.until(walk());
     expect(all).toEqual([...names.slice(0, 30), 'user/030', 'user/030a', ...names.slice(31)]);
+  });
+
+  it('fetches each row once while it iterates over many pages', async () => {
+    const { cluster, client } = bench(4);
+    const names = Array.from({ length: 200 }, (_, index) => String(index)).sort();
+    await cluster.time.until(Promise.all(names.map((name) => client.kv.put(name, name))));
+    const request = jest.spyOn(client.router, 'request');
+    const walk = async (): Promise<string[]> => {
+      const rows = [];
+      for await (const row of client.kv.rows({ pageRows: 20 })) rows.push(row);
+      return text(rows);
+    };
+    expect(await cluster.time.until(walk())).toEqual(names);
+    const answers = await Promise.all(request.mock.results.map(({ value }) => value as Promise<StorageAnswer>));
+    expect(answers.flatMap((answer) => (answer.kind === 'scan' ? answer.rows : [])).length).toBe(names.length);
   });
 
   it('agrees with a sorted list on any range, limit and content', async () => {

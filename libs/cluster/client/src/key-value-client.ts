@@ -5,7 +5,7 @@ import { checkOption, keyBytes, valueBytes, type Bytes } from './limits';
 import { readTimestamp } from './read-timestamp';
 import type { RecentReader } from './recent-reader';
 import type { Routing } from './routing';
-import { scanShards } from './scan';
+import { MergedScan, scanShards } from './scan';
 import { limitOf, rangeOf, type RangeOptions } from './scan-range';
 import type { ShardRouter } from './shard-router';
 import type { SnapshotHolds } from './snapshot-holds';
@@ -121,15 +121,17 @@ export class KeyValueClient {
 
   /** Yields all rows of a key range from one consistent snapshot. Holds the snapshot until the iteration ends. */
   async *rows(options: Omit<ScanOptions, 'limit'> & { readonly pageRows?: number } = {}): AsyncGenerator<Row> {
-    const { pageRows, ...range } = options;
-    const hold = this.parts.holds.hold(options.readTs ?? (await this.parts.timestamps.next()));
-    const first = { ...range, readTs: hold.ts, ...(pageRows === undefined ? {} : { limit: pageRows }) };
+    const range = rangeOf(options);
+    const limit = limitOf(options.pageRows === undefined ? {} : { limit: options.pageRows });
+    const { shardCount } = await this.parts.routing.ready();
+    const readTs = await readTimestamp(this.parts.timestamps, options.readTs, 'readTs');
+    const scan = new MergedScan(this.parts.router, shardCount, range, { limit, readTs, timeoutUs: SCAN_TIMEOUT_US });
+    const hold = this.parts.holds.hold(readTs);
     try {
-      for (let page = await this.scan(first); ;) {
-        yield* page.rows;
-        const last = page.rows.at(-1);
-        if (!page.more || last === undefined) return;
-        page = await this.scan({ ...first, after: last.key });
+      for (;;) {
+        const { rows, more } = await scan.nextPage();
+        yield* rows;
+        if (!more) return;
       }
     } finally {
       hold.release();

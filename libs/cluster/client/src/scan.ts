@@ -17,66 +17,89 @@ const PAGE_BYTES_MAX = 8 << 20;
 /** Progress of a scan in one shard. */
 interface Cursor {
   readonly shard: ShardId;
-  /** Page most recently fetched from the shard. `taken` is the number of rows already consumed. */
+  /** Rows fetched from the shard. `taken` is the number of rows already consumed. */
   rows: readonly Row[];
   taken: number;
   /** Key at which the next page of this shard starts; undefined after the last page. */
   next: Buffer | undefined;
 }
 
-/**
- * Reads a key range at `readTs`. Asks one shard if the range lies within one hash tag, and all shards otherwise.
- * @returns the first `limit` rows, or fewer if the rows are large; `more` is true if the range has more rows
- */
-export async function scanShards(
+interface ScanLimits {
+  /** Maximum number of rows in a page. */
+  readonly limit: number;
+  readonly readTs: Timestamp;
+  /** Time limit for one request to a shard. */
+  readonly timeoutUs: number;
+}
+
+/** Returns the first page of a `MergedScan`. */
+export function scanShards(
   router: ShardRouter,
   shardCount: number,
   range: ScanRange,
-  options: { readonly limit: number; readonly readTs: Timestamp; readonly timeoutUs: number },
+  options: ScanLimits,
 ): Promise<{ rows: Row[]; more: boolean }> {
-  const { limit, readTs, timeoutUs } = options;
-  const shards = isWithinOneTag(range)
-    ? [shardOf(range.start, shardCount)]
-    : Array.from({ length: shardCount }, (_, shard) => shard);
-  const share = Math.min(SHARD_ROWS_MAX, Math.max(SHARD_ROWS_MIN, Math.ceil((2 * limit) / shards.length)));
-  const cursors = shards.map((shard): Cursor => ({
-    shard,
-    rows: [],
-    taken: 0,
-    next: range.start,
-  }));
-  const fetch = async (cursor: Cursor): Promise<void> => {
+  return new MergedScan(router, shardCount, range, options).nextPage();
+}
+
+/**
+ * Scan of a key range at one timestamp. Asks one shard if the range lies within one hash tag, and all shards otherwise. Fetches each row
+ * once: rows beyond the end of a page wait for the next page.
+ */
+export class MergedScan {
+  private readonly cursors: readonly Cursor[];
+
+  constructor(
+    private readonly router: ShardRouter,
+    shardCount: number,
+    private readonly range: ScanRange,
+    private readonly options: ScanLimits,
+  ) {
+    const shards = isWithinOneTag(range)
+      ? [shardOf(range.start, shardCount)]
+      : Array.from({ length: shardCount }, (_, shard) => shard);
+    this.cursors = shards.map((shard) => ({ shard, rows: [], taken: 0, next: range.start }));
+  }
+
+  /** Returns the next `limit` rows, or fewer if the rows are large. `more` is true if the range has more rows. */
+  async nextPage(): Promise<{ rows: Row[]; more: boolean }> {
+    const rows: Row[] = [];
+    let bytes = 0;
+    await this.refill();
+    for (;;) {
+      const first = smallest(this.cursors);
+      if (first === undefined) return { rows, more: false };
+      if (rows.length === this.options.limit || bytes >= PAGE_BYTES_MAX) return { rows, more: true };
+      const row = first.rows[first.taken++] as Row;
+      rows.push(row);
+      bytes += row.key.length + row.value.length;
+      // The merge needs the next row of every shard before it can select the smallest key.
+      if (first.taken === first.rows.length) await this.fetch(first);
+    }
+  }
+
+  /** Fetches rows for all half-empty cursors at once. During the merge, the shards would be asked one after another. */
+  private refill(): Promise<void> {
+    const low = this.cursors.filter(({ rows, taken }) => 2 * taken >= rows.length);
+    return inParallel(low, (cursor) => this.fetch(cursor));
+  }
+
+  private async fetch(cursor: Cursor): Promise<void> {
     const { shard, next: start } = cursor;
     if (start === undefined) return;
-    const answer = await router.request(
+    const { limit, readTs, timeoutUs } = this.options;
+    const share = Math.min(SHARD_ROWS_MAX, Math.max(SHARD_ROWS_MIN, Math.ceil((2 * limit) / this.cursors.length)));
+    const answer = await this.router.request(
       shard,
-      { kind: 'scan', shard, start, end: range.end, limit: share, readTs },
+      { kind: 'scan', shard, start, end: this.range.end, limit: share, readTs },
       { timeoutUs },
     );
     if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
     const last = answer.rows.at(-1);
-    cursor.rows = answer.rows;
+    cursor.rows = [...cursor.rows.slice(cursor.taken), ...answer.rows];
     cursor.taken = 0;
     cursor.next = answer.more && last !== undefined ? successor(last.key) : undefined;
-  };
-  await inParallel(cursors, fetch);
-
-  const rows: Row[] = [];
-  let bytes = 0;
-  for (;;) {
-    // The merge needs the next row of every shard before it can select the smallest key.
-    await inParallel(cursors.filter(isDrained), fetch);
-    const first = smallest(cursors);
-    if (first === undefined) return { rows, more: false };
-    if (rows.length === limit || bytes >= PAGE_BYTES_MAX) return { rows, more: true };
-    const row = first.rows[first.taken++] as Row;
-    rows.push(row);
-    bytes += row.key.length + row.value.length;
   }
-}
-
-function isDrained(cursor: Cursor): boolean {
-  return cursor.taken === cursor.rows.length && cursor.next !== undefined;
 }
 
 function smallest(cursors: readonly Cursor[]): Cursor | undefined {
