@@ -139,6 +139,20 @@ describe('a restore', () => {
     expect(await contents()).toEqual(pairs(40));
   });
 
+  it('subtracts the time that the earlier rows of a part have taken from a time to live', async () => {
+    const [folder, { cluster, client, restore }] = [new MemoryFolder(), storeOf(1)];
+    const writer = new PartWriter(folder, 1);
+    const row = { key: Buffer.of(1), value: Buffer.of(), deadline: undefined };
+    await writer.add([...Array<typeof row>(5_000).fill(row), { ...row, deadline: 6_000n << LOGICAL_BITS }]);
+    await writeManifest(folder, { clusterId: 'old', timestamp: 1n, parts: writer.parts });
+    const insert = jest.spyOn(client.kv, 'insert').mockImplementation(() => {
+      cluster.nextTs(1 << Number(LOGICAL_BITS)); // Each insert takes 1 ms.
+      return Promise.resolve(true);
+    });
+    await restore(folder);
+    expect(insert.mock.lastCall?.[2]).toBe(1_000);
+  });
+
   it.each([
     { clockMs: 250, ttlsMs: [50] },
     { clockMs: 0, ttlsMs: [100, 200] },

@@ -1,4 +1,4 @@
-import type { KeyValueClient, SynodClient } from '@synod/client';
+import type { SynodClient } from '@synod/client';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { Disk } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
@@ -39,9 +39,8 @@ export async function restoreBackup(client: SynodClient, folder: Disk, onProgres
       continue;
     }
     onProgress?.({ phase: 'restoring', fraction: index / manifest.parts.length });
-    const now = await presentOf(client, manifest);
     await inWorkers(await readPart(folder, part), Math.min(PARALLEL_INSERTS, part.keyCount), async (row) => {
-      const outcome = await restoreRow(client.kv, row, now);
+      const outcome = await restoreRow(client, manifest, row);
       counts[outcome]++;
     });
     await marker.advance(index + 1);
@@ -50,23 +49,23 @@ export async function restoreBackup(client: SynodClient, folder: Disk, onProgres
   return counts;
 }
 
-/**
- * Returns the current timestamp or the backup's timestamp, whichever is later. This prevents a slow clock from extending the TTL of
- * restored keys.
- */
-async function presentOf({ timestamps }: SynodClient, { timestamp }: Manifest): Promise<Timestamp> {
+/** Returns the time from now until a deadline, rounded up. Concurrent calls share one request to the oracle. */
+async function remainingMs({ timestamps }: SynodClient, { timestamp }: Manifest, deadline: Timestamp): Promise<number> {
   const now = await timestamps.next();
-  return now > timestamp ? now : timestamp;
+  // A slow clock in the new cluster must not lengthen a time to live.
+  const present = now > timestamp ? now : timestamp;
+  return Number((deadline - present - 1n) >> LOGICAL_BITS) + 1;
 }
 
 /** Inserts a row. Unlike a put, a delayed insert from an interrupted restore cannot overwrite a newer value. */
 async function restoreRow(
-  kv: KeyValueClient,
+  client: SynodClient,
+  manifest: Manifest,
   { key, value, deadline }: SavedRow,
-  now: Timestamp,
 ): Promise<keyof Restored> {
-  if (deadline !== undefined && deadline <= now) return 'expired';
-  const ttlMs = deadline === undefined ? undefined : Number((deadline - now - 1n) >> LOGICAL_BITS) + 1;
+  const { kv } = client;
+  const ttlMs = deadline === undefined ? undefined : await remainingMs(client, manifest, deadline);
+  if (ttlMs !== undefined && ttlMs <= 0) return 'expired';
   if (await kv.insert(key, value, ttlMs)) return 'written';
   const found = await kv.get(key);
   if (found === undefined && deadline !== undefined) return 'expired';
