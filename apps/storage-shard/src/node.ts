@@ -10,6 +10,7 @@ import { checkTtlAllowed } from './expiry/upgrade-gate';
 import { Admission, otherCluster } from './health/admission';
 import { DigestChecks } from './health/digest-checks';
 import { DiskSpace } from './health/disk-space';
+import { Vacancies } from './health/vacancies';
 import { Withdrawal } from './health/withdrawal';
 import { Collection } from './forgetting/collection';
 import { FloorDriver } from './forgetting/floor-driver';
@@ -43,6 +44,7 @@ export class StorageNode {
   readonly digests: DigestChecks;
   readonly withdrawal: Withdrawal;
   private readonly admission: Admission;
+  private readonly vacancies: Vacancies;
   private readonly tasks: BackgroundTasks;
   private readonly mover: Mover;
   private readonly registration: Registration;
@@ -73,11 +75,12 @@ export class StorageNode {
     this.space = new DiskSpace(options, this.routing, this.registration);
     this.digests = new DigestChecks(ports, this, options.checkPeriodUs);
     this.withdrawal = new Withdrawal(this, this.registration);
-    this.tasks.add(this.admission, this.space, this.digests, this.withdrawal);
-    this.mover = new Mover(options, this.routing, this.replicas);
+    this.vacancies = new Vacancies(this.replicas);
+    this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies);
+    this.mover = new Mover(options, this.routing, this.replicas, this.digests);
     const sizes = new ShardSizes(options, this.replicas);
     this.tasks.add(this.mover, throttle, new Reconciler(options, this.routing, this.replicas));
-    this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes));
+    this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes, this.digests));
     this.tasks.add(new UpgradeFence(options, this.routing, this.replicas));
     this.tasks.add(new PeerAddresses(this.routing, this.replicas));
     this.tasks.add(
@@ -132,12 +135,8 @@ export class StorageNode {
   get obstacle(): string | undefined {
     if (this.withdrawal.obstacle !== undefined) return this.withdrawal.obstacle;
     if (!this.hosting) return 'waiting to learn which shards are placed here';
-    const leaderless = [...this.groups.values()].filter(
-      (group) => !group.isLearner && group.status().leader === undefined,
-    );
-    return leaderless.length === 0
-      ? undefined
-      : `${leaderless.length} of ${this.replicas.hosts.size} shards have no leader`;
+    const vacant = this.vacancies.count();
+    return vacant === 0 ? undefined : `${vacant} of ${this.replicas.hosts.size} shards have no leader`;
   }
 
   /** Returns the status of each replica on this node. */
@@ -176,7 +175,7 @@ export class StorageNode {
     if (request.kind === 'identify') return { kind: 'identity', user: permit.user?.name };
     if (request.kind === 'ping') return this.admission.pong;
     if (this.withdrawal.obstacle !== undefined) throw new SynodError('unavailable', this.withdrawal.obstacle);
-    if (request.kind === 'digest') return this.digests.answer(request);
+    if (request.kind === 'digest') return this.digests.exchange.answer(request);
     if (request.kind === 'expel') return this.withdrawal.expel(request);
     checkTtlAllowed(request, this.routing.store);
     const host = this.replicas.hosts.get(request.shard);

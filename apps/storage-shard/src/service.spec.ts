@@ -24,6 +24,7 @@ async function served(guard = openGuard) {
         chosenThrough: 9,
         appliedThrough: 8,
         truncatedThrough: 0,
+        snapshotThrough: 0,
         members: [{ replicaId: 2, nodeId: 's1', incarnation: 'x' }],
       } as const,
     },

@@ -51,7 +51,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   consensus: { runSeed: runConsensusSeed, rareStates: CONSENSUS_STATES, rareStatesFromSeeds: 1000 },
   healing: {
     runSeed: runHealingSeed,
-    rareStates: ['digests-equal', 'digests-outvoted', 'folder-quarantined'],
+    rareStates: ['digests-equal', 'digests-outvoted', 'stray-row-copied', 'folder-quarantined'],
     rareStatesFromSeeds: 50,
   },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },

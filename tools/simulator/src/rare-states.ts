@@ -57,6 +57,7 @@ export const ELASTIC_STATES: readonly string[] = [
   'operator-shrink',
   'moves-counted',
   'move-interrupted',
+  'replacement-lost',
   'node-is-a-member-twice',
   'paxos.snapshot-installed',
   'paxos.prepared-again',

@@ -48,6 +48,7 @@ class MemberGroup implements Group<ApplyResult> {
       chosenThrough: this.log.commands.length,
       appliedThrough: this.appliedThrough,
       truncatedThrough: 0,
+      snapshotThrough: 0,
       members: this.names.map((nodeId, index) => ({ replicaId: index + 1, nodeId, incarnation: nodeId })),
     };
   }

@@ -1,36 +1,46 @@
-import { type ClientPorts, FailoverClient, type Routing, type ShardRouter } from '@synod/client';
-import type { GroupMember } from '@synod/groups';
+import type { ClientPorts, Routing, ShardRouter } from '@synod/client';
 import { compareDigests } from '@synod/membership';
-import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { type Cancel, type Probes, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { ShardReplicas } from '../replicas/shard-replicas';
-import { digestCommand } from './digesting-machine';
-import { nodeAt } from './node-target';
+import { DigestExchange, type PartDigests } from './digest-exchange';
 
 /** Default pause between two checks of all shards that a node leads. */
 export const CHECK_PERIOD_US = 600_000_000;
-/** Pause between two digest computations. Limits a node's corruption checks to 8 MiB or 8,000 rows per second. */
+/** Pause between two digests of the periodic check. Limits the check to 8 MiB or 8,000 rows per second. */
 const STEP_PAUSE_US = 250_000;
-/** Limit on waiting for a follower to apply the digest command. A slower follower is left out of the comparison. */
-const ASK = { timeoutUs: 2_000_000, tryTimeoutUs: 2_000_000, idempotent: true };
+/** Pause before a move compares a part again, because a voter was silent or different. */
+const RETRY_US = 1_000_000;
 
-interface MemberDigest extends GroupMember {
-  readonly hash: bigint;
+/** Progress of a comparison of a shard's voters. */
+interface Pass {
+  readonly shard: ShardId;
+  /** Start of the next part; undefined at the end of the shard. */
+  readonly start: Buffer | undefined;
+  /** Whether all voters have proved equal in all rows before `start`. */
+  readonly equal: boolean;
+  /** Log position of the newest snapshot that a voter had installed when the pass began. */
+  readonly snapshotThrough?: number;
+  /** Digests of the latest part. Absent unless the digests were equal. */
+  readonly agreed?: PartDigests | undefined;
 }
 
 /**
  * Task that compares the replicas of the shards that this node leads, part by part (invariant `replicas-are-equal`). A replica that differs
  * from the majority is removed from its shard, and the planner then adds a new replica.
+ *
+ * A replica that has installed a snapshot counts in no majority until a whole pass has found all voters equal (decision 0044).
  */
 export class DigestChecks implements BackgroundTask {
   /** Number of comparisons so far, by result. */
   readonly counts = { equal: 0, outvoted: 0, 'no-majority': 0 };
-  private readonly nodes: FailoverClient<StorageRequest, StorageResponse>;
-  /** Key at which each shard's digest check resumes after an interruption. */
-  private readonly cursors = new Map<ShardId, Buffer>();
-  private cancel: Cancel | undefined;
+  readonly exchange: DigestExchange;
+  /** Results of this node's passes for `verifiedThrough`. */
+  private readonly verified = new Map<ShardId, number>();
+  /** Shards that a move is comparing. The periodic check leaves them out, because a replica keeps only its latest digest. */
+  private readonly moving = new Set<ShardId>();
+  private readonly pauses = new Set<Cancel>();
   private stopped = false;
 
   constructor(
@@ -42,7 +52,7 @@ export class DigestChecks implements BackgroundTask {
     },
     private readonly periodUs = CHECK_PERIOD_US,
   ) {
-    this.nodes = new FailoverClient<StorageRequest, StorageResponse>(ports, storageProtocol());
+    this.exchange = new DigestExchange(ports, node);
   }
 
   start(): void {
@@ -51,23 +61,30 @@ export class DigestChecks implements BackgroundTask {
 
   stop(): void {
     this.stopped = true;
-    this.cancel?.();
-    this.nodes.close();
+    for (const cancel of this.pauses) cancel();
+    this.exchange.close();
+  }
+
+  /** Returns the log position of the newest snapshot whose receiver has proved equal to all voters, or 0. */
+  verifiedThrough(shard: ShardId): number {
+    return Math.max(this.verified.get(shard) ?? 0, this.node.routing.reportOf(shard)?.verifiedThrough ?? 0);
   }
 
   /**
-   * Answers the leader's request for a digest.
-   * @throws {SynodError} `unavailable` if the replica does not run here, or has not applied the digest command yet
+   * Compares all rows of all voters at full speed. Repeats each part until the voters agree on the part.
+   * @param leaving id of the replica that a move wants to remove
+   * @returns true after the last part; false as soon as `isWanted` returns false
    */
-  async answer({ shard, replicaId, instance }: StorageRequest & { kind: 'digest' }): Promise<StorageResponse> {
-    const { groups, hosts } = this.node.replicas;
-    const digest = hosts.get(shard)?.digesting.digestAt(instance);
-    if (digest === undefined || groups.get(shard)?.status().replicaId !== replicaId)
-      throw new SynodError(
-        'unavailable',
-        `replica ${replicaId} of shard ${shard} has no digest of instance ${instance} here`,
-      );
-    return { kind: 'digest', hash: (await digest).hash };
+  async proveEqual(shard: ShardId, leaving: number, isWanted: () => boolean): Promise<boolean> {
+    this.moving.add(shard);
+    let pass: Pass = { shard, start: Buffer.alloc(0), equal: true };
+    while (pass.start !== undefined && isWanted()) {
+      const next = await this.checkPart(pass, pass.start);
+      if (next?.agreed !== undefined && this.canSpare(shard, leaving, next.agreed)) pass = next;
+      else if (isWanted()) await this.pause(RETRY_US);
+    }
+    this.moving.delete(shard);
+    return pass.start === undefined && isWanted();
   }
 
   private async run(): Promise<never> {
@@ -82,70 +99,54 @@ export class DigestChecks implements BackgroundTask {
     }
   }
 
+  /** Compares the rest of a shard slowly. Continues an interrupted pass, even the pass of an earlier leader. */
   private async checkShard(shard: ShardId): Promise<void> {
-    let start: Buffer | undefined = this.cursors.get(shard) ?? Buffer.alloc(0);
-    try {
-      while (start !== undefined && this.node.replicas.hosts.get(shard)?.leads === true) {
-        start = await this.checkPart(shard, start);
-        await this.pause(STEP_PAUSE_US);
-      }
-    } catch (error) {
-      if (!(error instanceof SynodError)) throw error;
-      this.ports.log.warn('the check of a shard failed; the next pass tries again', { shard, error: error.message });
+    const { replicas } = this.node;
+    const start = await replicas.hosts.get(shard)?.digesting.nextStart();
+    let pass: Pass | undefined = { shard, start, equal: start?.length === 0 };
+    while (pass?.start !== undefined && replicas.leads(shard) && !this.moving.has(shard)) {
+      pass = await this.checkPart(pass, pass.start);
+      await this.pause(STEP_PAUSE_US);
     }
   }
 
-  /**
-   * Compares one range of a shard's rows across replicas, beginning at `start`. Returns the start of the next range; undefined if the
-   * shard's check has ended.
-   */
-  private async checkPart(shard: ShardId, start: Buffer): Promise<Buffer | undefined> {
-    const { groups, hosts } = this.node.replicas;
-    const group = groups.get(shard);
-    const voters = group?.configuration.members.filter(({ learner }) => !learner) ?? [];
-    if (group === undefined || voters.length < 2) return undefined;
-    const proposed = await group.propose(digestCommand(start));
-    if (proposed.kind !== 'applied') return undefined;
-    const own = await hosts.get(shard)?.digesting.digestAt(proposed.instance);
-    if (own === undefined) return undefined;
-    const { replicaId } = group.status();
-    const digests = await Promise.all(
-      voters.map(async (voter) => {
-        const hash = voter.replicaId === replicaId ? own.hash : await this.ask(shard, voter, proposed.instance);
-        return hash === undefined ? [] : { ...voter, hash };
-      }),
-    );
-    await this.judge(shard, digests.flat(), voters.length);
-    if (own.next === undefined) this.cursors.delete(shard);
-    else this.cursors.set(shard, own.next);
-    return own.next;
+  /** Compares one part. Returns the advanced pass; undefined after a failure. */
+  private async checkPart(pass: Pass, start: Buffer): Promise<Pass | undefined> {
+    const { shard } = pass;
+    try {
+      const part = await this.exchange.collect(shard, start);
+      if (part === undefined) return undefined;
+      const agreed = (await this.judge(shard, part)) ? part : undefined;
+      const equal = pass.equal && agreed?.digests.length === part.voterCount;
+      const snapshotThrough = pass.snapshotThrough ?? Math.max(...part.digests.map((each) => each.snapshotThrough));
+      if (equal && part.next === undefined) this.verified.set(shard, snapshotThrough);
+      return { shard, start: part.next, equal, snapshotThrough, agreed };
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      this.ports.log.warn('the check of a shard failed and will be repeated', { shard, error: error.message });
+      return undefined;
+    }
   }
 
-  private async ask(
-    shard: ShardId,
-    { nodeId = '', replicaId }: GroupMember,
-    instance: number,
-  ): Promise<bigint | undefined> {
-    const address = this.node.routing.find('storage-shard', nodeId)?.address;
-    if (address === undefined) return undefined;
-    const answer = await this.nodes
-      .ask(nodeAt(address), { kind: 'digest', shard, replicaId, instance }, ASK)
-      .catch(() => undefined);
-    return answer?.kind === 'digest' ? answer.hash : undefined;
-  }
-
-  private async judge(shard: ShardId, digests: readonly MemberDigest[], voterCount: number): Promise<void> {
+  /** Removes the replicas that are outvoted. Reports whether at least two voters have answered, all with the same digest. */
+  private async judge(shard: ShardId, { digests, voterCount }: PartDigests): Promise<boolean> {
     const { log, probes } = this.ports;
-    if (digests.length < 2) return;
-    const verdict = compareDigests(digests, voterCount);
+    if (digests.length < 2) return false;
+    const marked = digests.map((each) => ({ ...each, isCopy: this.isCopy(shard, each) }));
+    const verdict = compareDigests(marked, voterCount);
     this.counts[verdict.kind]++;
     probes.sometimes(`digests-${verdict.kind}`);
-    if (verdict.kind === 'equal') return;
-    if (verdict.kind === 'no-majority')
-      return log.error(
-        'the replicas of a shard differ, and no majority agrees; see "The disk of a storage node" in docs/operations.md',
-        { shard },
+    if (verdict.kind === 'equal') return true;
+    if (verdict.kind === 'no-majority') {
+      const hashes = marked.map(
+        ({ nodeId, hash, isCopy }) => `${nodeId}=${hash.toString(16)}${isCopy ? ' (copy)' : ''}`,
       );
+      log.error(
+        'the replicas of a shard differ, and no majority agrees, so all are kept; see "The disk of a storage node" in docs/operations.md',
+        { shard, digests: hashes.join(', ') },
+      );
+      return false;
+    }
     for (const { nodeId, replicaId } of verdict.odd) {
       log.error('a replica differs from the majority and will be rebuilt; check the disk and memory of its node', {
         shard,
@@ -153,12 +154,29 @@ export class DigestChecks implements BackgroundTask {
       });
       await this.node.router.request(shard, { kind: 'expel', shard, replicaId });
     }
+    return false;
+  }
+
+  /** Reports whether equal digests allow a voter to leave. Only the leaving voter may be silent, and then two witnesses must remain. */
+  private canSpare(shard: ShardId, leaving: number, { digests, voterCount }: PartDigests): boolean {
+    if (digests.length === voterCount) return true;
+    const staying = digests.filter(({ replicaId }) => replicaId !== leaving);
+    return staying.length === voterCount - 1 && staying.filter((each) => !this.isCopy(shard, each)).length >= 2;
+  }
+
+  private isCopy(shard: ShardId, { snapshotThrough }: { readonly snapshotThrough: number }): boolean {
+    return snapshotThrough > this.verifiedThrough(shard);
   }
 
   /** Waits for some time. Never resolves after `stop`. */
   private pause(delayUs: number): Promise<void> {
     return new Promise((resolve) => {
-      if (!this.stopped) this.cancel = this.ports.timers.after(delayUs, resolve);
+      if (this.stopped) return;
+      const cancel = this.ports.timers.after(delayUs, () => {
+        this.pauses.delete(cancel);
+        resolve();
+      });
+      this.pauses.add(cancel);
     });
   }
 }

@@ -47,7 +47,7 @@ it.each(['a=2', 'b=1', 'a'])('a digest tells %s from a=1', async (odd) => {
 it('a large shard is hashed in parts that end at the same row on every replica', async () => {
   const before = [`a=${LARGE}`, `b=${LARGE}`, 'c=1', 'd=1'];
   const first = await digestAfter('p', [...before, DIGEST, 'b', 'c']);
-  expect(first.next?.toString()).toBe('c');
+  expect(first.next?.toString()).toBe('b\0');
   expect(first).toEqual(await digestAfter('p', before, [DIGEST]));
   const rest = await digestAfter('p', [...before, digestCommand(Buffer.from('c')), 'a']);
   expect(rest).toEqual(await digestAfter('p', ['c=1', 'd=1', digestCommand(Buffer.from('c'))]));

@@ -31,6 +31,12 @@ export class DigestingMachine implements StateMachine<ShardResult> {
     return this.latest?.instance === instance ? this.latest.digest : undefined;
   }
 
+  /** Returns the key at which the latest digest ended, or else the start of the shard. Followers know the key too. */
+  async nextStart(): Promise<Buffer> {
+    const digest = await this.latest?.digest.catch(() => undefined);
+    return digest?.next ?? Buffer.alloc(0);
+  }
+
   async preload(prefix: Buffer, store: PointStore): Promise<void> {
     await this.inner.preload?.(prefix, store);
   }

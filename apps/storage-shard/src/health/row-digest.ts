@@ -1,5 +1,5 @@
 import { hashRecord, SetHash } from '@synod/membership';
-import { type Entry, type ForwardRange, type PointSnapshot, prefixEnd } from '@synod/runtime';
+import { type Entry, type ForwardRange, type PointSnapshot, prefixEnd, successor } from '@synod/runtime';
 import { keyBytes, keyText } from '../state/key-text';
 
 /**
@@ -35,9 +35,10 @@ export async function digestRows(
   let bytes = 0;
   for await (const { key, value } of earlierRows(snapshot, earlier, range)) {
     const inShard = key.subarray(prefix.length);
-    if (bytes >= DIGEST_BYTES) return { hash: hash.value, next: inShard };
     hash.add(hashRecord(inShard, value));
     bytes += ROW_BYTES + value.length;
+    // The next part must not start at this replica's next row. Another replica may have a stray row in between.
+    if (bytes >= DIGEST_BYTES) return { hash: hash.value, next: successor(inShard) };
   }
   return { hash: hash.value, next: undefined };
 }

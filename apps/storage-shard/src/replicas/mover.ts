@@ -1,10 +1,11 @@
 import type { Routing } from '@synod/client';
-import type { NodeId, ReconfigurableGroup } from '@synod/groups';
+import type { GroupConfiguration, GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
 import { leaderView } from '@synod/membership';
-import { type MoveStep, nextStep } from '@synod/metadata';
+import { type MoveStep, nextStep, Roster, type ShardMember } from '@synod/metadata';
 import type { Cancel } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
+import type { DigestChecks } from '../health/digest-checks';
 import type { StorageNodeOptions } from '../node-options';
 import { nextAction, successors } from './next-action';
 import type { ShardReplicas } from './shard-replicas';
@@ -26,7 +27,7 @@ const TRANSFER_RETRY_US = 10_000_000;
  * resume a move.
  */
 export class Mover implements BackgroundTask {
-  /** Shards with a member change or a leadership transfer in progress. */
+  /** Shards with a comparison, a member change or a leadership transfer in progress. */
   private readonly busy = new Set<ShardId>();
   /** Earliest time of the next leadership transfer, for each shard that this node leads. */
   private readonly yieldAtUs = new Map<ShardId, number>();
@@ -38,6 +39,7 @@ export class Mover implements BackgroundTask {
     private readonly options: Pick<StorageNodeOptions, 'ports' | 'store' | 'failed'>,
     private readonly routing: Routing,
     private readonly replicas: ShardReplicas,
+    private readonly digests: DigestChecks,
   ) {}
 
   start(): void {
@@ -76,7 +78,12 @@ export class Mover implements BackgroundTask {
     if (step === undefined) return this.yieldToWanted(shard, group);
     // The report must never lag by more than one change. Otherwise clients could lose track of all members.
     if (this.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
-    const action = nextAction(leaderView(group, this.replicas.replication), group.status(), step);
+    const action = nextAction(
+      leaderView(group, this.replicas.replication),
+      group.status(),
+      step,
+      this.lostVoters(group),
+    );
     this.pollLater();
     switch (action.kind) {
       case 'wait':
@@ -84,9 +91,39 @@ export class Mover implements BackgroundTask {
       case 'hand-over':
         return this.mayYield(shard) ? this.handOver(shard, group) : undefined;
       case 'change':
-        // The flush makes the previous change durable, so that no crash can undo a demotion after the erasure.
-        return this.options.store.flush().then(() => group.change(action.next));
+        return this.change(group, action.next);
+      case 'change-if-equal':
+        return this.changeIfEqual(shard, group, action.leaving, action.next);
     }
+  }
+
+  private async change(group: Group, next: GroupConfiguration): Promise<void> {
+    // The flush makes the previous change durable, so that no crash can undo a demotion after the erasure.
+    await this.options.store.flush();
+    await group.change(next);
+  }
+
+  /** Compares the voters, and then changes the members. Gives up if the leader, the members or the order change, or a voter is lost. */
+  private async changeIfEqual(shard: ShardId, group: Group, leaving: number, next: GroupConfiguration): Promise<void> {
+    const isWanted = (): boolean =>
+      !this.stopped &&
+      this.replicas.leads(shard) &&
+      group.configuration.version + 1 === next.version &&
+      this.routing.store.targetOf(shard)?.move?.remove === leaving &&
+      this.lostVoters(group).length === 0;
+    if (await this.digests.proveEqual(shard, leaving, isWanted)) await this.change(group, next);
+    if (!this.stopped) this.pollLater();
+  }
+
+  /** Returns the other voters that the planner has given up. */
+  private lostVoters(group: Group): GroupMember[] {
+    return (group.configuration.members as readonly ShardMember[]).filter((member) => {
+      const record = this.routing.store.node(member.nodeId);
+      if (record === undefined || member.learner || member.replicaId === group.status().replicaId) return false;
+      const roster = new Roster({ nodes: [record], running: this.routing.nodes('storage-shard') });
+      // The cache of registrations may still list a folder that the planner knows to be replaced.
+      return !roster.isCurrent(member) || roster.isLost(member);
+    });
   }
 
   private dueStep(shard: ShardId, { configuration }: Group): MoveStep | undefined {

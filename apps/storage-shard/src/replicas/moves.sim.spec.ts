@@ -1,4 +1,3 @@
-import { nodeKey } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { recoverDisk } from '../health/disk-recovery';
 import { prefixOf } from '../shard-groups';
@@ -80,14 +79,38 @@ describe('a moving shard', () => {
 
   it('replaces the replica of a lost disk on the same node', async () => {
     const bench = await filled(5);
-    bench.node('s1').kill('process');
+    bench.lose('s1');
     bench.node('s1').replaceDisk();
     bench.joined.delete('s1');
     bench.incarnations.set('s1', 'blank');
-    bench.coordination.remove(nodeKey('storage-shard', 's1'));
     bench.node('s1').start();
     await bench.move('s1', 's1');
     await bench.expectOn('s1', 's2', 's3');
+  });
+
+  it.each(['s1', 's2'])(
+    'survives the loss of s1, and of the replacement for %s just after its promotion',
+    async (from) => {
+      const bench = await filled(16);
+      bench.lose('s1');
+      bench.order(from, 's4');
+      await bench.until(() => bench.voters.includes('s4'));
+      bench.lose('s4');
+      expect(bench.voters).toEqual(['s2', 's3', 's4']);
+      await bench.move('s4', 's5');
+      await bench.write(1);
+    },
+  );
+
+  it('leaves all nodes ready', async () => {
+    const bench = await filled(17);
+    const obstacles = new Set<string | undefined>();
+    const move = bench.order(bench.report.leader, 's4');
+    await bench.until(() => {
+      for (const { host } of bench.nodes) obstacles.add(host?.obstacle);
+      return bench.isDone(move);
+    });
+    expect([...obstacles]).toEqual([undefined]);
   });
 
   it.each([1, 2, 3, 4])(
@@ -223,6 +246,13 @@ describe('a damaged replica', () => {
 });
 
 describe('the leadership of a shard', () => {
+  it('makes a node unready by staying vacant', async () => {
+    const bench = await filled(22, 1);
+    for (const name of ['s1', 's2']) bench.lose(name);
+    await bench.pass(6);
+    expect(bench.node('s3').host?.obstacle).toBe('2 of 2 shards have no leader');
+  });
+
   it('passes to the wanted leader, which then stops writing reports', async () => {
     const bench = await filled(20, 1);
     const leader = bench.voters.find((name) => name !== bench.report.leader);

@@ -5,6 +5,8 @@ import type { MoveStep } from '@synod/metadata';
 /** Action of a shard's leader that advances a move. */
 export type MoveAction =
   | { readonly kind: 'change'; readonly next: GroupConfiguration }
+  /** A voter leaves. Invariant `right-copy-survives`: the voters must first prove equal, because the others may share a wrong row. */
+  | { readonly kind: 'change-if-equal'; readonly next: GroupConfiguration; readonly leaving: number }
   /** The move removes the leader's own replica. The leader must transfer leadership, and the new leader continues the move. */
   | { readonly kind: 'hand-over' }
   /** The replica move must wait until a member has connected or caught up. */
@@ -15,8 +17,14 @@ export type MoveAction =
  *
  * Invariant `demoted-before-erased`: a voter is demoted to learner before it is removed. After a crash, the other members may return to an
  * older configuration and need its vote again. A demoted replica can still answer them, but an erased replica cannot.
+ * @param lost voters that are not expected back
  */
-export function nextAction(view: LeaderView, leader: GroupStatus, step: MoveStep): MoveAction {
+export function nextAction(
+  view: LeaderView,
+  leader: GroupStatus,
+  step: MoveStep,
+  lost: readonly GroupMember[],
+): MoveAction {
   const { configuration } = view;
   const changeTo = (next: GroupConfiguration): MoveAction =>
     keepsQuorum(view, next) ? { kind: 'change', next } : { kind: 'wait' };
@@ -29,11 +37,17 @@ export function nextAction(view: LeaderView, leader: GroupStatus, step: MoveStep
     // A learner that still depends on the archive would need another snapshot if the leader failed.
     const needsArchive = (view.progressOf(member.replicaId) ?? 0) < leader.truncatedThrough;
     if (!isReady(view, member) || needsArchive) return { kind: 'wait' };
+    // Invariant `lost-voter-leaves-first`. A fourth voter raises the quorum to three. Beside a lost voter, the shard would then depend on
+    // the new replica. The lost voter needs no demotion, because the other voters are a majority with or without the removal.
+    const raisesQuorum = configuration.members.filter(({ learner }) => !learner).length % 2 === 1;
+    if (raisesQuorum && lost[0] !== undefined) return changeTo(withoutMember(configuration, lost[0].replicaId));
     return changeTo(withChanged(configuration, { ...member, learner: false }));
   }
   if (member.replicaId === leader.replicaId) return { kind: 'hand-over' };
-  if (!member.learner) return changeTo(withChanged(configuration, { ...member, learner: true }));
-  return changeTo(withoutMember(configuration, member.replicaId));
+  if (member.learner) return changeTo(withoutMember(configuration, member.replicaId));
+  const demotion = changeTo(withChanged(configuration, { ...member, learner: true }));
+  if (demotion.kind !== 'change' || lost.includes(member)) return demotion;
+  return { kind: 'change-if-equal', next: demotion.next, leaving: member.replicaId };
 }
 
 /** Returns the node ids of the other voters that are ready to take over leadership. */

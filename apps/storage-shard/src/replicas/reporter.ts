@@ -4,6 +4,7 @@ import { reportCodec, reportKey, type ShardMember, type ShardReport } from '@syn
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
+import type { DigestChecks } from '../health/digest-checks';
 import type { StorageNodeOptions } from '../node-options';
 import type { ShardReplicas } from './shard-replicas';
 import type { ShardSizes } from './shard-sizes';
@@ -20,6 +21,7 @@ export class Reporter implements BackgroundTask {
     private readonly routing: Routing,
     private readonly replicas: ShardReplicas,
     private readonly sizes: ShardSizes,
+    private readonly digests: DigestChecks,
   ) {}
 
   tick(): void {
@@ -44,7 +46,17 @@ export class Reporter implements BackgroundTask {
     const learner = members.find((member) => member.learner);
     const sentBytes = learner && this.replicas.replication.snapshotBytesSent(group.bootstrap.group, learner.replicaId);
     const bytes = Math.max(this.sizes.of(shard) ?? published.bytes, sentBytes ?? 0);
-    const report = { shard, version, members, highestId, leader: this.options.nodeId, bytes, sentBytes };
+    const verifiedThrough = this.digests.verifiedThrough(shard) || undefined;
+    const report = {
+      shard,
+      version,
+      members,
+      highestId,
+      leader: this.options.nodeId,
+      bytes,
+      sentBytes,
+      verifiedThrough,
+    };
     if (supersedes(report, published)) this.publish(group, report).catch(this.options.failed);
   }
 
@@ -75,5 +87,6 @@ export class Reporter implements BackgroundTask {
 function supersedes(report: ShardReport, published: ShardReport): boolean {
   if (report.version !== published.version) return report.version > published.version;
   if (report.leader !== published.leader || report.sentBytes !== published.sentBytes) return true;
+  if (report.verifiedThrough !== published.verifiedThrough) return true;
   return Math.abs(report.bytes - published.bytes) > Math.max(SIZE_STEP.bytes, SIZE_STEP.share * published.bytes);
 }

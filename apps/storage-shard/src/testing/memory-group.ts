@@ -144,6 +144,7 @@ export class MemoryGroup<R> {
       chosenThrough: this.instance,
       appliedThrough: this.instance,
       truncatedThrough: 0,
+      snapshotThrough: 0,
       members: [],
     };
   }

@@ -2,12 +2,15 @@ import { groupKeyOf, stateDigest } from '@synod/groups';
 import {
   DEFAULT_SETTINGS,
   nextStep,
+  nodeKey,
   settingsCodec,
   settingsKey,
   type ShardMove,
   type ShardReport,
   type ShardTarget,
   STORE_VERSION,
+  storeNodeCodec,
+  storeNodeKey,
   type StoreSettings,
   targetCodec,
   targetKey,
@@ -26,8 +29,8 @@ export const VALUE_BYTES = 16 << 10;
 export class MoveBench extends StorageCluster {
   private readonly written: string[] = [];
 
-  static async start(seed: number): Promise<MoveBench> {
-    const bench = new MoveBench(new World({ seed, shape: calmBut({}) }), 2, TINY_LOG);
+  static async start(seed: number, checkPeriodUs?: number): Promise<MoveBench> {
+    const bench = new MoveBench(new World({ seed, shape: calmBut({}) }), 2, TINY_LOG, checkPeriodUs);
     await bench.ready();
     bench.planner.host?.stop();
     for (const name of ['s4', 's5']) bench.addNode(name).start();
@@ -56,6 +59,28 @@ export class MoveBench extends StorageCluster {
       settingsKey(),
       settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION, ...change }),
     );
+  }
+
+  /** Stops a node, and declares the node's grace time over. */
+  lose(nodeId: string): void {
+    this.node(nodeId).kill('process');
+    this.coordination.remove(nodeKey('storage-shard', nodeId));
+    this.coordination.put(
+      storeNodeKey(nodeId),
+      storeNodeCodec.encode({
+        nodeId,
+        incarnation: this.incarnationOf(nodeId),
+        weight: 1,
+        state: 'active',
+        gone: true,
+      }),
+    );
+  }
+
+  /** Transfers the leadership of shard 0. */
+  async elect(leader: string): Promise<void> {
+    this.aim({ leader });
+    await this.until(() => this.report.leader === leader);
   }
 
   aim(target: Omit<ShardTarget, 'shard'>): void {

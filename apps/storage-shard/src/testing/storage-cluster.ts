@@ -8,6 +8,7 @@ import { oracleProtocol, type StorageRequest, type StorageResponse } from '@syno
 import { serveRequests } from '@synod/runtime';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import type { ShardId } from '@synod/two-phase-commit';
+import { CHECK_PERIOD_US } from '../health/digest-checks';
 import { StorageNode } from '../node';
 import type { StorageNodeOptions } from '../node-options';
 
@@ -34,6 +35,7 @@ export class StorageCluster {
     readonly world: World,
     readonly shardCount: number,
     private readonly logLimits: LogLimits = { ...DEFAULT_LOG_LIMITS, backlogBytes: BACKLOG_BYTES },
+    private readonly checkPeriodUs = CHECK_PERIOD_US,
   ) {
     for (const name of ['s1', 's2', 's3']) this.addNode(name);
     const oracle = world.addNode('n1', (ports) => serveTimestamps(ports));
@@ -130,6 +132,7 @@ export class StorageCluster {
       ports,
       store: Object.assign(ports.pointStore, { flush }),
       logLimits: this.logLimits,
+      checkPeriodUs: this.checkPeriodUs,
       peerTransport: ports.transport,
       clientTransport: ports.transport,
       coordination: this.coordinationOf(ports),

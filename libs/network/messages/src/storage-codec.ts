@@ -193,7 +193,7 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
     case 'read-index':
       return { id, readIndex: { instance: body.instance } };
     case 'digest':
-      return { id, digest: { hash: body.hash.toString() } };
+      return { id, digest: { hash: body.hash.toString(), snapshotThrough: body.snapshotThrough } };
     case 'expelled':
       return { id, expelled: {} };
     case 'pong':
@@ -237,8 +237,10 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     }
     case 'readIndex':
       return { kind: 'read-index', instance: Number(required(message.readIndex, 'read_index').instance) };
-    case 'digest':
-      return { kind: 'digest', hash: BigInt(required(message.digest, 'digest').hash) };
+    case 'digest': {
+      const { hash, snapshotThrough } = required(message.digest, 'digest');
+      return { kind: 'digest', hash: BigInt(hash), snapshotThrough: Number(snapshotThrough) };
+    }
     case 'expelled':
       return { kind: 'expelled' };
     case 'pong':

@@ -102,7 +102,7 @@ export type StorageResponse =
   /** Answer to a `get-recent` request. The values were at most `ageUs` out of date when the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }
-  | { readonly kind: 'digest'; readonly hash: bigint }
+  | { readonly kind: 'digest'; readonly hash: bigint; readonly snapshotThrough: number }
   | { readonly kind: 'expelled' }
   | { readonly kind: 'pong'; readonly nodeId: string; readonly runId: string }
   /** The snapshot stays readable for at least `leaseMs` after the request. */

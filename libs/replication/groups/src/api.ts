@@ -128,6 +128,8 @@ export interface GroupStatus {
   readonly appliedThrough: Instance;
   /** Last instance truncated from the in-memory log. A member that has not reached it needs a snapshot. */
   readonly truncatedThrough: Instance;
+  /** Last instance in the latest snapshot that this replica has installed; 0 if the replica has applied the whole log itself. */
+  readonly snapshotThrough: Instance;
   /** Group members that have been assigned to a node. */
   readonly members: readonly Member[];
 }

@@ -20,6 +20,7 @@ export class HostedGroupStatus implements GroupStatus {
   readonly chosenThrough: GroupStatus['chosenThrough'];
   readonly appliedThrough: GroupStatus['appliedThrough'];
   readonly truncatedThrough: GroupStatus['truncatedThrough'];
+  readonly snapshotThrough: GroupStatus['snapshotThrough'];
   private readonly leaderBallot: Replica['leaderBallot'];
   private readonly configuration: GroupConfiguration;
 
@@ -32,6 +33,7 @@ export class HostedGroupStatus implements GroupStatus {
     this.chosenThrough = replica.chosenThrough;
     this.appliedThrough = state.appliedThrough;
     this.truncatedThrough = replica.truncatedThrough;
+    this.snapshotThrough = state.snapshotThrough;
     this.leaderBallot = replica.leaderBallot;
     this.configuration = replica.configuration;
   }

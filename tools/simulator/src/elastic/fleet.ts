@@ -1,5 +1,4 @@
 import type { GroupMember } from '@synod/groups';
-import { voters } from '@synod/paxos';
 import type { SimNode } from '@synod/simulation';
 import type { StorageNode } from '../../../../apps/storage-shard/src/node';
 import type { SimulatedCluster } from '../simulated-cluster';
@@ -41,15 +40,14 @@ export class Fleet {
     return members.filter(({ incarnation }) => incarnation === this.cluster.incarnationOf(name)).length;
   }
 
-  /** Whether every shard can safely lose one machine. This requires at least three voters per shard, and no unrepaired earlier loss. */
-  get toleratesLoss(): boolean {
-    return (
-      this.members.votersMin >= 3 &&
-      [...this.members.configurations.values()].every(
-        (configuration) =>
-          voters(configuration).length >= 3 && configuration.members.every((member) => this.exists(member)),
-      )
+  /** Reports whether a machine may be lost now. A machine may be lost again at any step of its own repair. */
+  toleratesLossOf({ name }: Machine): boolean {
+    const shards = [...this.members.configurations.values()].map(({ members }) => members);
+    const lost = shards.flat().filter((member) => !this.exists(member));
+    const keepsTwo = shards.every(
+      (members) => members.filter(({ nodeId, learner }) => nodeId !== name && !learner).length >= 2,
     );
+    return this.members.votersMin >= 3 && keepsTwo && lost.every(({ nodeId }) => nodeId === name);
   }
 
   /** Reports whether a member's data still exists: its machine is in service, and its disk has not been replaced. */

@@ -1,6 +1,6 @@
 import type { SettingsChange } from '@synod/metadata';
 import { Draws } from '@synod/simulation';
-import { type ClientHost, endOfFailure, pause, type Workload } from '../workload/workload';
+import { type ClientHost, endOfFailure, pause, sleep, type Workload } from '../workload/workload';
 import type { Fleet, Machine } from './fleet';
 import { insist, settled } from './settling';
 
@@ -9,6 +9,8 @@ type Action = (typeof ACTIONS)[number];
 
 /** Maximum time for which the operator pauses replica moves or stops a node. It is longer than the grace period for nodes that are down. */
 const INTERRUPTION_US_MAX = 3_000_000;
+/** Maximum wait for a repair. Exceeds the lifetime of the lost disk's registration. */
+const REPAIR_US = 15_000_000;
 
 /**
  * Simulated operator who changes the storage nodes at random, without waiting for earlier changes to finish. Rebalancing must still
@@ -75,8 +77,9 @@ export class HastyOperator implements Workload {
         return [...this.leaving];
       case 'lose-disk':
       case 'lose-node':
+        return fleet.present.filter((machine) => fleet.toleratesLossOf(machine));
       case 'shrink':
-        return fleet.toleratesLoss ? fleet.present : [];
+        return fleet.cluster.storage.every((machine) => fleet.toleratesLossOf(machine)) ? fleet.present : [];
       default:
         return fleet.present;
     }
@@ -95,7 +98,8 @@ export class HastyOperator implements Workload {
         await admin.undrain(machine.name);
         return void this.leaving.delete(machine);
       case 'lose-disk':
-        return fleet.replaceDisk(machine);
+        fleet.replaceDisk(machine);
+        return draws.chance(1, 2) ? this.loseNewDisk(machine, host) : undefined;
       case 'lose-node':
         if (draws.chance(1, 4)) return fleet.switchOff(machine);
         await fleet.shutDown(machine, host);
@@ -112,6 +116,24 @@ export class HastyOperator implements Workload {
         fleet.members.votersMin = 1;
         return this.changeBriefly(host, { replicas: 1 });
     }
+  }
+
+  /** Replaces a machine's disk again, right after the first replica on the new disk has become a voter. */
+  private async loseNewDisk(machine: Machine, host: ClientHost): Promise<void> {
+    const { fleet } = this;
+    const promoted = await new Promise<boolean>((resolve) => {
+      const cancel = fleet.members.onChange(({ members }) => {
+        if (members.some((each) => each.nodeId === machine.name && !each.learner && fleet.exists(each))) resolve(true);
+      });
+      host.timers.after(REPAIR_US, () => {
+        cancel();
+        resolve(false);
+      });
+    });
+    await sleep(host, 0); // A process must not be killed from one of its own events.
+    if (!promoted || !fleet.toleratesLossOf(machine)) return;
+    fleet.cluster.world.probes.sometimes('replacement-lost');
+    fleet.replaceDisk(machine);
   }
 
   private async changeBriefly(host: ClientHost, change: SettingsChange): Promise<void> {

@@ -18,8 +18,11 @@ export interface MemberChange {
  *
  * - `chosen-by-a-majority`: a majority of the current voters has voted for each log entry, in one ballot.
  * - `one-move-at-a-time`: a shard has at most one learner.
+ * - `lost-voter-leaves-first`: no promotion raises the quorum while a node is a voter with both its lost and its new disk.
  * - `never-below-wanted-voters`: a voter leaves only if enough voters remain.
  * - `demoted-before-erased`: replicas join and leave as learners.
+ *
+ * The last two invariants allow one exception: a lost voter makes way for a learner.
  */
 export class MemberWatcher implements LogListener {
   /** Newest chosen configuration of each shard. The checks of a shard begin when its first configuration is set. */
@@ -75,9 +78,19 @@ export class MemberWatcher implements LogListener {
     const voterCount = voters(after).length;
     const gained = voterCount - voters(before).length;
     invariant(after.members.length - voterCount <= 1, 'one-move-at-a-time', detail);
+    const nodeCount = new Set(after.members.map(({ nodeId }) => nodeId)).size;
+    if (gained > 0 && voterCount % 2 === 0) invariant(nodeCount === voterCount, 'lost-voter-leaves-first', detail);
+    if (gained < 0 && this.makesWay(before, after)) return;
     // A shard may return from two voters to one, because a cluster of two nodes keeps only one replica.
     invariant(gained >= 0 || voterCount >= this.votersMin || voterCount === 1, 'never-below-wanted-voters', detail);
     invariant(gained === 0 || after.members.length === before.members.length, 'demoted-before-erased', detail);
+  }
+
+  /** Reports whether a change removes one voter from an odd number of voters, while a learner waits. */
+  private makesWay(before: GroupConfiguration, after: GroupConfiguration): boolean {
+    const left = before.members.find(({ replicaId }) => after.members.every((each) => each.replicaId !== replicaId));
+    const hasLearner = after.members.some(({ learner }) => learner);
+    return left !== undefined && hasLearner && voters(before).length % 2 === 1;
   }
 }
 

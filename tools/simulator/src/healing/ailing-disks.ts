@@ -9,7 +9,6 @@ import type { SimulatedCluster } from '../simulated-cluster';
 export type Machine = SimNode<StorageNode>;
 
 const RESERVE_BYTES = 1 << 20;
-const CHECK_PERIOD_US = 500_000;
 
 /** Data folders of the simulated storage nodes. Stands in for the code that needs a real file system. */
 export class AilingDisks {
@@ -59,7 +58,7 @@ export class AilingDisks {
       await recoverDisk(error, { self: options, folder, ports: { ...ports, coordination, transport } });
     }
     const freeBytes = (): Promise<number> => Promise.resolve(this.full.has(nodeId) ? RESERVE_BYTES - 1 : Infinity);
-    return { ...options, checkPeriodUs: CHECK_PERIOD_US, space: { freeBytes, reserveBytes: RESERVE_BYTES } };
+    return { ...options, space: { freeBytes, reserveBytes: RESERVE_BYTES } };
   }
 
   /** Replaces the machine's disk. Never resolves, because a new process takes over. */

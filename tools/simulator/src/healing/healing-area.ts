@@ -9,10 +9,12 @@ import { KeyValueRegisters } from '../workload/key-value-registers';
 import { ListAppend } from '../workload/list-append';
 import type { ClientHost } from '../workload/workload';
 import { AilingDisks, type Machine } from './ailing-disks';
-import { divergence, fullDisk, impostor, rottenLog, rottenStore } from './incidents';
+import { divergence, spreadingDivergence } from './divergence';
+import { fullDisk, impostor, rottenLog, rottenStore, type Scene } from './incidents';
 
-const INCIDENTS = [impostor, rottenLog, divergence, fullDisk, rottenStore];
+const INCIDENTS = [impostor, rottenLog, divergence, fullDisk, rottenStore, spreadingDivergence];
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
+const REPLICAS = 3;
 const SECOND_US = 1_000_000;
 const STORM_US = 4 * SECOND_US;
 /** Time limit for the cluster to detect and rebuild a diverged replica, in seconds. */
@@ -24,6 +26,7 @@ export function runHealingSeed(options: SeedOptions): Promise<SeedResult> {
 }
 
 class HealingArea {
+  private readonly incident: ((scene: Scene) => Promise<void>) | undefined;
   private readonly world: World;
   private readonly cluster: SimulatedCluster;
   private readonly nemesis: Nemesis;
@@ -32,10 +35,15 @@ class HealingArea {
   constructor(options: SeedOptions) {
     const { seed } = options;
     const plan = drawFaultPlan(seed, { servers: SERVERS, horizonUs: STORM_US, datagramProtocols: DATAGRAM_PROTOCOLS });
+    this.incident = INCIDENTS[seed % INCIDENTS.length];
+    const spreads = this.incident === spreadingDivergence;
     this.world = new World({ ...options, shape: plan.shape });
     this.cluster = new SimulatedCluster(this.world, {
       consensus: 1,
-      storage: 3,
+      storage: REPLICAS,
+      spares: spreads ? 1 : 0,
+      // A frequent check would find a stray row before the copy.
+      checkPeriodUs: spreads ? STORM_US : SECOND_US / 2,
       coordinators: 2,
       clients: 2,
       shards: 2,
@@ -56,7 +64,7 @@ class HealingArea {
   }
 
   async go(): Promise<void> {
-    const { world, cluster, run } = this;
+    const { world, cluster, run, incident } = this;
     const draws = new Draws(world.seed, 'plan', 'healing');
     const disks = new AilingDisks(cluster);
     cluster.start();
@@ -64,14 +72,13 @@ class HealingArea {
     run.startClients(cluster.clients.map(({ host }) => host));
     await world.run(world.now + SECOND_US);
 
-    const incident = INCIDENTS[world.seed % INCIDENTS.length];
-    const victim = draws.pick(cluster.storage);
-    const neighbour = draws.pick(cluster.storage.filter((machine) => machine !== victim));
+    const victim = draws.pick(this.holders);
+    const neighbour = draws.pick(this.holders.filter((machine) => machine !== victim));
     await incident?.({ cluster, disks, run, draws, victim, neighbour, storm: () => this.storm() });
 
     await run.endClients();
     await this.awaitAgreement();
-    if (incident !== divergence) this.checkNoFalseAlarm();
+    if (incident !== divergence && incident !== spreadingDivergence) this.checkNoFalseAlarm();
     await run.finish(cluster.clients[0]?.host);
     run.checkHistories();
     run.checkFloor();
@@ -82,6 +89,11 @@ class HealingArea {
     return this.run.result(fault, { cpuSeconds, leaderChanges: this.cluster.watcher.leaderChanges, states });
   }
 
+  /** Storage machines that run replicas. */
+  private get holders(): Machine[] {
+    return this.cluster.storage.filter(({ host }) => (host?.groups.size ?? 0) > 0);
+  }
+
   private async storm(): Promise<void> {
     this.nemesis.start();
     await this.world.run(this.world.now + STORM_US);
@@ -89,11 +101,14 @@ class HealingArea {
     await this.run.until('cluster-heals', () => this.cluster.healthy);
   }
 
-  /** Waits until every node has a voting replica of every shard, and all replicas hold the same rows. */
+  /** Waits until three nodes have a voting replica of every shard, and all replicas hold the same rows. */
   private async awaitAgreement(): Promise<void> {
     const { world, cluster, run } = this;
     for (let second = 0; second < AGREE_SECONDS; second++) {
-      await run.until('shards-are-replicated', () => cluster.storage.every((machine) => this.isComplete(machine)));
+      await run.until(
+        'shards-are-replicated',
+        () => this.holders.length === REPLICAS && this.holders.every((machine) => this.isComplete(machine)),
+      );
       if (cluster.diverged().length === 0) return;
       await world.run(world.now + SECOND_US);
     }
@@ -101,12 +116,13 @@ class HealingArea {
   }
 
   private isComplete({ host }: Machine): boolean {
-    const { shape, storage } = this.cluster;
+    const { shape } = this.cluster;
     if (host?.groups.size !== shape.shards) return false;
     return [...host.groups].every(([shard, group]) => {
       const { members } = group.configuration;
-      const isInStep = group.status().appliedThrough === storage[0]?.host?.groups.get(shard)?.status().appliedThrough;
-      return isInStep && members.length === storage.length && !members.some(({ learner }) => learner);
+      const isInStep =
+        group.status().appliedThrough === this.holders[0]?.host?.groups.get(shard)?.status().appliedThrough;
+      return isInStep && members.length === REPLICAS && !members.some(({ learner }) => learner);
     });
   }
 

@@ -2,7 +2,6 @@ import { SynodError } from '@synod/runtime';
 import type { Draws } from '@synod/simulation';
 import { WAL_FOLDER } from '../../../../apps/storage-shard/src/health/disk-recovery';
 import { StorageNode } from '../../../../apps/storage-shard/src/node';
-import { prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
 import { Broken } from '../broken';
 import { corruptLog } from '../consensus/bit-rot';
 import type { SeedRun } from '../seed-run';
@@ -58,16 +57,6 @@ export async function rottenStore({ cluster, disks, run, draws, victim, neighbou
     neighbour.start();
   }
   await run.until('corrupt-disk-heals', () => folders.every((isReplaced) => isReplaced()));
-}
-
-/** Corrupts one replica by adding a row. No client reads the row, so only a comparison of replica digests can detect it. */
-export async function divergence({ cluster, disks, draws, victim, storm }: Scene): Promise<void> {
-  const key = Buffer.concat([prefixOf(draws.below(cluster.shape.shards)), Buffer.of(0xff)]);
-  const inSecondSlot = Buffer.concat([Buffer.of(0xfe), key]);
-  disks.optionsOf(victim).store.transaction((transaction) => {
-    for (const stray of [key, inSecondSlot]) transaction.put(stray, Buffer.from('stray'));
-  });
-  await storm();
 }
 
 /** Fills a node's disk, and frees the space later. The node has a replica of every shard. */

@@ -30,7 +30,9 @@ export function nextStep({ version, members }: Configuration, move: ShardMove | 
   if (add === undefined) return removesAt(0) ? removal : undefined;
   const added = members.find((member) => isSameFolder(member, add));
   if (added === undefined) return stepsDone === 0 ? { kind: 'add', ...add } : undefined;
-  if (added.learner) return stepsDone === 1 ? { kind: 'promote', replicaId: added.replicaId } : undefined;
+  // The leader may remove a lost voter just before the promotion. The move then ends with the promotion.
+  if (added.learner)
+    return stepsDone === 1 || stepsDone === 2 ? { kind: 'promote', replicaId: added.replicaId } : undefined;
   return removesAt(2) ? removal : undefined;
 }
 

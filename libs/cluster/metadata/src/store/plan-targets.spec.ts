@@ -140,6 +140,29 @@ describe('a lost replica', () => {
     expect(members(store).filter(({ nodeId }) => nodeId === 's2')).toEqual(Array(32).fill(rebuilt));
   });
 
+  it('leaves in place of a running voter that waits for its comparison', () => {
+    const store = aStore(3, 1);
+    store.start(aStorageNode('s4'));
+    store.mark('s1', { state: 'draining' });
+    store.step();
+    store.step();
+    store.start(aStorageNode('s2', { incarnation: 'second' }));
+    store.plan();
+    expect(moves(store)).toMatchObject([{ remove: members(store).find(({ nodeId }) => nodeId === 's2')?.replicaId }]);
+  });
+
+  it('is rebuilt while other moves wait for their comparisons', () => {
+    const store = aStore(3);
+    store.start(aStorageNode('s4'));
+    store.step();
+    store.step();
+    const { report } = store.shards[31]!;
+    store.shards[31] = { report: { ...report, members: report.members.slice(0, 2) }, target: undefined };
+    store.plan();
+    expect(store.shards[31].target?.move?.add?.nodeId).toBe('s4');
+    expect(moves(store)).toHaveLength(COPIES_PER_NODE_MAX + 1);
+  });
+
   it('is rebuilt before any move that only improves the balance', () => {
     const store = aStore(3);
     const { report } = store.shards[31]!;

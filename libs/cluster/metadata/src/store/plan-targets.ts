@@ -5,6 +5,7 @@ import {
   type NodeFolder,
   type ShardMember,
   type ShardMove,
+  type ShardReport,
   type ShardTarget,
   STORE_VERSION,
   type StoreNode,
@@ -95,12 +96,19 @@ function findGaps(state: StoreState, roster: Roster): Gap[] {
  */
 function runningMove({ report, target }: ShardState, roster: Roster): ShardMove | undefined {
   const move = target?.move;
-  if (move !== undefined && nextStep(report, move) !== undefined) {
-    if (move.add === undefined ? mayRemove(votersOf(report), move.remove, roster) : roster.canReceive(move.add))
-      return move;
-  }
+  if (move !== undefined && canSucceed(report, move, roster)) return move;
   const learner = report.members.find((member) => member.learner);
   return learner && { version: report.version, remove: learner.replicaId };
+}
+
+function canSucceed(report: ShardReport, move: ShardMove, roster: Roster): boolean {
+  const step = nextStep(report, move);
+  if (step === undefined) return false;
+  if (move.add !== undefined && !roster.canReceive(move.add)) return false;
+  const voters = votersOf(report);
+  // A running voter leaves only after a comparison of all voters. A lost voter would never answer.
+  const isBlocked = step.kind === 'remove' && voters.some((voter) => roster.isLost(voter));
+  return (move.add !== undefined && !isBlocked) || mayRemove(voters, move.remove, roster);
 }
 
 function wantedPlacement(
@@ -136,18 +144,25 @@ function startMoves(gaps: readonly Gap[], roster: Roster, replicas: number): Map
   };
   // A shard without a majority cannot change its members, and must not hold up the other shards.
   const working = gaps.filter(({ voters }) => roster.hasMajority(voters));
-  for (const gap of working) count(gap, gap.running);
   const upCount = ({ voters }: Gap): number => voters.filter((voter) => roster.isUp(voter)).length;
+  const isRepair = ({ voters }: Gap): boolean => voters.filter((voter) => !roster.isLost(voter)).length < replicas;
   const waiting = working.filter(({ running, missing, surplus }) => !running && missing.length + surplus.length > 0);
+  // The comparison at the end of a move can wait for an operator. Such a move must not hold up a repair.
+  const ending = new Set(working.filter(({ report, running }) => nextStep(report, running)?.kind === 'remove'));
+  for (const gap of working) if (!ending.has(gap)) count(gap, gap.running);
   const started = new Map<Gap, ShardMove>();
-  for (const gap of waiting.sort((a, b) => upCount(a) - upCount(b))) {
+  const start = (gap: Gap): void => {
     const copies = ({ nodeId }: NodeFolder): number =>
       Math.max(receiving.get(nodeId) ?? 0, sending.get(gap.report.leader) ?? 0);
     const move = nextMove(gap, roster, replicas);
-    if (move === undefined || (move.add !== undefined && copies(move.add) >= COPIES_PER_NODE_MAX)) continue;
+    if (move === undefined || (move.add !== undefined && copies(move.add) >= COPIES_PER_NODE_MAX)) return;
     started.set(gap, move);
     count(gap, move);
-  }
+  };
+  waiting.sort((a, b) => upCount(a) - upCount(b));
+  for (const gap of waiting) if (isRepair(gap)) start(gap);
+  for (const gap of ending) count(gap, gap.running);
+  for (const gap of waiting) if (!isRepair(gap)) start(gap);
   return started;
 }
 

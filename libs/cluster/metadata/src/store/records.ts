@@ -65,6 +65,8 @@ export interface ShardReport {
   readonly bytes: number;
   /** Bytes sent to the learner so far. Absent if no replica is being copied. */
   readonly sentBytes?: number | undefined;
+  /** Log position of the newest snapshot whose receiver has proved equal to all voters. Absent until the first such proof. */
+  readonly verifiedThrough?: number | undefined;
 }
 
 /** Order to add a replica to a shard, to remove a replica, or both. `nextStep` defines the steps. */
@@ -168,6 +170,7 @@ export const reportCodec: MetadataCodec<ShardReport> = codec(
     leader: name,
     bytes: count,
     sentBytes: count.optional(),
+    verifiedThrough: count.optional(),
   }),
 );
 

@@ -1,0 +1,117 @@
+import { slotPrefix } from '@synod/groups';
+import { prefixOf } from '../shard-groups';
+import { DIGEST_KIND } from '../state/commands';
+import { MoveBench } from '../testing/move-bench';
+
+/** Pause between two periodic checks. Leaves time for a move before the first check. */
+const PERIOD_SECONDS = 12;
+/** Last byte of a stray row's key. No other row of a shard sorts behind the stray row. */
+const STRAY = 0xff;
+
+/** Returns a cluster in which s1 leads shard 0, and a new replica needs a snapshot. */
+async function ledByS1(seed: number, periodSeconds = PERIOD_SECONDS): Promise<MoveBench> {
+  const bench = await MoveBench.start(seed, periodSeconds * 1e6);
+  await bench.elect('s1');
+  await bench.write(6);
+  await bench.pass(2);
+  return bench;
+}
+
+/** Writes a row into a founding replica of shard 0, bypassing the log. */
+function plant(bench: MoveBench, name: string, key = STRAY, value = Buffer.of(1)): void {
+  bench.storeOf(name).transaction((tx) => tx.put(Buffer.of(...slotPrefix(prefixOf(0), 0), key), value));
+}
+
+/** Enlarges shard 0 by `count` digests' worth of rows. */
+function pad(bench: MoveBench, count: number): void {
+  const value = Buffer.alloc(2 << 20);
+  for (const name of bench.voters) for (let part = 1; part <= count; part++) plant(bench, name, STRAY - part, value);
+}
+
+const wrong = (bench: MoveBench): string[] =>
+  bench.voters.filter((name) => bench.rowCount(name, Buffer.of(...prefixOf(0), STRAY)) > 0);
+const stalemates = (bench: MoveBench): number => bench.world.probes.counts().get('digests-no-majority') ?? 0;
+
+describe('a wrong row of a leader', () => {
+  it.each(['s1', 's3', 's4'])('is erased together with its copy, if %s finishes the move', async (leader) => {
+    const bench = await ledByS1(1);
+    pad(bench, 1);
+    plant(bench, 's1');
+    bench.order('s2', 's4');
+    await bench.until(() => bench.voters.includes('s4'));
+    expect(wrong(bench)).toEqual(['s1', 's4']);
+    void bench.node('s1').host?.groups.get(0)?.transferLeadership(leader);
+    await bench.pass(PERIOD_SECONDS);
+    expect([bench.voters, wrong(bench)]).toEqual([['s2', 's3'], []]);
+  });
+
+  it('stops no repair, and the last right replica is neither outvoted nor moved away', async () => {
+    const bench = await ledByS1(2);
+    plant(bench, 's1');
+    bench.lose('s2');
+    await bench.move('s2', 's4');
+    bench.order('s3', 's5');
+    await bench.pass(PERIOD_SECONDS);
+    expect(wrong(bench)).toEqual(['s1', 's4', 's5']);
+    bench.node('s3').kill('process');
+    await bench.pass(5);
+    expect(bench.voters).toEqual(['s1', 's3', 's4', 's5']);
+    expect(stalemates(bench)).toBeGreaterThan(0);
+  });
+
+  it('gains no vote through the snapshot for a lagging voter', async () => {
+    const bench = await ledByS1(3, 2 * PERIOD_SECONDS);
+    plant(bench, 's1');
+    bench.node('s2').kill('process');
+    await bench.write(12);
+    await bench.pass(2);
+    bench.node('s3').kill('process');
+    bench.node('s2').start();
+    await bench.pass(3);
+    bench.node('s3').start();
+    await bench.ready();
+    expect(wrong(bench)).toEqual(['s1', 's2']);
+    await bench.pass(2 * PERIOD_SECONDS);
+    expect(bench.voters).toEqual(['s1', 's2', 's3']);
+    expect(stalemates(bench)).toBeGreaterThan(0);
+  });
+});
+
+it.each(['move', 'repair'])(
+  'the copy of a %s is a witness after one equal pass, also after a restart',
+  async (kind) => {
+    const bench = await ledByS1(4, 2);
+    if (kind === 'repair') bench.lose('s2');
+    await bench.move('s2', 's4');
+    await bench.pass(4);
+    for (const node of bench.nodes) node.kill('process');
+    for (const node of bench.nodes) node.start();
+    await bench.ready();
+    plant(bench, 's1');
+    await bench.until(() => bench.voters.length === 2);
+    expect(bench.voters).toEqual(['s3', 's4']);
+  },
+);
+
+it('a new leader continues the pass of its predecessor', async () => {
+  const bench = await ledByS1(5, 4);
+  pad(bench, 2);
+  plant(bench, 's3');
+  const nextPart = async (name: string): Promise<void> => {
+    const propose = jest.spyOn(bench.node(name).host!.groups.get(0)!, 'propose');
+    await bench.until(() => propose.mock.calls.some(([command]) => command[0] === DIGEST_KIND));
+    propose.mockRestore();
+    await bench.pass(0.1);
+  };
+  bench.aim({});
+  for (const [from, to] of [
+    ['s1', 's2'],
+    ['s2', 's1'],
+  ] as const) {
+    await nextPart(from);
+    await bench.settle(bench.node(from).host!.groups.get(0)!.transferLeadership(to));
+  }
+  expect(bench.voters).toContain('s3');
+  await nextPart('s1');
+  expect(bench.voters).toEqual(['s1', 's2']);
+});

@@ -1,0 +1,84 @@
+import { type ClientPorts, FailoverClient, type Routing } from '@synod/client';
+import type { GroupMember } from '@synod/groups';
+import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
+import type { ShardReplicas } from '../replicas/shard-replicas';
+import { digestCommand } from './digesting-machine';
+import { nodeAt } from './node-target';
+
+/** Limit on waiting for a follower to apply the digest command. A slower follower is left out of the comparison. */
+const ASK = { timeoutUs: 2_000_000, tryTimeoutUs: 2_000_000, idempotent: true };
+
+type DigestRequest = StorageRequest & { kind: 'digest' };
+type Digest = StorageResponse & { kind: 'digest' };
+
+/** Digests of one part of a shard, all from the same log position. */
+export interface PartDigests {
+  /** One digest for each voter that has answered. */
+  readonly digests: readonly (GroupMember & Digest)[];
+  readonly voterCount: number;
+  /** Start of the next part; undefined at the end of the shard. */
+  readonly next: Buffer | undefined;
+}
+
+/** Collects digests as the leader of a shard, and provides digests as a follower. */
+export class DigestExchange {
+  private readonly nodes: FailoverClient<StorageRequest, StorageResponse>;
+
+  constructor(
+    ports: ClientPorts,
+    private readonly node: { readonly replicas: ShardReplicas; readonly routing: Routing },
+  ) {
+    this.nodes = new FailoverClient<StorageRequest, StorageResponse>(ports, storageProtocol());
+  }
+
+  /** Makes all voters hash the part that begins at `start`. Returns undefined if the shard has one voter, or the command has failed. */
+  async collect(shard: ShardId, start: Buffer): Promise<PartDigests | undefined> {
+    const { groups, hosts } = this.node.replicas;
+    const group = groups.get(shard);
+    const voters = group?.configuration.members.filter(({ learner }) => !learner) ?? [];
+    if (group === undefined || voters.length < 2) return undefined;
+    const proposed = await group.propose(digestCommand(start));
+    if (proposed.kind !== 'applied') return undefined;
+    // A read makes the leader announce the chosen command now. The followers of an idle shard would otherwise wait for a tick.
+    void group.readBarrier();
+    const { instance } = proposed;
+    const own = await hosts.get(shard)?.digesting.digestAt(instance);
+    if (own === undefined) return undefined;
+    const digests = await Promise.all(
+      voters.map(async (voter) => {
+        const request = { kind: 'digest', shard, replicaId: voter.replicaId, instance } as const;
+        const asked = voter.replicaId === group.status().replicaId ? this.answer(request) : this.ask(voter, request);
+        const answer = await asked.catch(() => undefined);
+        return answer?.kind === 'digest' ? { ...voter, ...answer } : [];
+      }),
+    );
+    return { digests: digests.flat(), voterCount: voters.length, next: own.next };
+  }
+
+  /**
+   * Answers the leader's request for a digest.
+   * @throws {SynodError} `unavailable` if the replica does not run here, or has not applied the digest command yet
+   */
+  async answer({ shard, replicaId, instance }: DigestRequest): Promise<Digest> {
+    const { groups, hosts } = this.node.replicas;
+    const digest = hosts.get(shard)?.digesting.digestAt(instance);
+    const status = groups.get(shard)?.status();
+    if (digest === undefined || status?.replicaId !== replicaId)
+      throw new SynodError(
+        'unavailable',
+        `replica ${replicaId} of shard ${shard} has no digest of instance ${instance} here`,
+      );
+    return { kind: 'digest', hash: (await digest).hash, snapshotThrough: status.snapshotThrough };
+  }
+
+  close(): void {
+    this.nodes.close();
+  }
+
+  private async ask({ nodeId = '' }: GroupMember, request: DigestRequest): Promise<StorageResponse | undefined> {
+    const address = this.node.routing.find('storage-shard', nodeId)?.address;
+    return address === undefined ? undefined : this.nodes.ask(nodeAt(address), request, ASK);
+  }
+}
