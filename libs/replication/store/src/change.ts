@@ -1,27 +1,15 @@
-/** Approximate memory that a memtable needs for each change in addition to the key and the value, in bytes. */
-const BYTES_PER_CHANGE = 100;
 /** Number of bytes up to which a loop copies faster than `Buffer.copy`. */
 const LOOP_BYTES_MAX = 48;
 
 /** Put or removal of a key. The key and the value are stored next to each other in a shared buffer. */
 export class Change {
-  /** Whether this is the key's newest change in the memtable. */
-  isLatest = true;
-
   constructor(
-    private readonly block: Buffer,
+    readonly block: Buffer,
     private readonly keyStart: number,
-    private readonly valueStart: number,
-    private readonly end: number,
+    readonly valueStart: number,
+    readonly end: number,
     readonly isRemoval: boolean,
-    /** Previous change whose key has the same hash. Nearly always, the two keys are equal. */
-    readonly older: Change | undefined,
   ) {}
-
-  /** Approximate memory of this change, in bytes. */
-  get bytes(): number {
-    return this.end - this.keyStart + BYTES_PER_CHANGE;
-  }
 
   /** Returns the key. The result shares memory with the memtable. */
   key(): Buffer {
@@ -55,14 +43,6 @@ export class Change {
   writeKey(target: Buffer, at: number): number {
     this.copy(this.keyStart, this.valueStart, target, at);
     return at + this.valueStart - this.keyStart;
-  }
-
-  hasKey(key: Uint8Array): boolean {
-    const { block, keyStart } = this;
-    const { length } = key;
-    if (this.valueStart - keyStart !== length) return false;
-    for (let i = 0; i < length; i += 1) if (block[keyStart + i] !== key[i]) return false;
-    return true;
   }
 
   private copy(start: number, end: number, target: Buffer, at: number): void {

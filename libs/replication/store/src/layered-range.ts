@@ -21,7 +21,7 @@ function directionOf({ start, end, reverse }: KeyRange): Direction {
     };
   }
   return {
-    first: (table) => table.sortedKeys().atOrAfter(from),
+    first: (table) => table.firstKeyFrom(from),
     next: (table, last) => table.sortedKeys().after(last),
     inside: (key) => key < to,
     precedes: (a, b) => a < b,

@@ -128,16 +128,42 @@ export class LmdbBase implements StoreBase {
   }
 
   private put(table: Memtable): void {
+    let value: ValueWindow | undefined;
     for (const change of table.latestChanges()) {
       // lmdb-js only passes the key to `KEYS.writeKey`, which accepts a change. This saves a buffer for each key.
       const key = change as unknown as Uint8Array;
       if (change.isRemoval) void this.db.remove(key);
-      else void this.db.put(key, change.value());
+      else {
+        if (value?.block !== change.block) value = new ValueWindow(change.block);
+        void this.db.put(key, value.moveTo(change));
+      }
     }
   }
 
   close(): Promise<void> {
     return this.db.close();
+  }
+}
+
+/**
+ * Location of a value in a memtable's block, in the form that lmdb-js accepts from encoders with a reused buffer. lmdb-js reads `start` and
+ * `end` during `put`, and keeps the object until the value is written. One object therefore serves all values of a block.
+ */
+class ValueWindow {
+  readonly buffer: ArrayBufferLike;
+  private readonly blockStart: number;
+  start = 0;
+  end = 0;
+
+  constructor(readonly block: Buffer) {
+    this.buffer = block.buffer;
+    this.blockStart = block.byteOffset;
+  }
+
+  moveTo({ valueStart, end }: Change): Buffer {
+    this.start = this.blockStart + valueStart;
+    this.end = this.blockStart + end;
+    return this as unknown as Buffer;
   }
 }
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { Memtable } from './memtable';
+import { Memtable, randomKeyHash } from './memtable';
 
 const KEYS = ['a', 'ab', 'b', 'ba', 'c'];
 
@@ -11,7 +11,7 @@ const anyTransaction = fc.record({ changes: fc.array(anyChange), readsRange: fc.
 
 it('a memtable behaves like a map, also with equal hashes and undone changes', () => {
   fc.assert(
-    fc.property(fc.array(anyTransaction), (transactions) => {
+    fc.property(fc.array(anyTransaction), fc.constantFrom('', 'aa', 'd', ...KEYS), (transactions, start) => {
       const table = new Memtable((key) => key.length);
       const expected = new Map<string, string | undefined>();
       for (const { changes, readsRange, isUndone } of transactions) {
@@ -23,6 +23,7 @@ it('a memtable behaves like a map, also with equal hashes and undone changes', (
         if (readsRange) table.sortedKeys();
         if (isUndone) table.truncate(sizeBefore);
       }
+      expect(table.firstKeyFrom(start)).toBe(KEYS.find((key) => key >= start && expected.has(key)));
       for (const key of KEYS) {
         expect(table.get(Buffer.from(key))?.copyValue()?.toString()).toBe(expected.get(key));
         expect(table.sortedKeys().atOrAfter(key) === key).toBe(expected.has(key));
@@ -31,4 +32,17 @@ it('a memtable behaves like a map, also with equal hashes and undone changes', (
       expect(latest.sort()).toEqual([...expected].sort());
     }),
   );
+});
+
+it('a memtable keeps its keys and its size while its index grows and is rebuilt', () => {
+  const table = new Memtable(randomKeyHash());
+  const keys = Array.from({ length: 1_000 }, (_, index) => Buffer.from(`key ${index}`));
+  const values = (): unknown[] => keys.map((key) => table.get(key)?.copyValue()?.toString());
+  for (const key of keys) for (const value of [undefined, key]) table.set(key, value);
+  expect(values()).toEqual(keys.map(String));
+  const { size, bytes } = table;
+  for (const key of keys) table.set(key, undefined);
+  table.truncate(size);
+  expect(values()).toEqual(keys.map(String));
+  expect(table.bytes).toBe(bytes);
 });

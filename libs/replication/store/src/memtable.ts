@@ -1,10 +1,14 @@
 import { randomInt } from 'node:crypto';
-import { Change } from './change';
+import type { Change } from './change';
+import { ChangeList } from './change-list';
 import { SortedKeys } from './sorted-keys';
 
-/** Size of the buffers into which a memtable copies keys and values, in bytes. A larger change gets a buffer of its own. */
-const BLOCK_BYTES = 32 * 1024;
-const NO_BLOCK = Buffer.alloc(0);
+/** Approximate memory that a memtable needs for each change in addition to the key and the value, in bytes. */
+const BYTES_PER_CHANGE = 64;
+/** Initial number of slots in the hash index. Must be a power of two. */
+const FIRST_SLOTS = 128;
+/** Content of an unused slot. */
+const EMPTY = -1;
 const FNV_PRIME = 0x0100_0193;
 
 /**
@@ -12,22 +16,21 @@ const FNV_PRIME = 0x0100_0193;
  * Source: O'Neil et al., "The Log-Structured Merge-Tree", 1996, §2 (the C0 tree).
  *
  * Differs from the paper: the table is a list of changes with a hash index, and keys are sorted only when a range is read. This design
- * avoids allocating a string or a buffer for each change.
+ * avoids keeping an object for each change.
  */
 export class Memtable {
-  /** All changes, oldest first. */
-  private readonly changes: Change[] = [];
-  private readonly newestByHash = new Map<number, Change>();
+  private readonly changes = new ChangeList();
+  /** Hash of each change's key; undefined if a newer change has replaced the change. */
+  private readonly hashes: (number | undefined)[] = [];
+  /** Hash table with linear probing, at most half full. A used slot contains the index of a key's latest change. */
+  private slots = new Int32Array(FIRST_SLOTS).fill(EMPTY);
+  private keyCount = 0;
   /** Keys of the first `sortedCount` changes. */
   private sorted = new SortedKeys();
   private sortedCount = 0;
-  /** Buffer that receives the next change. */
-  private block = NO_BLOCK;
-  private blockUsedBytes = 0;
+  private wasSearched = false;
   /** Approximate size of the memtable's data, in bytes. Counts only the latest change of each key. */
   bytes = 0;
-  /** Approximate memory of the memtable, in bytes. Includes changes that were replaced or undone. */
-  memoryBytes = 0;
   /** Change counter of the memtable. Cursors use it to notice changes. */
   version = 0;
 
@@ -38,9 +41,15 @@ export class Memtable {
     return this.changes.length;
   }
 
+  /** Approximate memory of the memtable, in bytes. Includes changes that were replaced or undone. */
+  get memoryBytes(): number {
+    return this.changes.blockBytes + this.size * BYTES_PER_CHANGE;
+  }
+
   /** Returns the latest change of a key. */
   get(key: Uint8Array): Change | undefined {
-    return find(key, this.newestByHash.get(this.hashOf(key)));
+    const index = this.slots[this.slotOf(key, this.hashOf(key))] as number;
+    return index === EMPTY ? undefined : this.changes.at(index);
   }
 
   /**
@@ -48,38 +57,18 @@ export class Memtable {
    * @param value undefined to remove the key
    */
   set(key: Uint8Array, value: Uint8Array | undefined): void {
-    const keyBytes = key.length;
-    const size = keyBytes + (value?.length ?? 0);
-    const keyStart = this.reserve(size);
-    const valueStart = keyStart + keyBytes;
-    const { block } = this;
-    const isRemoval = value === undefined;
-    block.set(key, keyStart);
-    if (!isRemoval) block.set(value, valueStart);
-
-    const hash = this.hashOf(key);
-    const older = this.newestByHash.get(hash);
-    const replaced = find(key, older);
-    if (replaced !== undefined) replaced.isLatest = false;
-    const change = new Change(block, keyStart, valueStart, keyStart + size, isRemoval, older);
-    this.newestByHash.set(hash, change);
-    this.changes.push(change);
-    this.bytes += change.bytes - (replaced?.bytes ?? 0);
-    this.memoryBytes += change.bytes - size; // `reserve` has counted the whole block.
+    this.makeLatest(this.changes.add(key, value), key);
     this.version += 1;
   }
 
-  /** Undoes all changes except the first `count`. */
+  /** Undoes all changes except the first `count`. Rebuilds the hash index, because transactions rarely fail. */
   truncate(count: number): void {
-    for (const change of this.changes.splice(count).reverse()) {
-      const key = change.key();
-      if (change.older === undefined) this.newestByHash.delete(this.hashOf(key));
-      else this.newestByHash.set(this.hashOf(key), change.older);
-      const replaced = find(key, change.older);
-      if (replaced !== undefined) replaced.isLatest = true;
-      this.bytes -= change.bytes - (replaced?.bytes ?? 0);
-      this.version += 1;
-    }
+    if (count === this.size) return;
+    this.changes.length = count;
+    this.slots.fill(EMPTY);
+    this.hashes.length = this.keyCount = this.bytes = 0;
+    for (let index = 0; index < count; index += 1) this.makeLatest(index, this.changes.at(index).key());
+    this.version += 1;
     if (this.sortedCount <= count) return;
     this.sorted = new SortedKeys();
     this.sortedCount = 0;
@@ -87,27 +76,78 @@ export class Memtable {
 
   /** Returns the latest change of each key, oldest first. */
   latestChanges(): Change[] {
-    return this.changes.filter((change) => change.isLatest);
+    const latest: Change[] = [];
+    for (let index = 0; index < this.size; index += 1) if (this.isLatest(index)) latest.push(this.changes.at(index));
+    return latest;
   }
 
   /** Returns all keys in order, as strings with one character for each byte. The result is valid until the memtable changes. */
   sortedKeys(): SortedKeys {
     while (this.sortedCount < this.changes.length) {
-      const change = this.changes[this.sortedCount++] as Change;
-      if (change.isLatest) this.sorted.add(change.keyText());
+      const index = this.sortedCount++;
+      if (this.isLatest(index)) this.sorted.add(this.changes.at(index).keyText());
     }
     return this.sorted;
   }
 
-  /** Reserves `size` bytes in the current block, or in a new block if they do not fit. Returns their offset. */
-  private reserve(size: number): number {
-    if (this.blockUsedBytes + size > this.block.length) {
-      this.block = Buffer.allocUnsafeSlow(Math.max(size, BLOCK_BYTES));
-      this.blockUsedBytes = 0;
-      this.memoryBytes += this.block.length;
+  /**
+   * Returns the first key ≥ `start`, in the form of `sortedKeys`. The first search of a memtable does not sort. Under heavy writes, most
+   * memtables see only one range read, which takes none of their keys.
+   */
+  firstKeyFrom(start: string): string | undefined {
+    if (this.wasSearched) return this.sortedKeys().atOrAfter(start);
+    this.wasSearched = true;
+    const { changes } = this;
+    const bound = Buffer.from(start, 'latin1');
+    let first: Buffer | undefined;
+    for (let index = 0; index < this.size; index += 1) {
+      if (!this.isLatest(index) || (first !== undefined && changes.compareKey(index, first) > 0)) continue;
+      if (changes.compareKey(index, bound) >= 0) first = changes.at(index).key();
     }
-    this.blockUsedBytes += size;
-    return this.blockUsedBytes - size;
+    return first?.toString('latin1');
+  }
+
+  private isLatest(index: number): boolean {
+    return this.hashes[index] !== undefined;
+  }
+
+  /** Enters a change into the hash index, in place of any older change of the same key. */
+  private makeLatest(index: number, key: Uint8Array): void {
+    const { changes, hashes, slots } = this;
+    const hash = this.hashOf(key);
+    const slot = this.slotOf(key, hash);
+    const replaced = slots[slot] as number;
+    slots[slot] = index;
+    hashes.push(hash);
+    if (replaced === EMPTY) {
+      this.bytes += changes.sizeOf(index) + BYTES_PER_CHANGE;
+      if (2 * ++this.keyCount > slots.length) this.growSlots();
+    } else {
+      this.bytes += changes.sizeOf(index) - changes.sizeOf(replaced);
+      hashes[replaced] = undefined;
+    }
+  }
+
+  /** Returns the slot that contains a key, or the unused slot in which the key belongs. */
+  private slotOf(key: Uint8Array, hash: number): number {
+    const { changes, hashes, slots } = this;
+    const mask = slots.length - 1;
+    for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
+      const index = slots[slot] as number;
+      if (index === EMPTY || (hashes[index] === hash && changes.compareKey(index, key) === 0)) return slot;
+    }
+  }
+
+  private growSlots(): void {
+    const slots = new Int32Array(4 * this.slots.length).fill(EMPTY);
+    const mask = slots.length - 1;
+    this.hashes.forEach((hash, index) => {
+      if (hash === undefined) return;
+      let slot = hash & mask;
+      while (slots[slot] !== EMPTY) slot = (slot + 1) & mask;
+      slots[slot] = index;
+    });
+    this.slots = slots;
   }
 }
 
@@ -117,13 +157,7 @@ export function randomKeyHash(): (key: Uint8Array) => number {
   return (key) => {
     let hash = seed;
     for (let i = 0, { length } = key; i < length; i += 1) hash = Math.imul(hash ^ (key[i] as number), FNV_PRIME);
-    return hash;
+    // The low bits choose the slot, so they must depend on all bits of the seed and the key.
+    return hash ^ (hash >>> 15);
   };
-}
-
-/** Returns the latest change of a key, by searching the hash chain that starts at `newest`. */
-function find(key: Uint8Array, newest: Change | undefined): Change | undefined {
-  let change = newest;
-  while (change !== undefined && !change.hasKey(key)) change = change.older;
-  return change;
 }
