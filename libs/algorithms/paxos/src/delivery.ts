@@ -14,6 +14,6 @@ const NO_COMMANDS: readonly never[] = Object.freeze([]);
 export function deliveryOf({ instance, value }: ChosenEntry, term: Ballot): Delivery {
   if (isFenced(value, term)) return { instance, value, commands: NO_COMMANDS, term };
   const ballot = fencingBallotOf(value);
-  const commands = changeIn(value) !== undefined ? NO_COMMANDS : ballot === undefined ? value : value.slice(1);
+  const commands = changeIn(value) !== undefined ? NO_COMMANDS : value.slice(ballot === undefined ? 0 : 1);
   return { instance, value, commands, term: ballot ?? term };
 }

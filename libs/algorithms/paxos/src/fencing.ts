@@ -1,5 +1,6 @@
 import { compareBallots, type Ballot } from './ballot';
 import type { Value } from './messages';
+import { packed } from './packed-value';
 
 /** Tag that precedes an 8-byte fencing ballot. It starts with a zero byte, which distinguishes it from client commands. */
 const TAG = [0x00, 0x66, 0x6e, 0x63];
@@ -9,12 +10,12 @@ const BALLOT_BYTES = TAG.length + 8;
  * Prefixes client commands with their fencing ballot: the ballot of their first proposal. A later leader keeps this prefix when it proposes
  * the value again.
  */
-export function withFencingBallot(commands: readonly Uint8Array[], { round, replica }: Ballot): Value {
+export function withFencingBallot(commands: Value, { round, replica }: Ballot): Value {
   const prefix = new Uint8Array(BALLOT_BYTES);
   prefix.set(TAG);
   writeUint32(prefix, TAG.length, round);
   writeUint32(prefix, TAG.length + 4, replica);
-  return [prefix, ...commands];
+  return packed([prefix, ...commands]);
 }
 
 /**

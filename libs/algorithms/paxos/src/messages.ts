@@ -1,7 +1,8 @@
 import type { Ballot, Instance, ReplicaId } from './ballot';
+import type { PackedValue } from './packed-value';
 
 /** Value of one instance: a list of commands. An empty list is a no-op. A new leader proposes no-ops to fill gaps in the log. */
-export type Value = readonly Uint8Array[];
+export type Value = readonly Uint8Array[] | PackedValue;
 
 /** Latest vote of an acceptor in one instance. */
 export interface Vote {

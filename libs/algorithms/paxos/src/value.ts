@@ -1,4 +1,5 @@
 import type { Value } from './messages';
+import { PackedValue } from './packed-value';
 
 /** Value without commands. A new leader uses it to fill gaps in the log: instances for which phase 1 found no vote. */
 export const NO_OP: Value = Object.freeze([]);
@@ -8,15 +9,19 @@ const COMMAND_OVERHEAD_BYTES = 8;
 
 /** Returns the approximate size of a value in a message, in bytes. */
 export function valueBytes(value: Value): number {
-  let bytes = COMMAND_OVERHEAD_BYTES;
-  for (const command of value) bytes += COMMAND_OVERHEAD_BYTES + command.length;
-  return bytes;
+  return (1 + value.length) * COMMAND_OVERHEAD_BYTES + commandBytes(value);
+}
+
+/** Returns the total size of a value's commands, in bytes. */
+export function commandBytes(value: Value): number {
+  return value instanceof PackedValue ? value.commandBytes : value.reduce((sum, { length }) => sum + length, 0);
 }
 
 /** Reports whether two values contain the same commands, byte by byte. */
 export function sameValue(a: Value, b: Value): boolean {
   if (a === b) return true;
-  return a.length === b.length && a.every((command, index) => sameBytes(command, b[index]));
+  const others = b.slice();
+  return a.length === b.length && a.slice().every((command, index) => sameBytes(command, others[index]));
 }
 
 function sameBytes(a: Uint8Array, b: Uint8Array | undefined): boolean {

@@ -39,10 +39,16 @@ export class WireReader {
   /** Returns a reader for a nested message, a string or bytes; undefined if the field is absent. */
   delimited(field: number): WireReader | undefined {
     if (!this.takeTag(field, DELIMITED)) return undefined;
-    const size = this.varint();
-    if (size > this.end - this.at) throw new RangeError(`field ${field} is cut off at byte ${this.end}`);
-    this.at += size;
-    return new WireReader(this.bytes, this.at - size, this.at);
+    const start = this.skipContent(field);
+    return new WireReader(this.bytes, start, this.at);
+  }
+
+  /** Copies a repeated field of type bytes into one new buffer. `bounds` contains the start and end offset of each element. */
+  copyRepeated(field: number): { readonly bytes: Buffer; readonly bounds: number[] } {
+    const first = this.at;
+    const bounds: number[] = [];
+    while (this.takeTag(field, DELIMITED)) bounds.push(this.skipContent(field) - first, this.at - first);
+    return { bytes: new WireReader(this.bytes, first, this.at).copy(), bounds };
   }
 
   /** Returns all bytes of this reader as UTF-8 text. */
@@ -55,6 +61,14 @@ export class WireReader {
     const copy = Buffer.allocUnsafe(this.end - this.start);
     this.bytes.copy(copy, 0, this.start, this.end);
     return copy;
+  }
+
+  /** Skips the length and the content of a delimited field. Returns the offset of the content. */
+  private skipContent(field: number): number {
+    const size = this.varint();
+    if (size > this.end - this.at) throw new RangeError(`field ${field} is cut off at byte ${this.end}`);
+    this.at += size;
+    return this.at - size;
   }
 
   private get nextTag(): number {

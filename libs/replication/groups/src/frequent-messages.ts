@@ -1,5 +1,5 @@
 import type { WireReader, WireWriter } from '@synod/messages';
-import type { Ballot, Message } from '@synod/paxos';
+import { type Ballot, type Message, type Value, valueWithin } from '@synod/paxos';
 import type { PeerMessage } from './peer-messages';
 
 // Hand-written protobuf codec for the messages of phase 2 and of read confirmation. It writes the same bytes as the generated codec, without
@@ -30,7 +30,7 @@ function writeBody(writer: WireWriter, message: FrequentBody): WireWriter {
   switch (message.kind) {
     case 'accept':
       writer.number(2, message.instance);
-      for (const command of message.value) writer.delimited(3).bytes(command);
+      message.value.forEach((command) => writer.delimited(3).bytes(command));
       return writer.number(4, message.chosenThrough);
     case 'accepted':
       return writer.number(2, message.instance).number(3, message.chosenThrough);
@@ -97,8 +97,7 @@ function readBody(body: WireReader, field: number, ballot: Ballot): FrequentBody
 }
 
 /** Returns copies of the commands, so that the log does not keep the whole network buffer in memory. */
-function readCommands(body: WireReader): Buffer[] {
-  const commands: Buffer[] = [];
-  for (let next = body.delimited(3); next !== undefined; next = body.delimited(3)) commands.push(next.copy());
-  return commands;
+function readCommands(body: WireReader): Value {
+  const { bytes, bounds } = body.copyRepeated(3);
+  return valueWithin(bytes, bounds);
 }

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import type { Ballot, Instance, ReplicaId, ReplicaRecord, Value } from '@synod/paxos';
+import { type Ballot, commandBytes, type Instance, type ReplicaId, type ReplicaRecord, type Value } from '@synod/paxos';
 import type { GroupBootstrap, GroupConfiguration, GroupId, Member } from './api';
 
 /**
@@ -135,18 +135,16 @@ function readInstance(bytes: Buffer, offset: number): Instance {
 }
 
 function valueSize(value: Value): number {
-  let size = 4;
-  for (const command of value) size += 4 + command.length;
-  return size;
+  return 4 + 4 * value.length + commandBytes(value);
 }
 
 function writeValue(bytes: Buffer, start: number, value: Value): void {
   let offset = bytes.writeUInt32BE(value.length, start);
-  for (const command of value) {
+  value.forEach((command) => {
     offset = bytes.writeUInt32BE(command.length, offset);
     bytes.set(command, offset);
     offset += command.length;
-  }
+  });
 }
 
 function readValue(bytes: Buffer, start: number): Value {

@@ -2,6 +2,7 @@ import { WireReader } from '@synod/messages';
 import type { Message } from '@synod/paxos';
 import fc from 'fast-check';
 import { readFrequent } from './frequent-messages';
+import { encodeGroupRecord } from './log-records';
 import { generatedCodec, peerProtocol } from './peer-codec';
 import type { PeerMessage } from './peer-messages';
 
@@ -51,6 +52,23 @@ describe('the codec between peers', () => {
       expect(codec.decode(bytes)).toEqual(batch);
     });
     fc.assert(property, { seed: 1 });
+  });
+
+  it('reads many commands into a packed value, whose message and log record equal those of an array', () => {
+    const commands = Array.from({ length: 200 }, (_, size) => Buffer.alloc(size, size));
+    const accept = {
+      kind: 'accept',
+      ballot: { round: 1, replica: 1 },
+      instance: 1,
+      value: commands,
+      chosenThrough: 0,
+    } as const;
+    const bytes = generated.encode([{ kind: 'group', group: 'g', from: 1, to: 2, message: accept }]);
+    const decoded = codec.decode(bytes);
+    const { message } = decoded[0] as unknown as { message: typeof accept };
+    expect(Array.isArray(message.value)).toBe(false);
+    expect(codec.encode(decoded)).toEqual(bytes);
+    expect(encodeGroupRecord({ ...message, kind: 'voted' })).toEqual(encodeGroupRecord({ ...accept, kind: 'voted' }));
   });
 
   it('reads frequent messages without the generated codec, and rejects truncated ones', () => {

@@ -11,7 +11,12 @@ export function formatValue(value: Value): string {
   if (change !== undefined) return formatConfiguration(change);
   const ballot = fencingBallotOf(value);
   if (ballot !== undefined) return `${formatValue(value.slice(1))}@${formatBallot(ballot)}`;
-  return value.length === 0 ? 'no-op' : value.map((command) => Buffer.from(command).toString()).join('+');
+  return value.length === 0
+    ? 'no-op'
+    : value
+        .slice()
+        .map((command) => Buffer.from(command).toString())
+        .join('+');
 }
 
 function formatDelivery({ instance, value, term }: Delivery): string {

@@ -137,8 +137,8 @@ export class Safety {
 
   /** Checks at the end of the run that rejected proposals had no effect. */
   finish(): void {
-    const values = new Set([...this.delivered.values()].map((delivery) => effectOf(delivery).join()));
-    for (const value of this.rejected) invariant(!values.has(value.join()), 'refused-has-no-effect');
+    const values = new Set([...this.delivered.values()].map((delivery) => effectOf(delivery).slice().join()));
+    for (const value of this.rejected) invariant(!values.has(value.slice().join()), 'refused-has-no-effect');
   }
 
   /** Reports whether the replicas form a quorum in the configuration of the given instance. */

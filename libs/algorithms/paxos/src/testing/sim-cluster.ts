@@ -177,7 +177,8 @@ export class SimCluster implements NodeWorld {
   effects(node: SimNode, effects: Effects): void {
     this.safety.stepped(node, effects, this.nowUs);
     for (const from of effects.needsSnapshot) if (!this.fetching.has(node.id)) this.fetching.set(node.id, from);
-    for (const { instance, value } of effects.chosen) this.digest.push(`${node.id}:${instance}=${value.join()}`);
+    for (const { instance, value } of effects.chosen)
+      this.digest.push(`${node.id}:${instance}=${value.slice().join()}`);
   }
 
   private runEvent(): void {

@@ -1,0 +1,65 @@
+import type { Value } from './messages';
+
+/** Number of commands from which a packed value is cheaper than an array. */
+const PACKED_COMMANDS_MIN = 8;
+
+/**
+ * List of commands that share one buffer. A replica keeps its values for seconds. With one object for each command, the garbage collector
+ * would copy every command's object twice. Packing changes neither the messages nor the log records.
+ */
+export class PackedValue implements Iterable<Uint8Array> {
+  /** Number of commands. */
+  readonly length: number;
+  /** Total size of the commands, in bytes. */
+  readonly commandBytes: number = 0;
+
+  /** @param bounds start and end offset of each command in `bytes` */
+  constructor(
+    private readonly bytes: Uint8Array,
+    private readonly bounds: readonly number[],
+  ) {
+    this.length = bounds.length / 2;
+    for (let at = 0; at < bounds.length; at += 2) this.commandBytes += (bounds[at + 1] ?? 0) - (bounds[at] ?? 0);
+  }
+
+  /** Returns views of the commands from index `first` on. */
+  slice(first = 0): Uint8Array[] {
+    const commands: Uint8Array[] = [];
+    for (let index = first; index < this.length; index++) commands.push(this.command(index));
+    return commands;
+  }
+
+  forEach(visit: (command: Uint8Array) => void): void {
+    for (let index = 0; index < this.length; index++) visit(this.command(index));
+  }
+
+  *[Symbol.iterator](): Iterator<Uint8Array> {
+    for (let index = 0; index < this.length; index++) yield this.command(index);
+  }
+
+  private command(index: number): Uint8Array {
+    return this.bytes.subarray(this.bounds[2 * index], this.bounds[2 * index + 1]);
+  }
+}
+
+/** Returns the value for a list of commands. Copies a long list into one buffer. */
+export function packed(commands: readonly Uint8Array[]): Value {
+  if (commands.length < PACKED_COMMANDS_MIN) return commands;
+  const bytes = Buffer.allocUnsafe(commands.reduce((sum, { length }) => sum + length, 0));
+  const bounds: number[] = [];
+  let end = 0;
+  for (const command of commands) {
+    bytes.set(command, end);
+    bounds.push(end, (end += command.length));
+  }
+  return new PackedValue(bytes, bounds);
+}
+
+/**
+ * Returns the value for commands that already share a buffer. Copies nothing.
+ * @param bounds start and end offset of each command in `bytes`
+ */
+export function valueWithin(bytes: Uint8Array, bounds: readonly number[]): Value {
+  const value = new PackedValue(bytes, bounds);
+  return value.length < PACKED_COMMANDS_MIN ? value.slice() : value;
+}
