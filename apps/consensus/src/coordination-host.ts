@@ -24,7 +24,7 @@ import { StateReporter } from './leader/state-reporter';
 import type { MemberOperation } from './membership/member-changes';
 import type { Membership } from './membership/membership';
 import { AppliedWaits } from './requests/applied-waits';
-import { LeaderAccess, requestTimeoutUs } from './requests/leader-access';
+import { LeaderAccess, requestTimeoutUs, type Waiter } from './requests/leader-access';
 import type { LeaderLink } from './requests/leader-link';
 import { Leases } from './requests/leases';
 import { MemberCommands } from './requests/member-commands';
@@ -231,6 +231,15 @@ export class CoordinationHost {
   async put(request: PutRequest, caller: Caller): Promise<PutResult> {
     checkOperation(request, identityOf(caller), this.limits);
     return resultOf('put', await this.proposals.propose(request, caller));
+  }
+
+  /**
+   * Starts a put, and reports its outcome to `waiter`.
+   * @throws {EtcdError} if the put is rejected at once; `waiter` is then not called
+   */
+  submitPut(request: PutRequest, caller: Caller, waiter: Waiter): void {
+    checkOperation(request, identityOf(caller), this.limits);
+    this.proposals.submit(request, caller, waiter);
   }
 
   async deleteRange(request: DeleteRangeRequest, caller: Caller): Promise<DeleteRangeResult> {

@@ -34,11 +34,16 @@ type ResponseTo<R extends LeaderRequest> = Extract<
   }
 >;
 
+/** Receiver of one command's outcome. The methods must not throw. */
+export interface Waiter {
+  resolve(result: ApplyResult): void;
+  reject(error: unknown): void;
+}
+
 /** Command queued for the batch that is proposed at the end of this event-loop turn. */
 interface Gathered {
   readonly command: Buffer;
-  readonly resolve: (result: ApplyResult) => void;
-  readonly reject: (error: unknown) => void;
+  readonly waiter: Waiter;
 }
 
 /**
@@ -84,11 +89,14 @@ export class LeaderAccess {
    * @throws {EtcdError} if the command was not proposed, or if its outcome is unknown
    */
   propose(command: Buffer): Promise<ApplyResult> {
-    return new Promise((resolve, reject) => {
-      if (this.gathered.length === 0) queueMicrotask(() => this.proposeGathered());
-      this.gathered.push({ command, resolve, reject });
-      this.counts.pending++;
-    });
+    return new Promise((resolve, reject) => this.submit(command, { resolve, reject }));
+  }
+
+  /** Proposes a command like `propose`, but reports the outcome to `waiter`. */
+  submit(command: Buffer, waiter: Waiter): void {
+    if (this.gathered.length === 0) queueMicrotask(() => this.proposeGathered());
+    this.gathered.push({ command, waiter });
+    this.counts.pending++;
   }
 
   private proposeGathered(): void {
@@ -136,15 +144,15 @@ export class LeaderAccess {
     }
   }
 
-  private succeed({ resolve }: Gathered, result: ApplyResult): void {
+  private succeed({ waiter }: Gathered, result: ApplyResult): void {
     this.counts.pending--;
-    resolve(result);
+    waiter.resolve(result);
   }
 
-  private fail({ reject }: Gathered, error: unknown): void {
+  private fail({ waiter }: Gathered, error: unknown): void {
     this.counts.pending--;
     this.counts.failed++;
-    reject(error);
+    waiter.reject(error);
   }
 
   private attempt(request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {

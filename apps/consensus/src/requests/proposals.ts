@@ -1,7 +1,7 @@
 import { invariant } from '@synod/invariant';
 import type { Caller } from '../auth/caller';
 import type { Gatekeeper } from '../auth/gatekeeper';
-import type { LeaderAccess } from './leader-access';
+import type { LeaderAccess, Waiter } from './leader-access';
 import type { ReadGate } from './read-gate';
 import type { Alarms } from '../health/alarms';
 import type { Quota } from '../health/quota';
@@ -37,8 +37,19 @@ export class Proposals {
    */
   propose(command: Command, caller: Caller): Promise<ApplyResult> {
     if (this.proposer.gatekeeper.secure && caller !== 'service') return this.proposeSecurely(command, caller);
-    const named = this.proposer.gatekeeper.enabled || caller === 'service';
-    return named ? this.proposeNamed(command, caller) : this.proposeAs(NOBODY, command);
+    return this.isNamed(caller) ? this.proposeNamed(command, caller) : this.proposeAs(NOBODY, command);
+  }
+
+  /**
+   * Proposes a command like `propose`, but reports the outcome to `waiter`.
+   * @throws {EtcdError} if the command is rejected at once; `waiter` is then not called
+   */
+  submit(command: Command, caller: Caller, waiter: Waiter): void {
+    if (!this.isNamed(caller)) return this.proposer.access.submit(this.encodeAdmitted(command, NOBODY), waiter);
+    this.propose(command, caller).then(
+      (result) => waiter.resolve(result),
+      (error: unknown) => waiter.reject(error),
+    );
   }
 
   /**
@@ -52,6 +63,11 @@ export class Proposals {
     if (alarms.isRaised('corrupt')) return;
     if (alarms.isRaised('no-space')) throw new EtcdError('no-space');
     quota?.admit(bytes);
+  }
+
+  /** Reports whether the caller's commands enter the log with an identity. */
+  private isNamed(caller: Caller): boolean {
+    return this.proposer.gatekeeper.enabled || caller === 'service';
   }
 
   private async proposeNamed(command: Command, caller: Caller): Promise<ApplyResult> {

@@ -68,7 +68,7 @@ export function addEtcdServices(
   // This service does not exist in etcd. It carries many requests for keys on one stream. Each request follows the rules of the same
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
-  server.addService(stream, checked(stream, kvStreamService(kv)));
+  server.addService(stream, checked(stream, kvStreamService(kv, member)));
   add('synod.consensus.v1.StoreAdmin', storeAdminService(member), SMALL);
   if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), SMALL);
 }

@@ -18,7 +18,7 @@ const put = (id: number, key: string, value = 'v'): consensusV1.KvRequest => ({
 /** In-memory test client for the key-value stream. Messages are still serialized and parsed, as they would be on a network. */
 class StreamBench {
   readonly messages: consensusV1.KvStreamExchangeResponse__Output[] = [];
-  readonly context = { aborted: false, token: undefined as string | undefined, metadata: () => undefined };
+  readonly context = { aborted: false };
   /** Whether the fake client consumes responses. Set it to false to simulate backpressure. */
   reads = true;
   private readonly sent: Buffer[] = [];
@@ -27,7 +27,8 @@ class StreamBench {
   private wake = (): void => undefined;
   readonly served: Promise<void>;
 
-  constructor(kv: Partial<Kv>, { Exchange } = kvStreamService(kv as Kv)) {
+  constructor(kv: Partial<Kv>, { Exchange } = kvStreamService(kv as Kv), metadata: Record<string, string> = {}) {
+    Object.assign(this.context, { token: metadata['token'], metadata: (key: string) => metadata[key] });
     const writer = {
       send: (message: consensusV1.KvStreamExchangeResponse): boolean => {
         if (!this.reads) return false;
@@ -92,7 +93,7 @@ async function member(leader = 'n1'): Promise<Served> {
   const node = { host: cluster.host, cluster: { clusterId: 'c' }, members: [] } as unknown as ConsensusNode;
   const served = new ServedMember(node);
   const kv = kvService(served);
-  return { cluster, kv, service: kvStreamService(kv) };
+  return { cluster, kv, service: kvStreamService(kv, served) };
 }
 
 it('answers have the id of their request and equal those of the calls', async () => {
@@ -165,14 +166,31 @@ it('each request needs the permissions of the user whose token the stream carrie
     'etcdserver: user name is empty',
     'etcdserver: user name is empty',
   ]);
-  const forger = new StreamBench(kv, service);
-  forger.context.token = 'forged.1';
+  const forger = new StreamBench(kv, service, { token: 'forged.1' });
   await cluster.time.until(forger.send(put(1, 'a')).end());
   expect(forger.answers[0]?.error).toMatchObject({
     code: status.UNAUTHENTICATED,
     message: 'etcdserver: invalid auth token',
     kind: 'unauthenticated',
   });
+});
+
+it.each([
+  ['an ordinary member takes puts directly', {}, {}, 'direct'],
+  ['a learner leaves puts to the handler', { isLearner: true }, {}, 'handler'],
+  ['a secure member leaves puts to the handler', {}, { security: {} }, 'handler'],
+  ['a member without the required leader leaves puts to the handler', {}, { hasLeader: false }, 'handler'],
+])('%s', async (_, ofMember, ofHost, path) => {
+  const refusing = (text: string) => (): never => {
+    throw new StatusError(status.INVALID_ARGUMENT, text);
+  };
+  const kv: Partial<Kv> = { Put: refusing('handler') };
+  const served = { ...ofMember, host: { hasLeader: true, submitPut: refusing('direct'), ...ofHost } };
+  const stream = new StreamBench(kv, kvStreamService(kv as Kv, served as unknown as ServedMember), {
+    hasleader: 'true',
+  });
+  await stream.send(put(1, 'a')).end();
+  expect(stream.answers.map(({ error }) => error?.message)).toEqual([path]);
 });
 
 it('a timeout is reported as an unknown outcome for a write, and as unavailable for a read', async () => {

@@ -3,8 +3,9 @@ import { invariant } from '@synod/invariant';
 import { type CallContext, failureOf, type ResponseWriter, type ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import { EtcdError } from '../state/errors';
+import { DirectPuts } from './direct-puts';
 import { bytesOf } from './kv-answer-bytes';
-import { asStatus } from './member';
+import { asStatus, type ServedMember } from './member';
 
 /**
  * Limit on a member's in-flight requests across all streams. Further requests fail with `too-many-requests`. The timestamp oracle has the
@@ -30,11 +31,12 @@ interface Load {
 /**
  * Creates the service that multiplexes key-value requests over one stream.
  * @param kv `KV` service handlers, including their access checks
+ * @param member member that takes puts directly; if absent, all puts use `kv`
  */
-export function kvStreamService(kv: KvHandlers): ServiceHandlers<'synod.consensus.v1.KvStream'> {
+export function kvStreamService(kv: KvHandlers, member?: ServedMember): ServiceHandlers<'synod.consensus.v1.KvStream'> {
   const load: Load = { inProgress: 0 };
   return {
-    Exchange: (batches, responses, context) => new KvExchange(kv, load, responses, context).serve(batches),
+    Exchange: (batches, responses, context) => new KvExchange(kv, load, responses, context, member).serve(batches),
   };
 }
 
@@ -54,14 +56,28 @@ class KvExchange {
   /** Promise that rejects on an unexpected error. */
   private readonly faulted: Promise<never>;
   private fault!: (error: unknown) => void;
+  private readonly directPuts: DirectPuts | undefined;
 
   constructor(
     private readonly kv: KvHandlers,
     private readonly load: Load,
     private readonly responses: Writer,
     private readonly context: CallContext,
+    member: ServedMember | undefined,
   ) {
     this.faulted = new Promise((_, reject) => (this.fault = reject));
+    this.directPuts =
+      member &&
+      new DirectPuts(member, context, {
+        succeeded: (id, put) => {
+          load.inProgress--;
+          this.settle({ id, put });
+        },
+        failed: (id, error) => {
+          load.inProgress--;
+          this.fail({ id, body: 'put' }, error);
+        },
+      });
   }
 
   /** Handles the stream until its end. Resolves when the client has closed its side and all answers are sent. */
@@ -89,15 +105,17 @@ class KvExchange {
   private start(request: Request): void {
     this.unsent++;
     invariant(this.unsent <= STREAM_INFLIGHT_MAX, 'stream-inflight-bounded');
-    if (this.load.inProgress < INFLIGHT_MAX) void this.answer(request);
-    else this.fail(request, asStatus(new EtcdError('too-many-requests')));
+    if (this.load.inProgress >= INFLIGHT_MAX) return this.fail(request, asStatus(new EtcdError('too-many-requests')));
+    this.load.inProgress++;
+    const { id, body, put } = request;
+    if (body === 'put' && put != null && this.directPuts?.areAllowed) this.directPuts.start(id, put);
+    else void this.answer(request);
   }
 
   private async answer(request: Request): Promise<void> {
     const { kv, context } = this;
     const { id, body, put, deleteRange, range, txn } = request;
     let response: Response;
-    this.load.inProgress++;
     try {
       if (body === 'put' && put != null) response = { id, put: await kv.Put(put, context) };
       else if (body === 'range' && range != null) response = { id, range: await kv.Range(range, context) };
@@ -113,7 +131,7 @@ class KvExchange {
     this.settle(response);
   }
 
-  private fail(request: Request, error: unknown): void {
+  private fail(request: Pick<Request, 'id' | 'body'>, error: unknown): void {
     const failure = failureOf(error, { idempotent: request.body === 'range' });
     if (failure === undefined) return this.fault(error);
     const { code, details, kind } = failure;

@@ -11,7 +11,7 @@ const NO_BYTES = Buffer.alloc(0);
  * `revision-grows-by-one`: no two commands have the same revision, and no revision is skipped.
  */
 export class RevisionWriter {
-  private readonly events: ChangeEvent[] = [];
+  private events: ChangeEvent[] = [];
   private readonly before: Meta;
   /** Revision that the changes of this command will have. */
   private readonly next: Revision;
@@ -100,7 +100,10 @@ export class RevisionWriter {
 
   private add(type: 'put' | 'delete', version: Version, previous: VersionPlace | undefined): void {
     this.keySpace.addVersion(this.transaction, version);
-    this.events.push({ type, entry: entryOf(version), previous });
+    const event = { type, entry: entryOf(version), previous };
+    // Most revisions have one event. The first `push` would allocate room for 17.
+    if (this.events.length === 0) this.events = [event];
+    else this.events.push(event);
   }
 
   private reattach(key: Buffer, from: LeaseId, to: LeaseId): void {

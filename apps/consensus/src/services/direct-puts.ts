@@ -1,0 +1,69 @@
+import type { etcdserverpb } from '@synod/messages';
+import type { CallContext } from '@synod/rpc';
+import type { RemoteCaller } from '../auth/caller';
+import type { Waiter } from '../requests/leader-access';
+import { resultOf } from '../requests/result-of';
+import type { ApplyResult } from '../state/results';
+import { callerOf } from './caller-of';
+import { decodePut } from './decode';
+import { encodePut } from './encode';
+import { asStatus, type ServedMember, wantsLeader } from './member';
+
+/** Receiver of the outcomes of a stream's puts. Each put causes exactly one call. */
+export interface PutOutcomes {
+  succeeded(id: number, response: etcdserverpb.PutResponse): void;
+  failed(id: number, error: unknown): void;
+}
+
+/**
+ * Passes the puts of one stream to the host without promises. A waiting put then needs one small object. The host checks requests,
+ * permissions and space as for a `Put` call.
+ */
+export class DirectPuts {
+  private readonly caller: RemoteCaller;
+  private readonly needsLeader: boolean;
+
+  constructor(
+    private readonly member: ServedMember,
+    context: CallContext,
+    private readonly outcomes: PutOutcomes,
+  ) {
+    this.caller = callerOf(context);
+    this.needsLeader = wantsLeader(context);
+  }
+
+  /** Whether puts may skip the `Put` handler now. The handler has further rules for secure clusters, learners and a missing leader. */
+  get areAllowed(): boolean {
+    const { host, isLearner } = this.member;
+    return host.security === undefined && !isLearner && (!this.needsLeader || host.hasLeader);
+  }
+
+  start(id: number, request: etcdserverpb.PutRequest__Output): void {
+    const waiter = new WaitingPut(id, this.member, this.outcomes);
+    try {
+      this.member.host.submitPut(decodePut(request), this.caller, waiter);
+    } catch (error) {
+      waiter.reject(error);
+    }
+  }
+}
+
+class WaitingPut implements Waiter {
+  constructor(
+    private readonly id: number,
+    private readonly member: ServedMember,
+    private readonly outcomes: PutOutcomes,
+  ) {}
+
+  resolve(result: ApplyResult): void {
+    try {
+      this.outcomes.succeeded(this.id, encodePut(resultOf('put', result), this.member.header));
+    } catch (error) {
+      this.reject(error);
+    }
+  }
+
+  reject(error: unknown): void {
+    this.outcomes.failed(this.id, asStatus(error));
+  }
+}
