@@ -24,6 +24,8 @@ export function bundleOptions(overrides) {
     format: 'cjs',
     external: UNBUNDLED,
     alias: importNames(),
+    // Node's global `Buffer` is a getter, which costs a call at each use. A variable of the bundle costs nothing.
+    banner: { js: '"use strict"; var Buffer = globalThis.Buffer;' },
     sourcemap: true,
     // Stack traces need names and lines, not sources. A small source map loads faster.
     sourcesContent: false,
