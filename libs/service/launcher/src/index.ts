@@ -22,7 +22,7 @@ export { holdersOf, securePlan, withProcess } from './secure-plan';
 export { freePorts, checkPortsAreFree } from './free-ports';
 // Functions and types for running the processes of a cluster.
 export { nodeEnvironment } from './node-environment';
-export { NODE_FLAGS } from './node-flags';
+export { CONSENSUS_NODE_FLAGS, NODE_FLAGS } from './node-flags';
 export { isReady } from './readiness';
 export { Supervisor, type RunningProcess, type SupervisorEvent, type SupervisorOptions } from './supervisor';
 export { watchNpm, watchParent } from './ancestors';

@@ -3,3 +3,12 @@
  * to 64 MiB per process.
  */
 export const NODE_FLAGS = ['--enable-source-maps', '--max-semi-space-size=32', '--min-semi-space-size=32'] as const;
+
+/** Node.js flags for consensus members, whose heaps are small and consist mostly of requests in flight. */
+export const CONSENSUS_NODE_FLAGS = [
+  ...NODE_FLAGS,
+  // V8 starts a full collection when the old generation has no room for the whole young generation. A small heap nearly always lacks room.
+  '--initial-old-space-size=128',
+  // A batch of requests in flight looks long-lived to V8, which would then allocate all later requests in the old generation.
+  '--no-allocation-site-pretenuring',
+] as const;

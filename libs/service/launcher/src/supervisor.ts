@@ -5,7 +5,7 @@ import path from 'node:path';
 import { SynodError } from '@synod/runtime';
 import { addressOf, flagsOf, type ClusterPlan, type ProcessPlan } from './cluster-plan';
 import { nodeEnvironment } from './node-environment';
-import { NODE_FLAGS } from './node-flags';
+import { CONSENSUS_NODE_FLAGS, NODE_FLAGS } from './node-flags';
 import { isReady } from './readiness';
 
 /** Running process of a cluster, with its address and its data folder. */
@@ -230,7 +230,8 @@ export class Supervisor {
     const { process: plan } = supervised;
     const { options } = this;
     const program = path.join(options.programs, plan.service, 'main.js');
-    const child = spawn(process.execPath, [...NODE_FLAGS, program, ...flagsOf(this.plan, plan, this.folderOf(plan))], {
+    const nodeFlags = plan.service === 'consensus' ? CONSENSUS_NODE_FLAGS : NODE_FLAGS;
+    const child = spawn(process.execPath, [...nodeFlags, program, ...flagsOf(this.plan, plan, this.folderOf(plan))], {
       stdio: ['ignore', 'pipe', 'pipe'],
       // Detach the process from the terminal, so that Ctrl-C and the end of the terminal reach only the supervisor. The supervisor then
       // stops the processes in order.

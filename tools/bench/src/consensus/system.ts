@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
-import { NODE_FLAGS } from '@synod/launcher';
+import { CONSENSUS_NODE_FLAGS } from '@synod/launcher';
 
 /** Location of one member. */
 export interface Place {
@@ -27,7 +27,7 @@ export const SYNOD: System = {
   missing: undefined,
   commandLine: (self, all) => [
     process.execPath,
-    ...NODE_FLAGS,
+    ...CONSENSUS_NODE_FLAGS,
     CONSENSUS_MAIN,
     ...['--node-id', self.name, '--data-dir', self.folder],
     ...['--listen', self.client, '--peer-listen', self.peer, '--http-listen', self.http],
