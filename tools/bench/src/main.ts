@@ -9,7 +9,7 @@ import { txnArea } from './store/txn-area';
 /** Benchmarks by name. Each function runs one benchmark and returns a table of results. */
 const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: string) => Promise<string>>> = {
   rpc: rpcArea,
-  consensus: consensusArea,
+  consensus: (say, rows) => consensusArea(say, new RegExp(rows)),
   store: (say, rows) => storeArea(say, new RegExp(rows)),
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows)),

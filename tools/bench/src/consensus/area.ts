@@ -29,8 +29,11 @@ interface Workload {
   run(trio: Trio, leader: string, seconds: number): Promise<Sample>;
 }
 
-/** Benchmarks a three-member Synod cluster against a three-member etcd cluster, if etcd is installed. */
-export async function consensusArea(say: (text: string) => void): Promise<string> {
+/**
+ * Benchmarks a three-member Synod cluster against a three-member etcd cluster, if etcd is installed.
+ * @param chosen pattern for the names of the workloads to run
+ */
+export async function consensusArea(say: (text: string) => void, chosen: RegExp): Promise<string> {
   for (const { name, missing } of [SYNOD, ETCD]) if (missing !== undefined) say(`without ${name}: needs ${missing}`);
   say(H2LOAD_MISSING ? 'our own load generator: h2load is not installed (Debian: nghttp2-client)' : 'load by h2load');
   const trios: Trio[] = [];
@@ -41,26 +44,41 @@ export async function consensusArea(say: (text: string) => void): Promise<string
       say(`${trio.system.name}: warming up`);
       await warmUp(trio);
     }
-    const rows = [header(names)];
-    for (const workload of workloads()) rows.push(loadRow(workload.name, await compare(workload, trios, say)));
-    say('puts as calls, and on a stream');
-    const batched = await inTurns(await putsAsCallsAndOnAStream(trios), { rounds: PUT_ROUNDS, seconds: SECONDS, say });
-    const others = [['', ...names]];
-    others.push(
-      await eachRow(`next put after SIGKILL of the leader, median of ${FAILOVERS}, ms`, trios, say, failover),
-    );
-    const filled: MillionKeys[] = [];
-    for (const trio of trios) {
-      say(`${trio.system.name}: a million keys`);
-      filled.push(await millionKeys(trio));
+    const rows: string[][] = [];
+    for (const workload of workloads()) {
+      if (chosen.test(workload.name)) rows.push(loadRow(workload.name, await compare(workload, trios, say)));
     }
-    others.push(['a million keys loaded, keys/s', ...filled.map(({ keysPerSecond }) => whole(keysPerSecond))]);
-    others.push(['anonymous memory with them, MB', ...filled.map(({ memoryBytes }) => whole(memoryBytes / 1e6))]);
-    others.push(['start of a member with them, ms', ...filled.map(({ startMs }) => whole(startMs))]);
-    return `${table(rows)}\n\n${ratioTable(batched)}\n\n${table(others)}`;
+    const tables = rows.length > 0 ? [table([header(names), ...rows])] : [];
+    if (chosen.test('stream')) {
+      say('puts as calls, and on a stream');
+      const contenders = await putsAsCallsAndOnAStream(trios);
+      tables.push(ratioTable(await inTurns(contenders, { rounds: PUT_ROUNDS, seconds: SECONDS, say })));
+    }
+    const others: string[][] = [];
+    if (chosen.test('failover')) {
+      others.push(
+        await eachRow(`next put after SIGKILL of the leader, median of ${FAILOVERS}, ms`, trios, say, failover),
+      );
+    }
+    if (chosen.test('million keys')) others.push(...(await millionKeysRows(trios, say)));
+    if (others.length > 0) tables.push(table([['', ...names], ...others]));
+    return tables.join('\n\n');
   } finally {
     await Promise.all(trios.map((trio) => trio.remove()));
   }
+}
+
+async function millionKeysRows(trios: readonly Trio[], say: (text: string) => void): Promise<string[][]> {
+  const filled: MillionKeys[] = [];
+  for (const trio of trios) {
+    say(`${trio.system.name}: a million keys`);
+    filled.push(await millionKeys(trio));
+  }
+  return [
+    ['a million keys loaded, keys/s', ...filled.map(({ keysPerSecond }) => whole(keysPerSecond))],
+    ['anonymous memory with them, MB', ...filled.map(({ memoryBytes }) => whole(memoryBytes / 1e6))],
+    ['start of a member with them, ms', ...filled.map(({ startMs }) => whole(startMs))],
+  ];
 }
 
 /** Returns the put benchmarks: unary calls for every system, plus a streaming variant for Synod. */
