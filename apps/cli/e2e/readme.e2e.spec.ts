@@ -69,7 +69,9 @@ it('the grpcurl commands, with buf', async () => {
   expect(commands).toHaveLength(5);
   for (const command of commands) {
     const [, data = '', address = '', method = ''] = /^grpcurl -plaintext -d (\S+) (\S+) (\S+)$/.exec(command) ?? [];
-    await run(`npx buf curl --protocol grpc --http2-prior-knowledge -d ${data} http://${address}/${method}`);
+    await run(
+      `node_modules/.bin/buf curl --protocol grpc --http2-prior-knowledge -d ${data} http://${address}/${method}`,
+    );
   }
 });
 

@@ -8,7 +8,7 @@ import {
   type IOptions,
   type Lease,
 } from 'etcd3';
-import { eventually, succeeds } from '@synod/harness';
+import { eventually, succeeds, IN_CAMPAIGN } from '@synod/harness';
 import { TestCluster, type TestMember } from './test-cluster';
 import { TlsCluster } from './testing/tls-cluster';
 
@@ -42,7 +42,7 @@ async function withTls(): Promise<Setting> {
 }
 
 describe.each([
-  { name: 'in the clear', begin: inTheClear, checked: false, stranger: 'user name is empty' },
+  ...(IN_CAMPAIGN ? [{ name: 'in the clear', begin: inTheClear, checked: false, stranger: 'user name is empty' }] : []),
   { name: 'with TLS and users', begin: withTls, checked: true, stranger: 'permission denied' },
 ])('$name', ({ begin, checked, stranger }) => {
   let setting: Setting;

@@ -1,7 +1,15 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { finished, freePortBase, freePorts, LoggedProcess, type RunOptions, WORKSPACE } from '@synod/harness';
+import {
+  finished,
+  freePortBase,
+  freePorts,
+  IN_CAMPAIGN,
+  LoggedProcess,
+  type RunOptions,
+  WORKSPACE,
+} from '@synod/harness';
 import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
@@ -167,10 +175,12 @@ describe('the examples', () => {
   });
 });
 
-it('the first program of the README runs on Node 24', async () => {
-  await install('--prefix', path.join(folder, 'node24'), 'node@24');
-  rmSync(path.join(folder, 'longest'), { recursive: true, force: true });
-  const node = path.join(folder, 'node24/node_modules/node/bin/node');
-  expect(await run(node, ['--version'])).toMatch(/^v24\./);
-  expect((await runProgram(program('first.ts', first), node)).trim().split('\n').at(-1)).toBe('100');
-});
+if (IN_CAMPAIGN) {
+  it('the first program of the README runs on Node 24', async () => {
+    await install('--prefix', path.join(folder, 'node24'), 'node@24');
+    rmSync(path.join(folder, 'longest'), { recursive: true, force: true });
+    const node = path.join(folder, 'node24/node_modules/node/bin/node');
+    expect(await run(node, ['--version'])).toMatch(/^v24\./);
+    expect((await runProgram(program('first.ts', first), node)).trim().split('\n').at(-1)).toBe('100');
+  });
+}

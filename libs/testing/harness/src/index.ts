@@ -3,6 +3,8 @@ export { builtProgram, PYTHON, synod, whereInstalled, wherePythonHas, WORKSPACE 
 export { finished, type Finished, type RunOptions } from './finished';
 export { LoggedProcess, type Start } from './logged-process';
 export { descendantsOf, isAlive, msUntilGone, processesNaming, seen, type Seen } from './process-table';
+// Variants of a test that `npm test` leaves out.
+export { IN_CAMPAIGN } from './campaign';
 // Free ports for tests.
 export { freePortBase, freePorts, type PortsFrom } from './free-ports';
 // Functions that wait until a condition holds.
