@@ -32,7 +32,8 @@ const LANES = [
     format: () => check(process.execPath, ['tools/test/format.mjs']),
     typecheck,
     contracts,
-    unit: () => jest('unit', ['--config', 'jest.config.cjs']),
+    // The heap of a worker grows with each file, which slows garbage collection. The limit makes Jest replace the worker.
+    unit: () => jest('unit', ['--config', 'jest.config.cjs', '--workerIdleMemoryLimit=600MB']),
     simulation: inSequence(...Object.keys(SEEDS).map(seedsOf)),
     mutants: () => simulator(['--mutants', '--recorded', '--sample', '--sound-through', ...SOUND_THROUGH]),
   },
