@@ -1,38 +1,50 @@
+import { randomBytes, randomInt } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type SynodClient } from '@synod/client';
 import { eventually } from '@synod/harness';
+import type { Mutation } from '@synod/messages';
 import { ProcessCluster } from './process-cluster';
 
 const OVERWRITES = Number(process.env.SYNOD_OVERWRITES ?? 10_000_000);
-const KEYS = Number(process.env.SYNOD_OVERWRITE_KEYS ?? 500_000);
+const KEYS = Number(process.env.SYNOD_OVERWRITE_KEYS ?? 2_000_000);
 const VALUE_BYTES = Number(process.env.SYNOD_OVERWRITE_BYTES ?? 100);
 /** Prefix of all keys. A prefix with a hash tag puts the whole load on one shard. */
 const PREFIX = process.env.SYNOD_OVERWRITE_PREFIX ?? 'key/';
-/** Disk space for the two journal files that LevelDB may keep during writes. It does not depend on the store's size. */
-const JOURNALS_BYTES = 2 * (64 << 20);
-const WRITERS = 2_000;
+/** Size of the write-ahead log, which does not depend on the data: two segments of 16 MiB, and two that wait for their removal. */
+const LOG_BYTES_MAX = 64 << 20;
+const WRITERS = 10;
+const BATCH_PUTS = 1_000;
+const PATIENT = { timeoutUs: 60_000_000 };
+const SAMPLE_MS = 100;
 const LIMIT_MS = 3_600_000;
+/** Source of incompressible values. */
+const NOISE = randomBytes(64 << 20);
 
-const keyOf = (index: number): string => `${PREFIX}${index % KEYS}`;
-const valueOf = (index: number): string => String(index).padEnd(VALUE_BYTES);
+const keyOf = (number: number): Buffer => Buffer.from(`${PREFIX}${number}`);
+
+function valueOf(put: number): Buffer {
+  const start = (put * VALUE_BYTES) % (NOISE.length - VALUE_BYTES);
+  return NOISE.subarray(start, start + VALUE_BYTES);
+}
 
 it(
-  `${OVERWRITES} overwrites with a retention of one second leave the store below twice its size`,
+  `${OVERWRITES} overwrites with a retention of one second never grow the store beyond twice its keys and values`,
   () =>
     withShortRetention(async (client, cluster) => {
-      await putAll(client, 0, KEYS);
-      const liveBytes = storeBytes(cluster);
-      let peakBytes = liveBytes;
-      const sampler = setInterval(() => (peakBytes = Math.max(peakBytes, storeBytes(cluster))), 500);
-      await putAll(client, KEYS, KEYS + OVERWRITES).finally(() => clearInterval(sampler));
-      await eventually('a store below twice its size', () => storeBytes(cluster) <= 2 * liveBytes || undefined);
-      process.stdout.write(`${JSON.stringify({ liveBytes, peakBytes, finalBytes: storeBytes(cluster) })}\n`);
-      expect(peakBytes).toBeLessThan(2 * liveBytes + JOURNALS_BYTES);
-      let current = 0;
-      for await (const { value } of client.kv.rows()) if (Number(value.toString()) >= OVERWRITES) current++;
+      await client.routing.ready();
+      const load = new Load(client);
+      const peak = { level: 0, wal: 0 };
+      const sampler = setInterval(() => {
+        for (const part of ['level', 'wal'] as const) peak[part] = Math.max(peak[part], bytesOf(cluster, part));
+      }, SAMPLE_MS);
+      await load.write().finally(() => clearInterval(sampler));
+      const { current, liveBytes } = await load.read();
+      process.stdout.write(`${JSON.stringify({ liveBytes, peak, finalBytes: bytesOf(cluster, 'level') })}\n`);
       expect(current).toBe(KEYS);
+      expect(peak.level).toBeLessThanOrEqual(2 * liveBytes);
+      expect(peak.wal).toBeLessThanOrEqual(LOG_BYTES_MAX);
     }),
   LIMIT_MS,
 );
@@ -64,7 +76,8 @@ it('a slow transaction and a slow scan outlive the retention time, and a release
 async function withShortRetention(
   test: (client: SynodClient, cluster: ProcessCluster) => Promise<void>,
 ): Promise<void> {
-  const cluster = await ProcessCluster.plan();
+  // The size of a replica does not depend on the other replicas.
+  const cluster = await ProcessCluster.plan({ consensus: 1, 'storage-shard': 1, 'txn-coordinator': 1 });
   try {
     await cluster.heal();
     await cluster.setRetention(1_000);
@@ -76,20 +89,78 @@ async function withShortRetention(
   }
 }
 
-/** Runs the puts numbered from `start` to `end - 1`. Each key has one writer, so puts to the same key stay in order. */
-async function putAll({ kv }: SynodClient, start: number, end: number): Promise<void> {
-  const writer = async (offset: number): Promise<void> => {
-    for (let index = start + offset; index < end; index += WRITERS) await kv.put(keyOf(index), valueOf(index));
-  };
-  await Promise.all(Array.from({ length: WRITERS }, (_, offset) => writer(offset)));
+/** Sends whole batches straight to the shards. Inside Jest, a promise for each put would cost more than the node's work. */
+class Load {
+  /** Numbers of the keys of each shard that has keys. */
+  private readonly shards: { readonly shard: number; readonly numbers: number[] }[];
+  /** Number of the last put of each key. */
+  private readonly lastPuts = new Uint32Array(KEYS);
+  private puts = 0;
+
+  constructor(private readonly client: SynodClient) {
+    const shards = Array.from({ length: client.routing.shardCount }, (_, shard) => ({
+      shard,
+      numbers: [] as number[],
+    }));
+    for (let number = 0; number < KEYS; number++) shards[client.routing.shardOf(keyOf(number))]?.numbers.push(number);
+    this.shards = shards.filter(({ numbers }) => numbers.length > 0);
+  }
+
+  /** Inserts all keys, then overwrites random keys. The shards take turns, and each shard has at most one batch in flight. */
+  async write(): Promise<void> {
+    const session = await this.client.timestamps.next();
+    const turns = this.shards.map((each) => ({ ...each, sequence: 0 }));
+    const writer = async (): Promise<void> => {
+      for (let turn = turns.shift(); turn !== undefined && this.puts < KEYS + OVERWRITES; turn = turns.shift()) {
+        const { shard, numbers } = turn;
+        const mutations = this.batchOf(numbers, turn.sequence * BATCH_PUTS);
+        await this.client.router.request(
+          shard,
+          { kind: 'mutate', shard, session, sequence: ++turn.sequence, mutations, wait: true },
+          PATIENT,
+        );
+        turns.push(turn);
+      }
+    };
+    await Promise.all(Array.from({ length: WRITERS }, writer));
+  }
+
+  /** Returns the number of keys that have the value of their last put, and the size of these keys and values. */
+  async read(): Promise<{ current: number; liveBytes: number }> {
+    const found = { current: 0, liveBytes: 0 };
+    for (const { shard, numbers } of this.shards) {
+      for (let start = 0; start < numbers.length; start += BATCH_PUTS) {
+        const part = numbers.slice(start, start + BATCH_PUTS);
+        const answer = await this.client.router.request(
+          shard,
+          { kind: 'get', shard, keys: part.map(keyOf), wait: true },
+          PATIENT,
+        );
+        part.forEach((number, index) => {
+          const got = answer.kind === 'got' ? answer.values[index] : undefined;
+          if (typeof got !== 'object' || got.value?.equals(valueOf(this.lastPuts[number] as number)) !== true) return;
+          found.current++;
+          found.liveBytes += `${PREFIX}${number}`.length + VALUE_BYTES;
+        });
+      }
+    }
+    return found;
+  }
+
+  /** Returns puts for the keys from position `start` on, and for random keys beyond the last position. */
+  private batchOf(numbers: readonly number[], start: number): Mutation[] {
+    return Array.from({ length: BATCH_PUTS }, (_, index) => {
+      const number = (numbers[start + index] ?? numbers[randomInt(numbers.length)]) as number;
+      this.lastPuts[number] = this.puts;
+      return { kind: 'put', key: keyOf(number), value: valueOf(this.puts++) };
+    });
+  }
 }
 
-/** Returns the size of the largest LevelDB folder. */
-function storeBytes(cluster: ProcessCluster): number {
-  const sizeOf = (folder: string): number =>
-    readdirSync(folder).reduce(
-      (sum, name) => sum + (statSync(path.join(folder, name), { throwIfNoEntry: false })?.size ?? 0),
-      0,
-    );
-  return Math.max(...cluster.all('storage-shard').map(({ dataDir }) => sizeOf(path.join(dataDir, 'level'))));
+/** Returns the size of all files in a part of the storage node's data folder. */
+function bytesOf(cluster: ProcessCluster, part: string): number {
+  return cluster
+    .all('storage-shard')
+    .flatMap(({ dataDir }) => readdirSync(path.join(dataDir, part)).map((name) => path.join(dataDir, part, name)))
+    .reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0);
 }

@@ -45,8 +45,9 @@ export class ProcessCluster {
     this.endpoints = addressesOf(plan, 'consensus');
   }
 
-  static async plan(): Promise<ProcessCluster> {
-    return new ProcessCluster(planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE)))));
+  static async plan(counts: Partial<Record<Role, number>> = {}): Promise<ProcessCluster> {
+    const shape = { ...SHAPE, ...counts };
+    return new ProcessCluster(planCluster(shape, listedPorts(await freePorts(portCount(shape)))));
   }
 
   /** Starts or resumes every process, and waits until all are ready. */

@@ -51,7 +51,7 @@ function copyRow(transaction: PointTransaction, { key, value }: Entry): void {
   const userKey = withoutMarkers(inGroup.subarray(SHARD_PREFIX_BYTES + 1, -TIMESTAMP_BYTES));
   const timestamp = ~key.readBigInt64BE(key.length - TIMESTAMP_BYTES);
   const isDeletion = value[0] === 0;
-  versions.put(transaction, userKey, timestamp, isDeletion ? undefined : value.subarray(1));
+  versions.putTwice(transaction, userKey, timestamp, isDeletion ? undefined : value.subarray(1));
 }
 
 function withoutMarkers(encoded: Buffer): Buffer {

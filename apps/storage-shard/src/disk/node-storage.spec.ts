@@ -74,7 +74,7 @@ it('the previous release opens an upgraded folder until the upgrade is finalized
   const storage = await open();
   await storage.finalize();
   await storage.close();
-  await expect(stepBack()).rejects.toThrow('has format 3');
+  await expect(stepBack()).rejects.toThrow('has format 4');
   await expectMigrated();
 });
 

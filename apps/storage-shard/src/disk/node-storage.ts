@@ -7,8 +7,8 @@ import { LevelStore } from '@synod/store';
 import { checkLog, WAL_FOLDER } from '../health/disk-recovery';
 import { migrateStore } from './migration';
 
-/** Format of the data folder. Format 3 may contain the log records and rows of store version 2. */
-const FORMAT = 3;
+/** Format of the data folder. Format 4 may contain the log records and rows of store version 3. */
+const FORMAT = 4;
 /** First format that keeps the store in LevelDB. Format 1 used LMDB. */
 const LEVEL_FORMAT = 2;
 const LMDB_FOLDER = 'store';

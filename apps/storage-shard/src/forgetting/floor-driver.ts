@@ -14,7 +14,10 @@ const REQUESTS_INFLIGHT_MAX = 256;
 /** Parts of a storage node that the driver uses. */
 interface DrivingNode {
   readonly replicas: { readonly hosts: ReadonlyMap<ShardId, { readonly leads: boolean }> };
-  readonly routing: { readonly shardCount: number; readonly store: Pick<Routing['store'], 'settings' | 'upgraded'> };
+  readonly routing: {
+    readonly shardCount: number;
+    readonly store: Pick<Routing['store'], 'settings' | 'upgraded' | 'finalized'>;
+  };
   readonly timestamps: TimestampSource;
 }
 
@@ -65,10 +68,16 @@ export class FloorDriver implements BackgroundTask {
     const { horizon, clockTs } = this;
     const nowTs = await this.node.timestamps.next(1);
     const wanted = this.idle ? 0n : later(0n, nowTs - spanOf(retentionMs));
+    const proposedTs = this.node.routing.store.finalized ? nowTs : undefined;
     // One log orders all holds and floors, so a hold either stops this floor or is refused.
-    const { floor } = await this.raise(FLOOR_SHARD, { floor: wanted, horizon, clockTs });
+    const { floor, cutoverTs } = await this.raise(FLOOR_SHARD, {
+      floor: wanted,
+      horizon,
+      clockTs,
+      cutoverTs: proposedTs,
+    });
     this.clockTs = nowTs;
-    const reports = await this.raiseAll({ floor, horizon, clockTs });
+    const reports = await this.raiseAll({ floor, horizon, clockTs, cutoverTs });
     this.idle = reports.every((report) => report?.idle ?? true);
     // Invariant `horizon-respects-locks`: a silent shard may hold a lock of any transaction above the old horizon.
     this.horizon = reports.map((report) => report?.settledTs ?? horizon).reduce(earlier);

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { checkTimestamp, FLOOR_SHARD, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import { type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
+import { beginTsOf, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
 import type { Leadership } from '../host/leadership';
 import type { TimestampSource } from '../host/ports';
 import type { ShardStateMachine } from '../state/shard-state-machine';
 import { isHeld, raised, settledTs } from './floor';
-import { spanOf } from './timestamps';
+import { later, spanOf } from './timestamps';
 
 /** Minimum and maximum duration of a lease that keeps a snapshot readable. Within these limits, the duration equals the retention time. */
 const LEASE_MIN_MS = 3_000;
@@ -23,12 +23,17 @@ const HOLD_MAX_MS = 86_400_000;
  * releases old snapshots.
  */
 const HOLD_RETENTIONS_MAX = 600;
+/** Maximum time by which a transaction's id may be ahead of the oracle. Exceeds the time between two rounds, so checks rarely ask the oracle. */
+const ID_LEAD_MAX = spanOf(120_000);
 
 /**
  * Handles the garbage-collection requests `hold` and `raise-floor` on a shard's leader. No read barrier is needed, because a stale answer
  * is still safe: a snapshot hold is never removed before it expires, and the floor never decreases.
  */
 export class FloorRequests {
+  /** Highest timestamp that this replica has heard from the oracle. */
+  private clockTs: Timestamp = 0n;
+
   constructor(
     private readonly state: ShardStateMachine,
     private readonly leadership: Leadership,
@@ -58,18 +63,52 @@ export class FloorRequests {
 
   async raise(request: StorageRequest & { kind: 'raise-floor' }): Promise<StorageResponse> {
     for (const field of ['floor', 'horizon', 'clockTs'] as const) checkTimestamp(request[field], field);
+    if (request.cutoverTs !== undefined) checkTimestamp(request.cutoverTs, 'cutoverTs');
     this.admit();
+    this.clockTs = later(this.clockTs, request.clockTs);
     const before = this.state.limits;
     // A wrong horizon would break an invariant on every replica. A correct horizon fails only here, on a deposed leader.
     if (request.horizon > settledTs(before, this.state.locks.all())) throw this.leadership.notLeader();
     if (!isDeepStrictEqual(raised(before, request), before)) await this.leadership.propose(request);
-    const { limits, locks, highestTs } = this.state;
+    const { limits, locks } = this.state;
     return {
       kind: 'floor',
       floor: limits.floor,
       settledTs: settledTs(limits, locks.all()),
-      idle: highestTs <= limits.horizon,
+      cutoverTs: limits.cutoverTs,
+      idle: await this.isIdle(),
     };
+  }
+
+  /** Reports whether a transaction's id needs `checkNotFromFuture`. */
+  mayBeFromFuture(txn: TxnHandle): boolean {
+    return (beginTsOf(txn) ?? 0n) >= this.idLimitTs;
+  }
+
+  /**
+   * Refuses a transaction whose records the horizon would not reach (invariant `every-record-expires`).
+   * @throws {SynodError} `invalid-argument`
+   */
+  async checkNotFromFuture(txn: TxnHandle): Promise<void> {
+    this.leadership.current();
+    this.clockTs = later(await this.timestamps.next(1), this.clockTs);
+    if (!this.mayBeFromFuture(txn)) return;
+    throw new SynodError(
+      'invalid-argument',
+      `the id of transaction ${txnName(txn)} lies in the future; take its begin timestamp from the oracle`,
+    );
+  }
+
+  private get idLimitTs(): Timestamp {
+    return later(this.clockTs, this.state.highestTs) + ID_LEAD_MAX;
+  }
+
+  /** Reports whether a higher horizon would free nothing. An abort leaves a record, but does not raise the highest timestamp. */
+  private async isIdle(): Promise<boolean> {
+    const { limits, highestTs, rows } = this.state;
+    if (highestTs > limits.horizon) return false;
+    const { done = false } = await rows.endedTxns(limits.horizon, this.idLimitTs, 1).next();
+    return done;
   }
 
   /** Checks that this replica is the leader and that garbage collection is enabled. Returns the retention time in milliseconds. */
@@ -89,8 +128,12 @@ export function snapshotExpired(readTs: Timestamp): SynodError {
 }
 
 export function outcomeExpired(txn: TxnHandle): SynodError {
+  const cause =
+    beginTsOf(txn) === undefined
+      ? 'comes from a client that needs an upgrade'
+      : "is older than the store's retention time";
   return new SynodError(
     'expired',
-    `transaction ${txnName(txn)} is older than the store's retention time, and may have committed or aborted; read its keys to find out`,
+    `transaction ${txnName(txn)} ${cause}, and may have committed or aborted; read its keys to find out`,
   );
 }

@@ -13,6 +13,7 @@ export interface Hold {
 export interface FloorState {
   readonly floor: Timestamp;
   readonly horizon: Timestamp;
+  readonly cutoverTs: Timestamp | undefined;
   /**
    * Holds (leases that protect clients' snapshots from garbage collection); empty except at `FLOOR_SHARD`. Redundant holds are dropped, so
    * at most one remains for each expiry time.
@@ -20,7 +21,7 @@ export interface FloorState {
   readonly holds: readonly Hold[];
 }
 
-export const NO_FLOOR: FloorState = { floor: 0n, horizon: 0n, holds: [] };
+export const NO_FLOOR: FloorState = { floor: 0n, horizon: 0n, cutoverTs: undefined, holds: [] };
 
 /** Reports whether the snapshot in `wanted` is already protected from garbage collection for at least the requested time. */
 export function isHeld({ holds }: FloorState, wanted: Hold): boolean {
@@ -43,17 +44,20 @@ export function withHold(state: FloorState, wanted: Hold): FloorState {
 export function raised(state: FloorState, target: FloorTarget): FloorState {
   const holds = state.holds.filter(({ untilTs }) => untilTs >= target.clockTs);
   const allowed = holds.map(({ readTs }) => readTs).reduce(earlier, target.floor);
-  return { floor: later(state.floor, allowed), horizon: later(state.horizon, target.horizon), holds };
+  // The cutover never lies below an earlier floor. Every floor above the cutover therefore reaches a shard together with the cutover.
+  const cutoverTs = state.cutoverTs ?? (target.cutoverTs && later(target.cutoverTs, state.floor));
+  return { floor: later(state.floor, allowed), horizon: later(state.horizon, target.horizon), cutoverTs, holds };
 }
 
 /** Returns a shard's settled timestamp. Transactions that began earlier hold no locks at the shard, and cannot acquire any. */
-export function settledTs({ floor }: FloorState, prepared: Iterable<{ readonly lock: Lock }>): Timestamp {
-  return [...prepared].map(({ lock }) => beginTsOf(lock.txn) ?? floor).reduce(earlier, floor);
+export function settledTs({ floor, cutoverTs }: FloorState, prepared: Iterable<{ readonly lock: Lock }>): Timestamp {
+  return [...prepared].map(({ lock }) => beginTsOf(lock.txn) ?? cutoverTs ?? floor).reduce(earlier, floor);
 }
 
-export function encodeFloor({ floor, horizon, holds }: FloorState): Buffer {
+export function encodeFloor({ floor, horizon, cutoverTs, holds }: FloorState): Buffer {
   const to = new ByteWriter().int64(floor).int64(horizon).varint(holds.length);
   for (const { readTs, untilTs } of holds) to.int64(readTs).int64(untilTs);
+  if (cutoverTs !== undefined) to.int64(cutoverTs);
   return to.finish();
 }
 
@@ -61,8 +65,9 @@ export function decodeFloor(row: Uint8Array): FloorState {
   const from = new ByteReader(row, 'floor of a shard');
   const [floor, horizon] = [from.int64(), from.int64()];
   const holds = Array.from({ length: from.varint() }, () => ({ readTs: from.int64(), untilTs: from.int64() }));
+  const cutoverTs = from.isAtEnd ? undefined : from.int64();
   from.end();
-  return { floor, horizon, holds };
+  return { floor, horizon, cutoverTs, holds };
 }
 
 function covers(hold: Hold, other: Hold): boolean {

@@ -17,15 +17,17 @@ import {
 } from '../testing/requests';
 import { ShardBench } from '../testing/shard-bench';
 import { FloorDriver } from './floor-driver';
+import { FloorRequests } from './floor-requests';
 import { spanOf } from './timestamps';
 
 const EXPIRED = { kind: 'expired' };
+const store = { upgraded: true, finalized: true, settings: { ...DEFAULT_SETTINGS, retentionMs: 1_000 } };
 let bench: ShardBench;
 let driver: FloorDriver;
 
 beforeEach(() => {
   bench = new ShardBench(2, { collectRows: 2, sessionRetentionMs: 5_000 });
-  const store = { upgraded: true, settings: { ...DEFAULT_SETTINGS, retentionMs: 1_000 } };
+  store.finalized = true;
   const node = {
     replicas: { hosts: new Map([[0, { leads: true }]]) },
     routing: { shardCount: 2, store },
@@ -125,8 +127,13 @@ it('a read fails if the floor passes it while it waits', async () => {
   expect(await bench.time.until(reads)).toMatchObject([{ reason: EXPIRED }, { reason: EXPIRED }]);
 });
 
-it.each(['answers', 'is silent'])('a record outlives an intent on a shard that %s', async (manner) => {
-  const txn = bench.now();
+it.each([
+  ['dated', 'answers'],
+  ['dated', 'is silent'],
+  ['undated', 'answers'],
+  ['undated', 'is silent'],
+])('the record of a %s id outlives an intent on a shard that %s', async (id, manner) => {
+  const txn = id === 'dated' ? bench.now() : id;
   await bench.ask(prepareOf(1, { txn, writes: { '1/b': 'x' } }));
   await bench.ask(onePhaseOf(0, { txn, writes: { '0/a': 'x' } }));
   if (manner === 'is silent') bench.unreachable.add(1);
@@ -147,12 +154,63 @@ it('a forgotten commit is neither repeated nor reported as aborted', async () =>
   await expect(bench.ask({ kind: 'status', shard: 0, txn })).rejects.toMatchObject(EXPIRED);
 });
 
-it('the record of a transaction from an earlier release stays', async () => {
-  const commit = onePhaseOf(0, { txn: 'undated', writes: { '0/a': 'x' } });
-  await bench.ask(commit);
+it('the record of an undated id stays until the upgrade is finalized, and then expires for good', async () => {
+  store.finalized = false;
+  const commit = () => bench.ask(onePhaseOf(0, { txn: 'undated', priority: bench.now(), writes: { '0/a': 'x' } }));
+  await commit();
   const record = committed(bench.clock);
   await pass(5);
-  expect(await bench.ask(commit)).toEqual({ kind: 'record', record });
+  expect(await commit()).toEqual({ kind: 'record', record });
+  store.finalized = true;
+  await pass(6);
+  await bench.failOver(0);
+  expect(await commit()).toMatchObject({ kind: 'conflict', final: false });
+  await expect(bench.ask(decideOf(handleOf('undated', 0), aborted()))).rejects.toMatchObject(EXPIRED);
+  expect(rowKinds(0)).toEqual(['watermarks', 'floor', 'versions']);
+});
+
+it('an id from the far future is refused and leaves no row', async () => {
+  const txn = bench.now() + spanOf(3_600_000);
+  const [sketch, handle] = [{ txn, writes: { '0/a': 'x' } }, handleOf(txn, 0)];
+  for (const request of [
+    onePhaseOf(0, sketch),
+    prepareOf(0, sketch),
+    decideOf(handle, aborted()),
+    resolveOf(0, handle, aborted()),
+  ])
+    await expect(bench.ask(request)).rejects.toMatchObject({ kind: 'invalid-argument' });
+  expect(rowKinds(0)).toEqual([]);
+  bench.clock = txn;
+  expect(await bench.ask(onePhaseOf(0, sketch))).toMatchObject({ record: { state: 'committed' } });
+});
+
+it('a lock that an earlier release took for an id from the future is released', async () => {
+  jest.spyOn(FloorRequests.prototype, 'checkNotFromFuture').mockResolvedValueOnce();
+  await bench.ask(prepareOf(1, { txn: bench.now() + spanOf(3_600_000), writes: { '1/b': 'x' } }));
+  expect(rowKinds(1)).toContain('intents');
+  await pass(6);
+  await bench.ask(readOf(1, ['1/b'], bench.now()));
+  expect(rowKinds(1)).not.toContain('intents');
+});
+
+it.each([0, 10])('an idle store collects the abort of an id that is %d s ahead', async (seconds) => {
+  await pass(5);
+  await bench.ask(decideOf(handleOf(bench.now() + spanOf(seconds * 1_000), 0), aborted()));
+  expect(rowKinds(0)).toContain('decisions');
+  await pass(seconds + 5);
+  expect(rowKinds(0)).toEqual(['floor']);
+});
+
+it('values are stored twice until the upgrade is finalized, and once afterwards', async () => {
+  const versionRows = (): number => rowKinds(0).filter((kind) => kind === 'versions').length;
+  store.finalized = false;
+  await write({ '0/a': 'x' });
+  await pass(8);
+  expect(versionRows()).toBe(2);
+  store.finalized = true;
+  await pass(2);
+  await write({ '0/b': 'x' });
+  expect(versionRows()).toBe(2);
 });
 
 it('the collection of a deletion does not abort a transaction that has read the deletion', async () => {

@@ -54,12 +54,12 @@ export class SearchSchedule {
 
   /**
    * Records the end of a search for obsolete versions.
-   * @param found number of remaining versions (`kept`), and how many of them are newer than the garbage-collection floor (`young`)
+   * @param kept number of versions that remain in the history
    */
-  searched(atUs: number, highestTs: Timestamp, found: { readonly kept: number; readonly young: number }): void {
+  searched(atUs: number, highestTs: Timestamp, kept: number): void {
     // Nobody has counted the writes from before the first search.
-    if (this.last === undefined) this.young.push({ ts: highestTs, writes: found.young });
-    this.last = { kept: found.kept, atUs };
+    if (this.last === undefined) this.young.push({ ts: highestTs, writes: kept });
+    this.last = { kept, atUs };
     this.ripe = 0;
   }
 }

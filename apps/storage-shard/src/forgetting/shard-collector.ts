@@ -19,6 +19,8 @@ export class ShardCollector {
   private schedule = new SearchSchedule();
   /** Rows object for which `schedule` was created. Used to detect that an installed snapshot has replaced the rows. */
   private scheduledRows: object | undefined;
+  /** Cutover that the schedule knows. The cutover turns duplicates into garbage without any write. */
+  private scheduledCutoverTs: Timestamp | undefined;
   private scheduledFloor: Timestamp = 0n;
   /** Timestamp below which all transaction records have been garbage-collected. */
   private collectedTs: Timestamp = 0n;
@@ -61,30 +63,34 @@ export class ShardCollector {
   }
 
   private isSearchDue(urgent: boolean): boolean {
-    const { rows, memory, highestTs } = this.state;
+    const { rows, memory, highestTs, limits } = this.state;
     if (rows.floor === 0n) return false;
-    if (rows !== this.scheduledRows) this.schedule = new SearchSchedule();
+    if (rows !== this.scheduledRows || limits.cutoverTs !== this.scheduledCutoverTs)
+      this.schedule = new SearchSchedule();
     if (rows.floor !== this.scheduledFloor)
       this.schedule.advance(rows.floor, highestTs, memory.versionsWritten + memory.bytesWritten / BYTES_PER_WRITE);
     this.scheduledRows = rows;
+    this.scheduledCutoverTs = limits.cutoverTs;
     this.scheduledFloor = rows.floor;
     return this.schedule.isDue(this.ports.clock.monotonicUs(), urgent);
   }
 
   private async collectVersions(term: Term): Promise<void> {
-    const found = { kept: 0, young: 0 };
+    // Before the cutover, an overwrite relies on the copy in the history.
+    const keepsCopies = this.state.limits.cutoverTs === undefined;
+    let kept = 0;
     const versions: VersionId[] = [];
-    for await (const { garbage, visited, young } of this.state.rows.oldVersions(this.options.collectRows)) {
+    for await (const { garbage, visited } of this.state.rows.oldVersions(this.options.collectRows)) {
       this.leadership.assertStill(term);
-      found.kept += visited - garbage.length;
-      found.young += young;
-      versions.push(...garbage);
+      const removable = keepsCopies ? garbage.filter(({ kind }) => kind !== 'copy') : garbage;
+      kept += visited - removable.length;
+      versions.push(...removable);
       // Each command waits for the log. To keep up, a command must remove more versions than a batch of writes can add.
       if (versions.length > this.options.collectRows || bytesOf(versions) >= COMMAND_BYTES)
         await this.remove(term, { versions: versions.splice(0) });
     }
     if (versions.length > 0) await this.remove(term, { versions });
-    this.schedule.searched(this.ports.clock.monotonicUs(), this.state.highestTs, found);
+    this.schedule.searched(this.ports.clock.monotonicUs(), this.state.highestTs, kept);
   }
 
   private remove(term: Term, { versions = [], txns = [] }: Partial<Garbage>): Promise<void> {

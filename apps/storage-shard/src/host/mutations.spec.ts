@@ -72,14 +72,15 @@ describe('a mutation', () => {
     for (const step of [1n, 2n, 3n]) expect(await ask(readOf(0, ['0/a'], before + step))).toEqual([String(step)]);
   });
 
-  it('reads nothing from the store if it is a put', async () => {
+  it('reads one row from the store for each put', async () => {
+    await bench.ask({ kind: 'raise-floor', shard: 0, floor: 0n, horizon: 0n, clockTs: 0n, cutoverTs: 1n });
     const [store] = (bench.shards[0] as BenchShard).stores;
     const reads = jest.fn();
     const run = store.transaction.bind(store);
     store.transaction = (work) =>
       run((inner) => work({ get: reads, range: reads, put: inner.put.bind(inner), remove: inner.remove.bind(inner) }));
     await ask(batchOf(put('a', '1'), put('b')));
-    expect(reads).not.toHaveBeenCalled();
+    expect(reads).toHaveBeenCalledTimes(2);
   });
 
   it.each([

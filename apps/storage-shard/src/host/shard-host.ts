@@ -187,9 +187,13 @@ export class ShardHost {
         request.ranges.forEach(({ start }, index) => this.checkOwn(start, 'ranges', index));
         request.writes.forEach(({ key }, index) => this.checkOwn(key, 'writes', index));
         checkRangeTags(request.ranges);
-        if (request.kind === 'commit-one-phase') this.checkAnchor(request.attempt.txn.anchor);
-        else this.checkAnchorExists(request.attempt.txn.anchor);
-        return this.admit(bytes, () => this.prepares.prepare(request));
+        const { txn } = request.attempt;
+        if (request.kind === 'commit-one-phase') this.checkAnchor(txn.anchor);
+        else this.checkAnchorExists(txn.anchor);
+        return this.admit(bytes, async () => {
+          if (this.floors.mayBeFromFuture(txn)) await this.floors.checkNotFromFuture(txn);
+          return await this.prepares.prepare(request);
+        });
       }
       case 'hold':
         return this.floors.hold(request);
@@ -255,6 +259,7 @@ export class ShardHost {
         'proposal is a commit: only the anchor shard commits; upgrade the coordinator',
       );
     }
+    if (this.floors.mayBeFromFuture(txn)) await this.floors.checkNotFromFuture(txn);
     this.leadership.current();
     const result = await this.leadership.propose({ kind: 'decide', txn, proposal, participants: [] });
     if (result.kind === 'forgotten') throw outcomeExpired(txn);
@@ -275,6 +280,7 @@ export class ShardHost {
     checkAttemptNumber(outcome.attempt, 'outcome.attempt');
     this.leadership.current();
     if (this.alreadyEnded(txn, outcome)) return { kind: 'resolved' };
+    if (this.floors.mayBeFromFuture(txn)) await this.floors.checkNotFromFuture(txn);
     if (outcome.state === 'committed') {
       checkTimestamp(outcome.commitTs, 'outcome.commitTs');
       if (outcome.commitTs > this.stateMachine.highestTs + TRUSTED_TS_LEAD) await this.checkIssued(outcome.commitTs);

@@ -38,11 +38,8 @@ interface LoadedShard {
 export class ShardReplicas {
   readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
   readonly hosts = new Map<ShardId, ShardHost>();
-  /**
-   * Versions of the peer protocol. Version 3 changed the format of commands and rows. Version 4 added support for the commands of store
-   * version 2.
-   */
-  private readonly release = { speaks: 4, understands: 3 };
+  /** Versions of the peer protocol. Version 3 changed commands and rows. Versions 4 and 5 read store versions 2 and 3. */
+  private readonly release = { speaks: 5, understands: 3 };
   /** Read counts of replicas that have left this node. They are kept so that the node's totals never decrease. */
   private readonly formerGets = { answered: 0, redirected: 0 };
   private opened: ReplicaHost | undefined;

@@ -20,7 +20,7 @@ export class UpgradeFence implements BackgroundTask {
 
   private async raise(): Promise<void> {
     const { store } = this.routing;
-    await store.waitFor(() => store.upgraded || undefined);
+    await store.waitFor(() => store.finalized || undefined);
     this.replicas.rejectOlderPeers();
     await this.options.finalizeFormat?.();
   }

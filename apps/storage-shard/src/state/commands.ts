@@ -72,11 +72,15 @@ const KIND = {
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. The command stores the owner of the session after the mutations. */
 const OWNED_MUTATE_KIND = 11;
+/** Tag of a `raise-floor` command that ends with a cutover. */
+const CUTOVER_KIND = 24;
 /** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
 export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
+/** Kinds of collected versions. A command contains the index. */
+const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;
 /** Offset of the mutations in an encoded `mutate` command. They follow the kind, three timestamps and the sequence number. */
@@ -96,11 +100,10 @@ export function encodedMutationsOf(command: Uint8Array): Uint8Array {
 }
 
 export function encodeCommand(command: ShardCommand): Buffer {
-  const owner = command.kind === 'mutate' ? command.batch.owner : undefined;
-  const to = new ByteWriter().byte(owner === undefined ? KIND[command.kind] : OWNED_MUTATE_KIND);
+  const to = new ByteWriter().byte(tagOf(command));
   switch (command.kind) {
     case 'mutate': {
-      const { session, sequence, mutations } = command.batch;
+      const { session, owner, sequence, mutations } = command.batch;
       to.int64(command.firstTs).int64(command.sessionFloor).int64(session).uint32(sequence).varint(mutations.length);
       for (const mutation of mutations) writeMutation(to, mutation);
       if (owner !== undefined) to.int64(owner);
@@ -115,6 +118,7 @@ export function encodeCommand(command: ShardCommand): Buffer {
       break;
     case 'raise-floor':
       to.int64(command.floor).int64(command.horizon).int64(command.clockTs);
+      if (command.cutoverTs !== undefined) to.int64(command.cutoverTs);
       break;
     case 'collect':
       writeGarbage(to, command);
@@ -142,6 +146,12 @@ export function encodeCommand(command: ShardCommand): Buffer {
       unreachable(command);
   }
   return to.finish();
+}
+
+function tagOf(command: ShardCommand): number {
+  if (command.kind === 'mutate' && command.batch.owner !== undefined) return OWNED_MUTATE_KIND;
+  if (command.kind === 'raise-floor' && command.cutoverTs !== undefined) return CUTOVER_KIND;
+  return KIND[command.kind];
 }
 
 /**
@@ -174,8 +184,12 @@ function readCommand(from: ByteReader): ShardCommand {
     }
     case KIND.hold:
       return { kind: 'hold', readTs: from.int64(), untilTs: from.int64() };
-    case KIND['raise-floor']:
-      return { kind: 'raise-floor', floor: from.int64(), horizon: from.int64(), clockTs: from.int64() };
+    case CUTOVER_KIND:
+    case KIND['raise-floor']: {
+      const [floor, horizon, clockTs] = [from.int64(), from.int64(), from.int64()];
+      const cutoverTs = kind === CUTOVER_KIND ? from.int64() : undefined;
+      return { kind: 'raise-floor', floor, horizon, clockTs, cutoverTs };
+    }
     case KIND.collect:
       return { kind: 'collect', ...readGarbage(from) };
     case KIND.prepare:
@@ -237,17 +251,23 @@ function readMutation(from: ByteReader): Mutation {
 
 function writeGarbage(to: ByteWriter, { versions, txns, sessionFloor }: Garbage): void {
   to.varint(versions.length);
-  for (const { key, version, plain } of versions) to.blob(key).int64(version).byte(Number(plain));
+  for (const { key, version, kind } of versions) to.blob(key).int64(version).byte(VERSION_KINDS.indexOf(kind));
   to.varint(txns.length);
   for (const txn of txns) writeHandle(to, txn);
   to.int64(sessionFloor);
 }
 
 function readGarbage(from: ByteReader): Garbage {
-  const readVersion = (): VersionId => ({ key: from.blob(), version: from.int64(), plain: from.byte() === 1 });
-  const versions = Array.from({ length: from.varint() }, readVersion);
+  const versions = Array.from({ length: from.varint() }, () => readVersionId(from));
   const txns = Array.from({ length: from.varint() }, () => readHandle(from));
   return { versions, txns, sessionFloor: from.int64() };
+}
+
+function readVersionId(from: ByteReader): VersionId {
+  const [key, version, index] = [from.blob(), from.int64(), from.byte()];
+  const kind = VERSION_KINDS[index];
+  if (kind === undefined) throw laterRelease('collected version', index);
+  return { key, version, kind };
 }
 
 function writeWork(to: ByteWriter, work: Work<Value>): void {

@@ -12,6 +12,7 @@ import {
   type PointTransaction,
 } from '@synod/runtime';
 import {
+  beganBefore,
   datedTxnId,
   type DecisionRecord,
   type Key,
@@ -62,7 +63,7 @@ import type { Session, SessionName } from './sessions';
  * | 6 | transaction id, anchor shard | decision record; only at the anchor shard |
  * | 7 | session id, owner if any | latest batch of the session, with its results |
  * | 8 | nothing | watermarks |
- * | 9 | nothing | floor, horizon and holds |
+ * | 9 | nothing | floor, horizon, holds and cutover |
  * | 13 | deadline, user key | nothing; see `DeadlineIndex` |
  * | 14 | user key | deadline of the key's row of kind 13 |
  * | 32 | see `Versions` | committed values and deletions |
@@ -117,6 +118,12 @@ export class RowKeys {
     return to.finish();
   }
 
+  /** Returns the rows of the transactions whose ids contain a timestamp in `[fromTs, toTs)`. */
+  datedTxns(kind: number, fromTs: Timestamp, toTs: Timestamp): KeyRange {
+    const bound = (ts: Timestamp): Buffer => this.txn(kind, { id: datedTxnId(ts), anchor: 0 });
+    return { start: bound(fromTs), end: bound(toTs) };
+  }
+
   /** Decodes the transaction handle from the key of a row. */
   txnOf(stored: Buffer): TxnHandle {
     return readHandle(new ByteReader(stored.subarray(this.prefix.length + 1), 'key of a transaction'));
@@ -152,6 +159,10 @@ export class ShardRows implements ShardView {
 
   get floor(): Timestamp {
     return this.memory.limits.floor;
+  }
+
+  get undatedTs(): Timestamp | undefined {
+    return this.memory.limits.cutoverTs;
   }
 
   participation(txn: TxnHandle): ParticipantState {
@@ -256,11 +267,17 @@ export class ShardRowsReader extends ShardRows {
 
   /** Yields, in pages, the transactions that began in `[fromTs, toTs)`. Includes only those with a stored decision record or outcome. */
   async *endedTxns(fromTs: Timestamp, toTs: Timestamp, limit: number): AsyncGenerator<TxnHandle[]> {
+    const { undatedTs } = this;
+    // Undated ids are random, so only a read of all rows finds them.
+    const includesUndated = undatedTs !== undefined && fromTs <= undatedTs && undatedTs < toTs;
+    const isWanted = (txn: TxnHandle): boolean =>
+      beganBefore(txn, toTs, undatedTs) && !beganBefore(txn, fromTs, undatedTs);
     for (const kind of [ROWS.ended, ROWS.decisions]) {
-      const bound = (ts: Timestamp): Buffer => this.keys.txn(kind, { id: datedTxnId(ts), anchor: 0 });
-      for (let start: Buffer | undefined = bound(fromTs); start !== undefined;) {
-        const keys: Buffer[] = (await readRange(this.store, { start, end: bound(toTs), limit })).map(({ key }) => key);
-        if (keys.length > 0) yield keys.map((key) => this.keys.txnOf(key));
+      const range = includesUndated ? this.keys.all(kind) : this.keys.datedTxns(kind, fromTs, toTs);
+      for (let start: Uint8Array | undefined = range.start; start !== undefined;) {
+        const keys: Buffer[] = (await readRange(this.store, { start, end: range.end, limit })).map(({ key }) => key);
+        const txns = keys.map((key) => this.keys.txnOf(key)).filter(isWanted);
+        if (txns.length > 0) yield txns;
         const last = keys[limit - 1];
         start = last && successor(last);
       }
@@ -342,7 +359,9 @@ export class ShardRowsWriter extends ShardRows {
   putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {
     this.memory.versionsWritten++;
     this.memory.bytesWritten += value?.length ?? 0;
-    this.keys.versions.put(this.transaction, key, commitTs, value, deadline);
+    const { versions } = this.keys;
+    if (this.memory.limits.cutoverTs === undefined) versions.putTwice(this.transaction, key, commitTs, value, deadline);
+    else versions.put(this.transaction, key, commitTs, value, deadline);
     if (deadline !== undefined) this.keys.deadlines.set(this.transaction, key, deadline);
   }
 

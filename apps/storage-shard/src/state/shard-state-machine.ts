@@ -100,7 +100,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
 
   /** Reports whether a transaction's records may have been garbage-collected. If so, a missing record says nothing about the outcome. */
   isForgotten(txn: TxnHandle): boolean {
-    return beganBefore(txn, this.limits.horizon);
+    return beganBefore(txn, this.limits.horizon, this.limits.cutoverTs);
   }
 
   async preload(prefix: Buffer, store: PointStore): Promise<void> {

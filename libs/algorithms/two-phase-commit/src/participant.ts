@@ -71,8 +71,8 @@ export function validate<V>(view: ShardView, work: Work<V>): PrepareOutcome | un
  * Refuses a transaction that began before the garbage-collection floor (invariant `old-and-unknown-is-rejected`). The refusal does not
  * prove an abort: the shard may have committed the attempt and later deleted the commit record.
  */
-function tooOld({ floor }: ShardView, { txn, priority }: TxnAttempt): PrepareOutcome | undefined {
-  return priority < floor || beganBefore(txn, floor) ? refused({ kind: 'too-old' }) : undefined;
+function tooOld({ floor, undatedTs }: ShardView, { txn, priority }: TxnAttempt): PrepareOutcome | undefined {
+  return priority < floor || beganBefore(txn, floor, undatedTs) ? refused({ kind: 'too-old' }) : undefined;
 }
 
 /** Returns the answer to a prepare request if this shard's earlier votes or decisions already determine it. */

@@ -39,6 +39,8 @@ export const WORKING: ParticipantState = { phase: 'working' };
 export interface ShardView {
   /** Garbage-collection floor: the oldest allowed start timestamp of a transaction. Tombstones at or below it may already be removed. */
   readonly floor: Timestamp;
+  /** Begin of all transactions with undated ids. Must be the same at all shards. */
+  readonly undatedTs?: Timestamp | undefined;
   participation(txn: TxnHandle): ParticipantState;
   /** Returns the decision record of a transaction. Returns the state `none` if this shard is not the transaction's anchor. */
   decision(txn: TxnHandle): DecisionRecord;

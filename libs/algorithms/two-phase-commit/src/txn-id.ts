@@ -18,7 +18,10 @@ export function beginTsOf({ id }: TxnHandle): Timestamp | undefined {
   return id.startsWith(DATED) ? BigInt(`0x${id.slice(DATED.length, DATED.length + TIMESTAMP_DIGITS)}`) : undefined;
 }
 
-/** Reports whether a transaction's id contains a timestamp below `ts`. */
-export function beganBefore(txn: TxnHandle, ts: Timestamp): boolean {
-  return (beginTsOf(txn) ?? ts) < ts;
+/**
+ * Reports whether a transaction began below `ts`.
+ * @param undatedTs begin of all transactions with undated ids; undefined if such transactions never grow old
+ */
+export function beganBefore(txn: TxnHandle, ts: Timestamp, undatedTs: Timestamp | undefined): boolean {
+  return (beginTsOf(txn) ?? undatedTs ?? ts) < ts;
 }

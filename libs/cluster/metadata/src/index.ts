@@ -51,6 +51,7 @@ export {
   reportsPrefix,
   settingsCodec,
   settingsKey,
+  ELASTIC_VERSION,
   STORE_VERSION,
   storeNodeCodec,
   storeNodeKey,

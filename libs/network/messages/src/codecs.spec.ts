@@ -36,7 +36,7 @@ const storageRequests: StorageRequest[] = [
   { kind: 'decide', shard: 63, txn, proposal: committed },
   { kind: 'decide', shard: 63, txn, proposal: aborted },
   { kind: 'hold', shard: 0, readTs: TS },
-  { kind: 'raise-floor', shard: 2, floor: TS, horizon: TS - 1n, clockTs: TS + 1n },
+  { kind: 'raise-floor', shard: 2, floor: TS, horizon: TS - 1n, clockTs: TS + 1n, cutoverTs: TS - 2n },
   { kind: 'status', shard: 63, txn },
   { kind: 'resolve', shard: 3, txn, outcome: aborted },
 ];
@@ -55,7 +55,7 @@ const storageResponses: StorageResponse[] = [
   { kind: 'record', record: { state: 'none' } },
   { kind: 'record', record: committed },
   { kind: 'held', leaseMs: 3_000 },
-  { kind: 'floor', floor: TS, settledTs: TS - 1n, idle: true },
+  { kind: 'floor', floor: TS, settledTs: TS - 1n, idle: true, cutoverTs: TS - 2n },
   { kind: 'resolved' },
   error,
 ];

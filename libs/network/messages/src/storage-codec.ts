@@ -59,10 +59,16 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
     case 'hold':
       return { id, hold: { shard: body.shard, readTs: wireInt64(body.readTs) } };
     case 'raise-floor': {
-      const { shard, floor, horizon, clockTs } = body;
+      const { shard, floor, horizon, clockTs, cutoverTs = 0n } = body;
       return {
         id,
-        raiseFloor: { shard, floor: wireInt64(floor), horizon: wireInt64(horizon), clockTs: wireInt64(clockTs) },
+        raiseFloor: {
+          shard,
+          floor: wireInt64(floor),
+          horizon: wireInt64(horizon),
+          clockTs: wireInt64(clockTs),
+          cutoverTs: wireInt64(cutoverTs),
+        },
       };
     }
     case 'identify':
@@ -120,8 +126,15 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
       return { kind: 'hold', shard, readTs: BigInt(readTs) };
     }
     case 'raiseFloor': {
-      const { shard, floor, horizon, clockTs } = required(message.raiseFloor, 'raise_floor');
-      return { kind: 'raise-floor', shard, floor: BigInt(floor), horizon: BigInt(horizon), clockTs: BigInt(clockTs) };
+      const { shard, floor, horizon, clockTs, cutoverTs } = required(message.raiseFloor, 'raise_floor');
+      return {
+        kind: 'raise-floor',
+        shard,
+        floor: BigInt(floor),
+        horizon: BigInt(horizon),
+        clockTs: BigInt(clockTs),
+        cutoverTs: BigInt(cutoverTs) || undefined,
+      };
     }
     case 'identify':
       return { kind: 'identify', shard: required(message.identify, 'identify').shard };
@@ -201,7 +214,15 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
     case 'held':
       return { id, held: { leaseMs: body.leaseMs } };
     case 'floor':
-      return { id, floor: { floor: wireInt64(body.floor), settledTs: wireInt64(body.settledTs), idle: body.idle } };
+      return {
+        id,
+        floor: {
+          floor: wireInt64(body.floor),
+          settledTs: wireInt64(body.settledTs),
+          idle: body.idle,
+          cutoverTs: wireInt64(body.cutoverTs ?? 0n),
+        },
+      };
     case 'identity':
       return { id, identity: body.user === undefined ? {} : { user: body.user } };
     case 'mutated':
@@ -248,8 +269,14 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     case 'held':
       return { kind: 'held', leaseMs: required(message.held, 'held').leaseMs };
     case 'floor': {
-      const { floor, settledTs, idle } = required(message.floor, 'floor');
-      return { kind: 'floor', floor: BigInt(floor), settledTs: BigInt(settledTs), idle };
+      const { floor, settledTs, idle, cutoverTs } = required(message.floor, 'floor');
+      return {
+        kind: 'floor',
+        floor: BigInt(floor),
+        settledTs: BigInt(settledTs),
+        idle,
+        cutoverTs: BigInt(cutoverTs) || undefined,
+      };
     }
     case 'identity':
       return { kind: 'identity', user: required(message.identity, 'identity').user };

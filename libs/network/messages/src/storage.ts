@@ -25,6 +25,11 @@ export interface FloorTarget {
   readonly horizon: Timestamp;
   /** Recent timestamp from the oracle. The shard uses it as the current time to expire snapshot leases and idle sessions. */
   readonly clockTs: Timestamp;
+  /**
+   * Time at which the cluster began to use store version 3; undefined until then. A shard keeps the first cutover that it logs, and then
+   * stores each value once. Transactions with undated ids count as begun at the cutover.
+   */
+  readonly cutoverTs?: Timestamp | undefined;
 }
 
 /** Garbage-collection state that a shard reports in reply to `raise-floor`. */
@@ -32,8 +37,9 @@ export interface FloorReport {
   readonly floor: Timestamp;
   /** Timestamp below which transactions have no locks at this shard and can no longer acquire any. */
   readonly settledTs: Timestamp;
-  /** Whether the shard's last write is older than the garbage-collection horizon. */
+  /** Whether the shard's last write and all its transaction records are older than the garbage-collection horizon. */
   readonly idle: boolean;
+  readonly cutoverTs?: Timestamp | undefined;
 }
 
 /** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent`, `digest`, `ping` and `identify`. */

@@ -7,7 +7,7 @@ import {
   type ShardMove,
   type ShardReport,
   type ShardTarget,
-  STORE_VERSION,
+  ELASTIC_VERSION,
   type StoreNode,
 } from './records';
 import { Roster, votersOf } from './roster';
@@ -41,7 +41,7 @@ interface Gap extends ShardState {
 export function planTargets(state: StoreState): ShardTarget[] {
   const roster = new Roster(state);
   const gaps = findGaps(state, roster);
-  const mayMove = state.settings.storeVersion >= STORE_VERSION && !state.settings.paused;
+  const mayMove = state.settings.storeVersion >= ELASTIC_VERSION && !state.settings.paused;
   const started = mayMove ? startMoves(gaps, roster, wantedReplicas(state)) : undefined;
   const moves = gaps.map((gap) => gap.running ?? started?.get(gap));
   const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster));

@@ -1,8 +1,10 @@
 import * as z from 'zod';
 import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from '../metadata';
 
-/** Newest store version of this program. Version 2 adds member changes, garbage collection, TTLs and digests. */
-export const STORE_VERSION = 2;
+/** Newest store version of this program. Version 3 stores each value once, and lets undated transaction ids expire. */
+export const STORE_VERSION = 3;
+/** First store version with member changes, garbage collection, TTLs and digests. */
+export const ELASTIC_VERSION = 2;
 
 /** Settings of the store that can change while the cluster runs. */
 export interface StoreSettings {

@@ -3,6 +3,7 @@ import type { Coordination, Operation } from '../port';
 import {
   settingsCodec,
   settingsKey,
+  ELASTIC_VERSION,
   STORE_VERSION,
   type StoreNode,
   storeNodeCodec,
@@ -40,7 +41,7 @@ export class StoreAdmin {
     return this.change((state) => {
       const node = findNode(state, nodeId);
       if (node.state !== 'active') return {};
-      if (state.settings.storeVersion < STORE_VERSION) {
+      if (state.settings.storeVersion < ELASTIC_VERSION) {
         refuse(`cannot drain ${nodeId}: replicas cannot move during an upgrade; run \`synod upgrade finalize\` first`);
       }
       checkEnoughRemain(state, node, 'drain');

@@ -10,6 +10,7 @@ import {
   settingsKey,
   type ShardReport,
   type ShardTarget,
+  ELASTIC_VERSION,
   STORE_VERSION,
   type StoreNode,
   storeNodeCodec,
@@ -51,12 +52,14 @@ export class StoreView {
     return this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS;
   }
 
-  /**
-   * Whether the cluster is upgraded to `STORE_VERSION`, so that nodes may use that version's features. False until the cluster's settings
-   * are loaded.
-   */
-  get upgraded(): boolean {
+  /** Whether nodes may write the formats of this program's store version. False until the records have been read. */
+  get finalized(): boolean {
     return this.settings.storeVersion >= STORE_VERSION;
+  }
+
+  /** Whether nodes may use the features of `ELASTIC_VERSION`. False until the records have been read. */
+  get upgraded(): boolean {
+    return this.settings.storeVersion >= ELASTIC_VERSION;
   }
 
   /**
@@ -66,7 +69,7 @@ export class StoreView {
   readUpgraded(): Promise<boolean> {
     return (this.upgradeRead ??= this.ports.coordination
       .range(this.settingsKey)
-      .then(({ entries }) => (this.read(entries[0], settingsCodec) ?? DEFAULT_SETTINGS).storeVersion >= STORE_VERSION)
+      .then(({ entries }) => (this.read(entries[0], settingsCodec) ?? DEFAULT_SETTINGS).storeVersion >= ELASTIC_VERSION)
       .finally(() => (this.upgradeRead = undefined)));
   }
 

@@ -22,9 +22,11 @@ const SETTINGS = {
   valueEncoding: 'buffer',
   // LevelDB reads uncompressed blocks straight from the page cache, without a cache of its own.
   compression: false,
-  // A larger buffer causes fewer compactions. LevelDB keeps up to two buffers in memory.
-  writeBufferSize: 64 << 20,
-  maxFileSize: 8 << 20,
+  // A larger buffer causes fewer compactions. LevelDB keeps up to two buffers in memory, and their journals on disk.
+  writeBufferSize: 32 << 20,
+  // A compaction copies up to about 25 tables before it frees any of them.
+  maxFileSize: 2 << 20,
+  maxOpenFiles: 4_000,
 } as const;
 
 const CHECKSUM_BYTES = 4;
@@ -66,11 +68,12 @@ export class LevelEngine implements Engine {
   async open(): Promise<void> {
     try {
       await this.db.open();
-      const keys = await this.db.keys<Buffer>({ gte: WATERMARKS }).all();
-      const numbers = keys.map((key) => key.readUIntBE(WATERMARKS.length, WATERMARK_BYTES));
+      const marks = await this.db.iterator<Buffer, Buffer>({ gte: WATERMARKS }).all();
+      const numbers = marks.map(([key]) => key.readUIntBE(WATERMARKS.length, WATERMARK_BYTES));
       this.watermark = numbers.at(-1) ?? 0;
-      if (numbers.length === 0 || (numbers.length === 2 && numbers[0] === 0)) return;
-      throw this.corrupt(`batches before batch ${this.watermark} are missing`);
+      const isComplete = numbers.length === 0 || (numbers.length === 2 && numbers[0] === 0);
+      if (!isComplete) throw this.corrupt(`batches before batch ${this.watermark} are missing`);
+      void this.reclaimer.reclaim(Number(marks.at(-1)?.[1].toString()) || 0);
     } catch (error) {
       await this.db.close();
       throw this.explain(error);
@@ -124,7 +127,8 @@ export class LevelEngine implements Engine {
     }
     if (this.watermark === 0) batch.put(watermarkKey(0), EMPTY);
     else batch.del(watermarkKey(this.watermark));
-    batch.put(watermarkKey(++this.watermark), EMPTY);
+    // A restart must not forget the space that waits for a compaction: a full disk would stay full.
+    batch.put(watermarkKey(++this.watermark), Buffer.from(String(this.reclaimer.pendingBytes + freedBytes)));
     try {
       // LevelDB may start a new journal file at any write. It syncs neither the old file nor the name of the new file.
       await batch.write({ sync: true });

@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ClassicLevel } from 'classic-level';
 import { readRange } from '@synod/runtime';
 import { describePointStore } from '@synod/runtime/testing';
@@ -41,6 +42,20 @@ async function withBareLevelDb<T>(work: (db: ClassicLevel) => Promise<T>): Promi
 }
 
 describePointStore('LevelDB behind a memtable', async (scenario) => scenario({ store, powerCut: reopen }));
+
+it('removals from before a restart count towards the next compaction', async () => {
+  const keys = Array.from({ length: 200 }, (_, index) => bytes(`row/${index}`));
+  const sizeOf = (name: string): number => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0;
+  store.transaction((tx) => keys.forEach((key) => tx.put(key, Buffer.alloc(BLOCK_BYTES))));
+  // Either half is too small for a compaction.
+  for (const half of [keys.slice(0, 100), keys.slice(100)]) {
+    await reopen();
+    store.transaction((tx) => half.forEach((key) => tx.remove(key)));
+    await store.flush();
+  }
+  while (readdirSync(folder).some((name) => sizeOf(name) > BLOCK_BYTES)) await sleep(5);
+  expect(await readRange(store, ALL)).toEqual([]);
+});
 
 describe('a journal with six batches', () => {
   let journal: Buffer;

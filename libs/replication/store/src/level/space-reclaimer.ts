@@ -13,12 +13,9 @@ const DEAD_BYTES_MIN = 4 << 20;
  * Threshold of deleted data that triggers a compaction. It is a fraction of the store's size or of the free disk space, whichever is
  * smaller.
  */
-const DEAD_SHARE = 1 / 5;
-/** Fraction of the store that one step compacts. Each step temporarily needs disk space for a copy of that fraction. */
-const STEP_SHARE = 1 / 8;
-/** Minimum and maximum size of a compaction step. Large steps would delay closing the store, which waits for the current step. */
-const STEP_BYTES_MIN = 8 << 20;
-const STEP_BYTES_MAX = 128 << 20;
+const DEAD_SHARE = 1 / 8;
+/** Amount of data that one step compacts. Each step also rewrites about ten tables beyond its ends. Closing the store waits for a step. */
+const STEP_BYTES = 128 << 20;
 /** Length of the key prefixes that mark the start and end of a compaction step, in bytes. */
 const BOUND_BYTES = 24;
 const LAST_BOUND = (1n << BigInt(8 * BOUND_BYTES)) - 1n;
@@ -30,6 +27,8 @@ const LAST_BOUND = (1n << BigInt(8 * BOUND_BYTES)) - 1n;
 export class SpaceReclaimer {
   /** Estimated size of the rows that were removed since the last compaction began. */
   private deadBytes = 0;
+  /** Estimated size of the removed rows that the running compaction drops. */
+  private compactingBytes = 0;
   private removals = 0;
   private running: Promise<void> | undefined;
   private stopped = false;
@@ -38,8 +37,13 @@ export class SpaceReclaimer {
   constructor(
     private readonly db: ClassicLevel<Uint8Array, Buffer>,
     private readonly unusedKey: Uint8Array,
-    private readonly stepBytesMax = STEP_BYTES_MAX,
+    private readonly stepBytes = STEP_BYTES,
   ) {}
+
+  /** Estimated size of the removed rows that are still on disk. Pass this number to `reclaim` after a restart. */
+  get pendingBytes(): number {
+    return this.deadBytes + this.compactingBytes;
+  }
 
   /** Estimates the space that a removal frees. Call this method before the removal is written. */
   estimate(key: Uint8Array, rows: PointReader): number {
@@ -61,7 +65,11 @@ export class SpaceReclaimer {
 
   private async run(): Promise<void> {
     try {
-      while (!this.stopped && (await this.isWorthwhile())) await this.compact();
+      while (!this.stopped && (await this.isWorthwhile())) {
+        [this.compactingBytes, this.deadBytes] = [this.deadBytes, 0];
+        await this.compact();
+        this.compactingBytes = 0;
+      }
     } catch {
       // A failure of the disk also fails the next write, and the write reports the cause.
     }
@@ -74,28 +82,25 @@ export class SpaceReclaimer {
   }
 
   private async compact(): Promise<void> {
-    this.deadBytes = 0;
-    const storeBytes = await this.sizeOf(0n, LAST_BOUND);
-    if (storeBytes === 0) {
+    if ((await this.sizeOf(0n, LAST_BOUND)) === 0) {
       // LevelDB drops rows only while it merges tables. Write the first table, then a change that overlaps the table.
       await this.db.compactRange(this.unusedKey, this.unusedKey);
       await this.db.del(this.unusedKey, { sync: true });
       return this.db.compactRange(this.unusedKey, this.unusedKey);
     }
-    const stepBytes = Math.min(Math.max(STEP_SHARE * storeBytes, STEP_BYTES_MIN), this.stepBytesMax);
     for (let start = 0n; start < LAST_BOUND && !this.stopped;) {
-      const end = await this.endOfStep(start, stepBytes);
+      const end = await this.endOfStep(start);
       await this.db.compactRange(keyOf(start), keyOf(end));
       start = end;
     }
   }
 
   /** Finds the end of the next key range to compact, by binary search. */
-  private async endOfStep(start: bigint, stepBytes: number): Promise<bigint> {
+  private async endOfStep(start: bigint): Promise<bigint> {
     let [low, high] = [start, LAST_BOUND];
-    while (high - low > 1n && (await this.sizeOf(start, high)) > 2 * stepBytes) {
+    while (high - low > 1n && (await this.sizeOf(start, high)) > 2 * this.stepBytes) {
       const middle = (low + high) / 2n;
-      if ((await this.sizeOf(start, middle)) < stepBytes) low = middle;
+      if ((await this.sizeOf(start, middle)) < this.stepBytes) low = middle;
       else high = middle;
     }
     return high;

@@ -8,7 +8,7 @@ const TABLE = { newest: 1, history: 2, values: 3 } as const;
  * | table | rest of the store key | contents |
  * | --- | --- | --- |
  * | 1 newest | key | newest version of each key |
- * | 2 history | key length, key, inverted timestamp | all versions of each key, newest first |
+ * | 2 history | key length, key, inverted timestamp | replaced versions and deletions, newest first |
  * | 3 values | timestamp, key | large values |
  *
  * Large values are ordered by time. New values therefore never land between old values, and compaction rarely copies them.
@@ -37,6 +37,11 @@ export class VersionKeys {
   /** Returns the client's key for a row of the table `history`. */
   keyOfHistory(stored: Buffer): Buffer {
     return stored.subarray(this.prefix.length + 3, -8);
+  }
+
+  /** Returns the timestamp of the version in a row of the table `history`. */
+  versionOfHistory(stored: Buffer): bigint {
+    return ~stored.readBigInt64BE(stored.length - 8);
   }
 
   /** Returns all rows of the table `history`. */

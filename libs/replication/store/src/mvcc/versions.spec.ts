@@ -7,23 +7,41 @@ const versions = new Versions(bytes('p'));
 const ALL = { start: bytes(''), end: undefined, timestamp: 9n, limit: 100, bytesMax: 1 << 20 };
 const LARGE = 'x'.repeat(600);
 
-/** Returns a store with the given writes, at the timestamps 1, 2, 3 and so on. */
-function storeWith(writes: readonly (readonly [string, string | undefined])[]): MemoryStore {
+/**
+ * Returns a store with the given writes, at the timestamps 1, 2, 3 and so on.
+ * @param earlier number of leading writes that an earlier release makes
+ */
+function storeWith(writes: readonly (readonly [string, string | undefined])[], earlier = 0): MemoryStore {
   const store = new MemoryStore();
   store.transaction((tx) => {
     for (const neighbour of ['o', 'q']) new Versions(bytes(neighbour)).put(tx, bytes('a'), 1n, bytes('foreign'));
     writes.forEach(([key, value], index) =>
-      versions.put(tx, bytes(key), BigInt(index + 1), value === undefined ? undefined : bytes(value)),
+      versions[index < earlier ? 'putTwice' : 'put'](
+        tx,
+        bytes(key),
+        BigInt(index + 1),
+        value === undefined ? undefined : bytes(value),
+      ),
     );
   });
   return store;
 }
 
-it('a write reads nothing, and stores a large value once', () => {
-  const [get, sizes] = [jest.fn(), [] as number[]];
-  versions.put({ get, put: (_, { length }) => sizes.push(length), remove: jest.fn() }, bytes('k'), 1n, bytes(LARGE));
-  expect(get).not.toHaveBeenCalled();
-  expect(sizes).toEqual([600, 9, 9]);
+const rowsOf = (store: MemoryStore) => [...store.range({ start: bytes('p'), end: bytes('q') })];
+
+it('every value is stored once', () => {
+  const store = storeWith([LARGE, 'small', 'v'].map((value) => ['k', value]));
+  expect(rowsOf(store).map(({ value }) => value.length)).toEqual([9 + 1, 9 + 5, 9, 600]);
+});
+
+it('the duplicate of a version stays if the key is overwritten after the search', async () => {
+  const store = storeWith([['k', 'old']], 1);
+  for await (const { garbage } of versions.garbage(store, 1n, 10)) {
+    expect(garbage).toMatchObject([{ kind: 'copy' }]);
+    store.transaction((tx) => versions.put(tx, bytes('k'), 2n, bytes('new')));
+    for (const id of garbage) store.transaction((tx) => versions.remove(tx, id));
+  }
+  expect(await versions.readAt(store, bytes('k'), 1n)).toEqual({ value: bytes('old'), version: 1n });
 });
 
 it('a read needs a snapshot only if the key has changed since the timestamp of the read', async () => {
@@ -69,54 +87,65 @@ it('reads and pages equal those of a list of all writes', async () => {
     at: fc.nat(60),
     limit: fc.integer({ min: 1, max: 4 }),
   });
-  const property = fc.asyncProperty(anyWrites, anyRead, async (writes, { start, end, at, limit }) => {
-    const store = storeWith(writes);
-    const all = writes.map(
-      ([key, text], index) =>
-        [key, { value: text === undefined ? undefined : bytes(text), version: BigInt(index + 1) }] as const,
-    );
-    const visible = new Map(all.slice(0, at));
-    expect(versions.newest(store, bytes(start))).toEqual(new Map(all).get(start));
-    expect(await versions.readAt(store, bytes(start), BigInt(at))).toEqual(visible.get(start));
-    const options = { ...ALL, end: end === null ? undefined : bytes(end), timestamp: BigInt(at), limit };
-    const paged: ScanEntry[] = [];
-    for (let from: Buffer | undefined = bytes(start); from !== undefined;) {
-      const page = await versions.page(store, { ...options, start: from });
-      expect(page.entries.length).toBeLessThanOrEqual(limit);
-      paged.push(...page.entries);
-      from = page.resume;
-    }
-    const expected = [...visible]
-      .filter(([key, { value }]) => value !== undefined && key >= start && (end === null || key < end))
-      .sort(([a], [b]) => (a < b ? -1 : 1));
-    expect(paged).toEqual(expected.map(([key, version]) => ({ key: bytes(key), ...version })));
-  });
+  const property = fc.asyncProperty(
+    anyWrites,
+    anyRead,
+    fc.nat(30),
+    async (writes, { start, end, at, limit }, earlier) => {
+      const store = storeWith(writes, earlier);
+      const all = writes.map(
+        ([key, text], index) =>
+          [key, { value: text === undefined ? undefined : bytes(text), version: BigInt(index + 1) }] as const,
+      );
+      const visible = new Map(all.slice(0, at));
+      expect(versions.newest(store, bytes(start))).toEqual(new Map(all).get(start));
+      expect(await versions.readAt(store, bytes(start), BigInt(at))).toEqual(visible.get(start));
+      const options = { ...ALL, end: end === null ? undefined : bytes(end), timestamp: BigInt(at), limit };
+      const paged: ScanEntry[] = [];
+      for (let from: Buffer | undefined = bytes(start); from !== undefined;) {
+        const page = await versions.page(store, { ...options, start: from });
+        expect(page.entries.length).toBeLessThanOrEqual(limit);
+        paged.push(...page.entries);
+        from = page.resume;
+      }
+      const expected = [...visible]
+        .filter(([key, { value }]) => value !== undefined && key >= start && (end === null || key < end))
+        .sort(([a], [b]) => (a < b ? -1 : 1));
+      expect(paged).toEqual(expected.map(([key, version]) => ({ key: bytes(key), ...version })));
+    },
+  );
   await fc.assert(property, { numRuns: 200 });
 });
 
 it('collection changes no read at or above the floor, and leaves only the rows that such reads need', async () => {
   const keys = ['a', 'ab', 'b'];
   const write = fc.tuple(fc.constantFrom(...keys), fc.constantFrom('small', LARGE, undefined));
-  const rowsOf = (store: MemoryStore) => [...store.range({ start: bytes('p'), end: bytes('q') })];
   await fc.assert(
-    fc.asyncProperty(fc.array(write), fc.nat(10), fc.integer({ min: 1, max: 4 }), async (writes, floor, pageRows) => {
-      const store = storeWith(writes);
-      const read = () =>
-        Promise.all([floor, floor + 1, 99].map((ts) => versions.page(store, { ...ALL, timestamp: BigInt(ts) })));
-      const before = await read();
-      for await (const { garbage } of versions.garbage(store, BigInt(floor), pageRows)) {
-        for (const id of garbage) store.transaction((tx) => versions.remove(tx, id));
-        expect(await read()).toEqual(before);
-      }
-      const needed = new MemoryStore();
-      writes.forEach(([key, value], index) => {
-        const isOverwritten = writes.slice(index + 1, floor).some(([other]) => other === key);
-        if (index < floor && (isOverwritten || value === undefined)) return;
-        needed.transaction((tx) =>
-          versions.put(tx, bytes(key), BigInt(index + 1), value === undefined ? undefined : bytes(value)),
-        );
-      });
-      expect(rowsOf(store)).toEqual(rowsOf(needed));
-    }),
+    fc.asyncProperty(
+      fc.array(write),
+      fc.nat(10),
+      fc.integer({ min: 1, max: 4 }),
+      fc.nat(10),
+      async (writes, floor, pageRows, lead) => {
+        const earlier = Math.min(lead, floor);
+        const store = storeWith(writes, earlier);
+        const read = () =>
+          Promise.all([floor, floor + 1, 99].map((ts) => versions.page(store, { ...ALL, timestamp: BigInt(ts) })));
+        const before = await read();
+        for await (const { garbage } of versions.garbage(store, BigInt(floor), pageRows)) {
+          for (const id of garbage) store.transaction((tx) => versions.remove(tx, id));
+          expect(await read()).toEqual(before);
+        }
+        const needed = new MemoryStore();
+        writes.forEach(([key, value], index) => {
+          const isOverwritten = writes.slice(index + 1, floor).some(([other]) => other === key);
+          if (index < floor && (isOverwritten || value === undefined)) return;
+          needed.transaction((tx) =>
+            versions.put(tx, bytes(key), BigInt(index + 1), value === undefined ? undefined : bytes(value)),
+          );
+        });
+        expect(rowsOf(store)).toEqual(rowsOf(needed));
+      },
+    ),
   );
 });

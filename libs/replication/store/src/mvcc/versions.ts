@@ -50,8 +50,12 @@ export interface ScanPage {
 export interface VersionId {
   readonly key: Buffer;
   readonly version: bigint;
-  /** Whether the version is a small value with no extra rows in the store. If true, the version can be removed without reading it first. */
-  readonly plain: boolean;
+  /**
+   * - `plain`: a small value that owns no further rows. The removal needs no read.
+   * - `linked`: a large value or a deletion. Both have a further row.
+   * - `copy`: the duplicate of a newest version, written by `putTwice`. The version itself stays.
+   */
+  readonly kind: 'plain' | 'linked' | 'copy';
 }
 
 /** Part of a search for garbage. */
@@ -63,27 +67,26 @@ export interface GarbagePage {
   readonly garbage: readonly VersionId[];
   /** Number of versions examined. */
   readonly visited: number;
-  /** Number of examined versions above the floor. */
-  readonly young: number;
 }
 
-/** Tag bytes that say where the value of a key version is stored. A version's row contains the timestamp, the tag, and any inline value. */
+/**
+ * Location of a version's value. A row contains a timestamp, one of these bytes, and any inline value. The timestamp is the version's own,
+ * until `put` moves the row into the history. From then on, the timestamp says when the version was replaced.
+ */
 const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
 /** Flag in the tag byte of a row that ends with a deadline. */
 const HAS_DEADLINE = 0x80;
 const TIMESTAMP_BYTES = 8;
 const HEADER_BYTES = TIMESTAMP_BYTES + 1;
-/**
- * Maximum size of a value that is stored inline, in the row of its version. The limit is a trade-off: inline values are written twice, but
- * separately stored values need an extra row and an extra read.
- */
+/** Maximum size of an inline value. An overwrite copies an inline value. A separate value costs one more row and one more read. */
 const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
 const VISITS_MAX = 20_000;
 
 /**
- * Keeps the versions of every key in a store (multi-version concurrency control). A write reads nothing. Reading the newest version needs
+ * Keeps the versions of every key in a store (multi-version concurrency control). Writing and reading the newest version need
  * only point reads. Timestamps lie between 1 and 2^63 - 1.
+ * Source: Wu et al., "An Empirical Evaluation of In-Memory Multi-Version Concurrency Control", VLDB 2017, §4.2 (time-travel storage).
  */
 export class Versions {
   private readonly keys: VersionKeys;
@@ -97,7 +100,8 @@ export class Versions {
   }
 
   /**
-   * Writes the newest version of a key. The caller must write the versions of each key in timestamp order.
+   * Writes the newest version of a key, and moves the replaced version into the history. The caller must write the versions of each key in
+   * timestamp order.
    * @param value undefined to delete the key
    * @param deadline must be undefined for a deletion
    */
@@ -108,16 +112,29 @@ export class Versions {
     value: Uint8Array | undefined,
     deadline?: bigint,
   ): void {
-    const isSeparate = value !== undefined && value.length > INLINE_BYTES_MAX;
-    if (isSeparate) transaction.put(this.keys.value(key, timestamp).lend(), value);
-    const writer = new ByteWriter().int64(timestamp);
-    const flag = deadline === undefined ? 0 : HAS_DEADLINE;
-    if (value === undefined) writer.byte(TAG.deleted);
-    else if (isSeparate) writer.byte(TAG.separate | flag);
-    else writer.byte(TAG.inline | flag).raw(value);
-    if (deadline !== undefined) writer.int64(deadline);
-    const row = writer.finish();
-    transaction.put(this.keys.newest(key).lend(), row);
+    const replaced = transaction.get(this.keys.newest(key).lend());
+    if (replaced !== undefined) {
+      const row = Buffer.from(replaced);
+      row.writeBigInt64BE(timestamp);
+      transaction.put(this.keys.history(key, replaced.readBigInt64BE()).lend(), row);
+    }
+    // The search for garbage reads only the history, and must find every deletion.
+    if (value === undefined) this.putTwice(transaction, key, timestamp, value);
+    else this.putNewest(transaction, key, timestamp, value, deadline);
+  }
+
+  /**
+   * Writes the newest version of a key with a duplicate in the history, as earlier releases do. Never call this method after a `put` or
+   * after the removal of a duplicate: the replaced version would be lost.
+   */
+  putTwice(
+    transaction: PointTransaction,
+    key: Uint8Array,
+    timestamp: bigint,
+    value: Uint8Array | undefined,
+    deadline?: bigint,
+  ): void {
+    const row = this.putNewest(transaction, key, timestamp, value, deadline);
     transaction.put(this.keys.history(key, timestamp).lend(), row);
   }
 
@@ -171,34 +188,44 @@ export class Versions {
   async *garbage(store: PointStore, floor: bigint, pageRows: number): AsyncGenerator<GarbagePage> {
     /** Most recently scanned key with a version at or below the garbage-collection floor. */
     let covered: Buffer | undefined;
-    /** Tombstone of the key `covered`. It must be removed after the key's older versions, or an old value would reappear. */
+    /** Newest obsolete version of the key `covered`. It must be removed after the key's older versions, or an old value would reappear. */
     const deferred: VersionId[] = [];
     for (let range = this.keys.historyRange(); ;) {
       const rows = await readRange(store, { ...range, limit: pageRows });
-      const ripe = rows.filter(({ value: row }) => row.readBigInt64BE() <= floor);
       const garbage: VersionId[] = [];
-      for (const { key: stored, value: row } of ripe) {
+      for (const { key: stored, value: row } of rows) {
+        const version = this.keys.versionOfHistory(stored);
+        if (version > floor) continue;
         const tag = tagOf(row);
-        const id = { key: this.keys.keyOfHistory(stored), version: row.readBigInt64BE(), plain: tag === TAG.inline };
+        const id: VersionId = {
+          key: this.keys.keyOfHistory(stored),
+          version,
+          kind: tag === TAG.inline ? 'plain' : 'linked',
+        };
         if (covered?.equals(id.key) === true) {
           garbage.push(id);
           continue;
         }
         covered = id.key;
         garbage.push(...deferred.splice(0));
+        const replacedAt = row.readBigInt64BE();
         if (tag === TAG.deleted) deferred.push(id);
+        else if (replacedAt === version) deferred.push({ ...id, kind: 'copy' });
+        else if (replacedAt <= floor) deferred.push(id);
       }
       const last = rows[pageRows - 1];
       if (last === undefined) garbage.push(...deferred);
-      yield { garbage, visited: rows.length, young: rows.length - ripe.length };
+      yield { garbage, visited: rows.length };
       if (last === undefined) return;
       range = { ...range, start: successor(last.key) };
     }
   }
 
   /** Removes a version that `garbage` has found. Does nothing if the version is already gone. */
-  remove(transaction: PointTransaction, { key, version, plain }: VersionId): void {
-    const row = plain ? undefined : transaction.get(this.keys.history(key, version).lend());
+  remove(transaction: PointTransaction, { key, version, kind }: VersionId): void {
+    // After an overwrite, the history has the only copy of the version.
+    if (kind === 'copy' && this.newestTimestamp(transaction, key) !== version) return;
+    const row = kind === 'linked' ? transaction.get(this.keys.history(key, version).lend()) : undefined;
     const tag = row && tagOf(row);
     transaction.remove(this.keys.history(key, version).lend());
     if (tag === TAG.separate) transaction.remove(this.keys.value(key, version).lend());
@@ -207,18 +234,39 @@ export class Versions {
       transaction.remove(this.keys.newest(key).lend());
   }
 
+  /** Writes a version into the table of newest versions. Returns the version's row. */
+  private putNewest(
+    transaction: PointTransaction,
+    key: Uint8Array,
+    timestamp: bigint,
+    value: Uint8Array | undefined,
+    deadline: bigint | undefined,
+  ): Buffer {
+    const isSeparate = value !== undefined && value.length > INLINE_BYTES_MAX;
+    if (isSeparate) transaction.put(this.keys.value(key, timestamp).lend(), value);
+    const writer = new ByteWriter().int64(timestamp);
+    const flag = deadline === undefined ? 0 : HAS_DEADLINE;
+    if (value === undefined) writer.byte(TAG.deleted);
+    else if (isSeparate) writer.byte(TAG.separate | flag);
+    else writer.byte(TAG.inline | flag).raw(value);
+    if (deadline !== undefined) writer.int64(deadline);
+    const row = writer.finish();
+    transaction.put(this.keys.newest(key).lend(), row);
+    return row;
+  }
+
   private async readHistory(snapshot: PointSnapshot, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {
     const range = {
       start: this.keys.history(key, timestamp).finish(),
       end: this.keys.history(key, 0n).finish(),
       limit: 1,
     };
-    for await (const { value: row } of snapshot.range(range)) return this.decode(snapshot, key, row);
+    for await (const { key: stored, value: row } of snapshot.range(range))
+      return this.decode(snapshot, key, row, this.keys.versionOfHistory(stored));
     return undefined;
   }
 
-  private decode(reader: PointReader, key: Uint8Array, row: Buffer): Version {
-    const version = row.readBigInt64BE();
+  private decode(reader: PointReader, key: Uint8Array, row: Buffer, version = row.readBigInt64BE()): Version {
     const deadline = deadlineOf(row);
     const end = deadline === undefined ? row.length : row.length - TIMESTAMP_BYTES;
     if (tagOf(row) === TAG.inline) return { value: row.subarray(HEADER_BYTES, end), version, deadline };
