@@ -1,5 +1,7 @@
 import { TIMESTAMP_MAX } from '@synod/messages';
 import { StoreAdmin } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
+import { datedTxnId } from '@synod/two-phase-commit';
 import type { ShardStateMachine } from '../../../../apps/storage-shard/src/state/shard-state-machine';
 import { Broken } from '../broken';
 import type { SimulatedCluster } from '../simulated-cluster';
@@ -32,6 +34,7 @@ export class ShortRetention implements Workload {
 
   async finish(host: ClientHost): Promise<void> {
     const { world, storage } = this.cluster;
+    await abortStrangers(host);
     const deadlineUs = world.now + COLLECT_US;
     for (const node of storage) {
       for (const [shard, { stateMachine }] of node.host?.replicas.hosts ?? []) {
@@ -53,9 +56,19 @@ export class ShortRetention implements Workload {
 async function garbageOf({ rows, limits, highestTs, oldestSessionTs }: ShardStateMachine): Promise<string | undefined> {
   if (limits.horizon < highestTs) return 'writes above the horizon';
   if (oldestSessionTs !== undefined) return 'a session';
-  for await (const txns of rows.endedTxns(0n, limits.horizon, PAGE_ROWS)) return `${txns.length} records`;
+  for await (const txns of rows.endedTxns(0n, TIMESTAMP_MAX, PAGE_ROWS)) return `${txns.length} records`;
   let versions = 0;
   for await (const { visited } of rows.oldVersions(PAGE_ROWS)) versions += visited;
-  const { entries } = await rows.page(Buffer.alloc(0), undefined, TIMESTAMP_MAX, PAGE_ROWS);
-  return versions === entries.length ? undefined : `${versions} versions of ${entries.length} keys`;
+  return versions === 0 ? undefined : `${versions} versions in the history`;
+}
+
+/** Asks for the abort of transactions with an undated id, a current id and an id from the far future. The shard may refuse each request. */
+async function abortStrangers({ client }: ClientHost): Promise<void> {
+  for (const id of ['f'.repeat(32), datedTxnId(await client.timestamps.next()), datedTxnId(TIMESTAMP_MAX - 1n)]) {
+    await client.router
+      .request(0, { kind: 'decide', shard: 0, txn: { id, anchor: 0 }, proposal: { state: 'aborted', attempt: 1 } })
+      .catch((error: unknown) => {
+        if (!(error instanceof SynodError)) throw error;
+      });
+  }
 }

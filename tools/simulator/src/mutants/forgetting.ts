@@ -69,7 +69,17 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/store/src/mvcc/versions.ts',
     find: 'else if (replacedAt <= floor)',
     replace: 'else',
-    killedBy: ['strict-serializability'],
+    killedBy: ['reads-stay-above-the-floor'],
+    seed: 1,
+  },
+  {
+    name: 'future-id-accepted',
+    area: 'forgetting',
+    breaks: 'A shard refuses transaction ids from the far future.',
+    file: 'apps/storage-shard/src/forgetting/floor-requests.ts',
+    find: 'if (!this.mayBeFromFuture(txn)) return;',
+    replace: 'return;',
+    killedBy: ['garbage-is-collected'],
     seed: 1,
   },
 ];
