@@ -97,6 +97,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     find: 'raisesQuorum && lost[0] !== undefined',
     replace: 'false',
     killedBy: ['lost-voter-leaves-first'],
-    seed: 5,
+    seed: 3,
   },
 ];

@@ -9,7 +9,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'while (!(await hasMajority(router, shard)))',
     replace: 'while (false)',
     killedBy: ['last-copy-stays'],
-    seed: 11,
+    seed: 19,
   },
   {
     name: 'needed-node-withdraws',
@@ -19,7 +19,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: '.length > length / 2',
     replace: '.length + 1 > length / 2',
     killedBy: ['withdraws-when-spared'],
-    seed: 14,
+    seed: 16,
   },
   {
     name: 'twin-is-admitted',
@@ -29,7 +29,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'return idInUse(nodeId, other.address)',
     replace: "return 'admitted'",
     killedBy: ['living-node-keeps-its-id'],
-    seed: 5,
+    seed: 12,
   },
   {
     name: 'digest-sees-later-writes',
@@ -50,7 +50,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'of verdict.odd)',
     replace: 'of [])',
     killedBy: ['replicas-agree'],
-    seed: 12,
+    seed: 2,
   },
   {
     name: 'full-follower-is-ignored',
@@ -70,7 +70,8 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'snapshotThrough > this.verifiedThrough(shard)',
     replace: 'false',
     killedBy: ['right-copy-survives'],
-    seed: 5,
+    seed: 23,
+    campaignOnly: true,
   },
   {
     name: 'voter-leaves-uncompared',
