@@ -1,4 +1,4 @@
-import type { SettingsChange } from '@synod/metadata';
+import { DEFAULT_SETTINGS, type SettingsChange } from '@synod/metadata';
 import { Draws } from '@synod/simulation';
 import { type ClientHost, endOfFailure, pause, sleep, type Workload } from '../workload/workload';
 import type { Fleet, Machine } from './fleet';
@@ -55,7 +55,8 @@ export class HastyOperator implements Workload {
   async finish(host: ClientHost): Promise<void> {
     const { fleet, leaving } = this;
     const { admin } = this.fleet.cluster;
-    await admin.changeSettings({ paused: false, replicas: 3 });
+    // A final read may first wait on a dead connection to a restarted node. With a short retention, its snapshot would expire meanwhile.
+    await admin.changeSettings({ paused: false, replicas: 3, retentionMs: DEFAULT_SETTINGS.retentionMs });
     for (const machine of [...fleet.present, ...fleet.absent]) {
       if (fleet.present.filter((each) => !leaving.has(each)).length >= 3) break;
       if (fleet.absent.includes(machine)) fleet.switchOn(machine);
