@@ -52,6 +52,7 @@ export {
   reportsPrefix,
   settingsCodec,
   settingsKey,
+  ELASTIC_VERSION,
   STORE_VERSION,
   storeNodeCodec,
   storeNodeKey,

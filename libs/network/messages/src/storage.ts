@@ -25,6 +25,11 @@ export interface FloorTarget {
   readonly horizon: Timestamp;
   /** Recent timestamp from the oracle. The shard uses it as the current time to expire snapshot leases and idle sessions. */
   readonly clockTs: Timestamp;
+  /**
+   * Time at which the cluster began to use store version 3; undefined until then. A shard keeps the first cutover that it logs, and then
+   * stores each value once. Transactions with undated ids count as begun at the cutover.
+   */
+  readonly cutoverTs?: Timestamp | undefined;
 }
 
 /** Garbage-collection state that a shard reports in reply to `raise-floor`. */
@@ -32,8 +37,9 @@ export interface FloorReport {
   readonly floor: Timestamp;
   /** Timestamp below which transactions have no locks at this shard and can no longer acquire any. */
   readonly settledTs: Timestamp;
-  /** Whether the shard's last write is older than the garbage-collection horizon. */
+  /** Whether the shard's last write and all its transaction records are older than the garbage-collection horizon. */
   readonly idle: boolean;
+  readonly cutoverTs?: Timestamp | undefined;
 }
 
 /** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent`, `digest`, `ping` and `identify`. */
@@ -102,7 +108,7 @@ export type StorageResponse =
   /** Answer to a `get-recent` request. The values were at most `ageUs` out of date when the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }
-  | { readonly kind: 'digest'; readonly hash: bigint }
+  | { readonly kind: 'digest'; readonly hash: bigint; readonly snapshotThrough: number }
   | { readonly kind: 'expelled' }
   | { readonly kind: 'pong'; readonly nodeId: string; readonly runId: string }
   /** The snapshot stays readable for at least `leaseMs` after the request. */

@@ -1,8 +1,10 @@
 import * as z from 'zod';
 import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from '../metadata';
 
-/** Newest store version of this program. Version 2 adds member changes, garbage collection, TTLs and digests. */
-export const STORE_VERSION = 2;
+/** Newest store version of this program. Version 3 stores each value once, and lets undated transaction ids expire. */
+export const STORE_VERSION = 3;
+/** First store version with member changes, garbage collection, TTLs and digests. */
+export const ELASTIC_VERSION = 2;
 
 /** Settings of the store that can change while the cluster runs. */
 export interface StoreSettings {
@@ -65,6 +67,8 @@ export interface ShardReport {
   readonly bytes: number;
   /** Bytes sent to the learner so far. Absent if no replica is being copied. */
   readonly sentBytes?: number | undefined;
+  /** Log position of the newest snapshot whose receiver has proved equal to all voters. Absent until the first such proof. */
+  readonly verifiedThrough?: number | undefined;
 }
 
 /** Order to add a replica to a shard, to remove a replica, or both. `nextStep` defines the steps. */
@@ -168,6 +172,7 @@ export const reportCodec: MetadataCodec<ShardReport> = codec(
     leader: name,
     bytes: count,
     sentBytes: count.optional(),
+    verifiedThrough: count.optional(),
   }),
 );
 
