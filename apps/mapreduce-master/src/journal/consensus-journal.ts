@@ -58,8 +58,8 @@ export class ConsensusJournal implements Journal {
     this.writer.write({ kind: 'delete', ...prefixRange(storeKey(prefix)) });
   }
 
-  durable(): Promise<void> {
-    return this.writer.durable();
+  flush(): Promise<void> {
+    return this.writer.flush();
   }
 
   private store(key: string, value: Buffer): void {

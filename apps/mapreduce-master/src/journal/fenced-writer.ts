@@ -43,9 +43,9 @@ export class FencedWriter {
     this.batches.add(operation);
   }
 
-  /** Waits until all earlier operations have taken effect. @throws {SynodError} `unavailable` if the epoch ends first */
-  durable(): Promise<void> {
-    return this.batches.written();
+  /** Commits all earlier operations. @throws {SynodError} `unavailable` if the epoch ends first */
+  flush(): Promise<void> {
+    return this.batches.flush();
   }
 
   private async commit(operations: readonly Operation[]): Promise<void> {

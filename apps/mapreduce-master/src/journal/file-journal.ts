@@ -49,8 +49,8 @@ export class FileJournal implements Journal {
     this.batches.add([prefix]);
   }
 
-  durable(): Promise<void> {
-    return this.batches.written();
+  flush(): Promise<void> {
+    return this.batches.flush();
   }
 
   private apply(batch: readonly Change[]): void {

@@ -1,9 +1,10 @@
 import type { Timers } from '@synod/runtime';
-import { Deferred } from '../waiting';
+import { pause } from '../waiting';
 
-/** Writes items in order, one batch at a time. Items that arrive during a write form the next batch. After a failure, nothing is written. */
+/** Writes items in order, one batch at a time. After a failure, nothing more is written. */
 export class GroupCommit<Item> {
-  private open: Item[] | undefined;
+  private readonly items: Item[] = [];
+  private scheduled = false;
   private last = Promise.resolve();
 
   constructor(
@@ -12,23 +13,17 @@ export class GroupCommit<Item> {
   ) {}
 
   add(item: Item): void {
-    (this.open ??= this.startBatch()).push(item);
+    this.items.push(item);
   }
 
-  /** Waits until all items so far are written. Rejects with the error of the first failed write. */
-  written(): Promise<void> {
-    return this.last;
-  }
-
-  private startBatch(): Item[] {
-    const batch: Item[] = [];
-    const endOfTurn = new Deferred();
-    this.timers.after(0, endOfTurn.resolve);
-    this.last = Promise.all([this.last, endOfTurn.promise]).then(() => {
-      this.open = undefined;
-      return this.write(batch);
+  /** Writes all items so far. The batch grows until the event-loop turn and the previous write have ended. */
+  flush(): Promise<void> {
+    if (this.scheduled || this.items.length === 0) return this.last;
+    this.scheduled = true;
+    this.last = Promise.all([this.last, pause(this.timers, 0)]).then(() => {
+      this.scheduled = false;
+      return this.write(this.items.splice(0));
     });
-    this.last.catch(() => undefined); // Callers of `written` receive the error.
-    return batch;
+    return this.last;
   }
 }

@@ -28,7 +28,7 @@ describe('the journal in the coordination store', () => {
     entries.set('large', '€'.repeat(12_000));
     journal.put('large', 'x'.repeat(99_000));
     for (const [key, value] of entries) journal.put(key, value);
-    await time.until(journal.durable());
+    await time.until(journal.flush());
     expect(await storedKeys()).toBe(600 + 1 + 3);
     expect(await takeOver().load()).toEqual(entries);
   });
@@ -38,7 +38,7 @@ describe('the journal in the coordination store', () => {
     const sent = jest.spyOn(coordination, 'transaction');
     for (const key of ['a/1', 'b', 'a/1']) journal.put(key, '');
     journal.erase('a/');
-    await time.until(journal.durable());
+    await time.until(journal.flush());
     expect(sent).toHaveBeenCalledTimes(3);
     expect([...(await takeOver().load()).keys()]).toEqual(['b']);
   });
@@ -51,7 +51,7 @@ describe('the journal in the coordination store', () => {
       coordination.fate = () => (sent.mock.calls.length === 1 ? fate : 'answered');
       journal.put('k', 'old');
       journal.put('k', 'new');
-      await time.until(journal.durable());
+      await time.until(journal.flush());
       for (const [request] of sent.mock.calls.slice(0, 1)) await coordination.transaction(request);
       expect((await takeOver().load()).get('k')).toBe('new');
     },
@@ -63,11 +63,12 @@ describe('the journal in the coordination store', () => {
     coordination.fate = (call) => (call === 'transaction' && ++transactions === 2 ? 'lost-request' : 'answered');
     zombie.put('k', 'old');
     zombie.put('k', 'x'.repeat(1_500_000));
+    const flushed = zombie.flush();
     await time.settle();
     const next = takeOver();
-    await expect(time.until(zombie.durable())).rejects.toMatchObject({ kind: 'unavailable' });
+    await expect(time.until(flushed)).rejects.toMatchObject({ kind: 'unavailable' });
     expect(await next.load()).toEqual(new Map([['k', 'old']]));
-    await time.until(next.durable());
+    await time.until(next.flush());
     expect(await storedKeys()).toBe(1);
   });
 });
@@ -83,7 +84,7 @@ describe('the journal in a file', () => {
     for (const [key, value] of entries) {
       journal.erase('temporary/');
       journal.put(key, value);
-      await journal.durable();
+      await journal.flush();
     }
     return found;
   }

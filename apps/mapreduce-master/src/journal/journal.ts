@@ -7,8 +7,8 @@ export interface Journal {
   /** Removes all entries whose keys begin with the prefix. */
   erase(prefix: string): void;
   /**
-   * Waits until all earlier changes are durable.
+   * Makes all earlier changes durable.
    * @throws {SynodError} `unavailable` if this master no longer leads; the changes may still be durable
    */
-  durable(): Promise<void>;
+  flush(): Promise<void>;
 }

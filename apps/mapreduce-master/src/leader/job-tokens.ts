@@ -41,7 +41,7 @@ export class JobTokens {
     if (token === undefined) return;
     this.watched.delete(id);
     this.term.writer?.write({ kind: 'delete', key: jobTokenKey(token) });
-    await this.term.writer?.durable();
+    await this.term.writer?.flush();
   }
 
   private async checkUntilTermEnds(): Promise<void> {

@@ -32,6 +32,18 @@ describe('a job', () => {
     expect(await bench.journalKeys()).toEqual([`scheduler/ended/${id}/view`, 'scheduler/roster']);
   });
 
+  it('journals the tasks that finish between two ticks in one transaction', async () => {
+    const worker = await bench.addWorker('w1');
+    await first.submit({ splitBytes: 1 });
+    const sent = jest.spyOn(bench.coordination, 'transaction');
+    for (let round = 0; round < 3; round++) {
+      worker.finish();
+      await bench.time.settle();
+    }
+    await bench.time.advance(SECOND_US);
+    expect(sent).toHaveBeenCalledTimes(1);
+  });
+
   it('has one part for each map if it has no reducer', async () => {
     const worker = await bench.addWorker('w1');
     writeFileSync(bench.at('rows.csv'), 'name,age\n"a\n\nb",12\nc,2\n');
@@ -68,7 +80,10 @@ describe('a job', () => {
     const worker = await bench.addWorker('w1');
     jest.spyOn(bench.store, 'split').mockRejectedValueOnce(new SynodError('unavailable', 'shard 3 has no leader'));
     const id = await first.submit({ store: {} });
-    expect(await first.job(id)).toMatchObject({ state: 'JOB_STATE_PLANNING', lastFault: 'master1: shard 3 has no leader' });
+    expect(await first.job(id)).toMatchObject({
+      state: 'JOB_STATE_PLANNING',
+      lastFault: 'master1: shard 3 has no leader',
+    });
     await bench.time.advance(SECOND_US);
     expect(worker.orders).toMatchObject([{ store: { readTs: '42' } }]);
   });
@@ -128,6 +143,8 @@ describe('a worker', () => {
     await bench.time.advance(2 * SECOND_US);
     const other = await bench.addWorker('w2');
     zombie.finish();
+    other.finish();
+    await bench.time.advance(SECOND_US);
     await first.runToEnd(id, () => other.finish());
     expect(readFileSync(bench.at('out/part-00000'), 'utf8')).toBe('w2');
   });

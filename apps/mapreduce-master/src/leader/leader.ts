@@ -50,6 +50,8 @@ export class Leader {
   private readonly retryable = new Map<JobId, Program>();
   /** Wall time at which the monotonic clock was zero. Fixed for the term, so that a jump of the wall clock triggers no timeout. */
   private readonly originMs: number;
+  /** Position of the latest journal write that no flush covers yet. */
+  private unflushed: number | undefined;
   private cancelTick: Cancel = () => undefined;
 
   /** Resumes all jobs from the entries of the journal. */
@@ -157,6 +159,7 @@ export class Leader {
     this.cancelTick = this.parts.timers.after(TICK_MS * 1_000, () => this.tick());
     this.parts.sessions.tick();
     this.step({ kind: 'tick' });
+    this.flush();
   }
 
   private step(event: SchedulerEvent<JobPayloads>): void {
@@ -166,7 +169,7 @@ export class Leader {
 
   private obey(effect: SchedulerEffect<JobPayloads>): void {
     if ('worker' in effect) return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler));
-    if (effect.kind === 'journal') return this.answer(this.write(effect.write, effect.position));
+    if (effect.kind === 'journal') return this.write(effect.write, effect.position);
     const id = effect.job;
     switch (effect.kind) {
       case 'accepted':
@@ -195,12 +198,20 @@ export class Leader {
       });
   }
 
-  private async write(write: JournalWrite<JobPayloads>, position: number): Promise<SchedulerEvent<JobPayloads>> {
+  private write(write: JournalWrite<JobPayloads>, position: number): void {
     const { journal } = this.term;
     if (write.kind === 'put') journal.put(SCHEDULER + write.key, JSON.stringify(write.entry));
     else journal.erase(SCHEDULER + write.prefix);
-    await journal.durable();
-    return { kind: 'journaled', position };
+    this.unflushed = position;
+    // Finished tasks wait for the next tick, so that many share one transaction. Their workers keep the reports until then.
+    // A phase's last task does not wait, because the entry that begins the next phase follows at once.
+    if (write.kind === 'erase' || write.entry.kind !== 'completed') this.flush();
+  }
+
+  private flush(): void {
+    const position = this.unflushed;
+    this.unflushed = undefined;
+    if (position !== undefined) this.answer(this.term.journal.flush().then(() => ({ kind: 'journaled', position })));
   }
 
   private job(id: JobId): RunningJob {

@@ -71,8 +71,8 @@ describe('a leader', () => {
 });
 
 describe('the next leader', () => {
-  // The six transactions: submission, two rounds of maps, reduces, decision, end.
-  const crashes = [1, 2, 3, 4, 5, 6].flatMap((at) => [['lost-request', at] as const, ['lost-reply', at] as const]);
+  // The five transactions: submission, maps, reduces, decision, end.
+  const crashes = [1, 2, 3, 4, 5].flatMap((at) => [['lost-request', at] as const, ['lost-reply', at] as const]);
 
   it.each(crashes)('finishes a job and repeats no task after a %s of journal transaction %d', async (fate, at) => {
     const next = await bench.addMaster('master2');

@@ -35,13 +35,13 @@ export async function leadAlone(
   const entries = await journal.load();
   const epoch = Number(entries.get('epoch') ?? 0) + 1;
   journal.put('epoch', String(epoch));
-  await journal.durable();
+  await journal.flush();
   const term = sharedController();
   candidate.lead({ epoch, journal, ended: term.signal, confirm: () => Promise.resolve() }, entries);
   return {
     stop: () => {
       term.abort();
-      return journal.durable();
+      return journal.flush();
     },
   };
 }
