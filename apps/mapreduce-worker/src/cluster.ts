@@ -10,7 +10,7 @@ import {
 } from '@synod/metadata';
 import type { GrpcChannels } from '@synod/rpc';
 import type { Clock, Log, Random, Timers } from '@synod/runtime';
-import type { MasterDirectory } from './worker-node';
+import type { MasterDirectory } from './masters/master-links';
 
 interface ClusterPorts {
   readonly clock: Clock;

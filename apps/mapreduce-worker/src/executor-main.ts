@@ -1,32 +1,33 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { readCredentials } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
-import { Executor } from '@synod/engine';
+import { Executor, type ExecutorReport, type Order } from '@synod/engine';
+import { type ExecutorMessage, MESSAGES_FD } from './executor/channels';
+import { containUserCode } from './executor/containment';
 import { grpcShuffle } from './executor/grpc-shuffle';
-import type { ExecutorReport, Order } from '@synod/engine';
 import { StoreSnapshot } from './executor/store-snapshot';
-import { startWatchdog } from './executor/watchdog';
 
 /**
  * Runs an executor: a child process of the worker that executes map and reduce attempts with user code. Receives orders from the worker and
  * sends reports back.
  */
 function main(): void {
-  startWatchdog(Number(process.argv[2]));
-  process.on('disconnect', () => process.exit(0));
-  // Ignore Ctrl-C in a terminal. The worker also receives the signal, and ends its executors.
-  process.on('SIGINT', () => undefined);
+  containUserCode(send);
+  new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [] });
   let executor: Executor | undefined;
   process.on('message', (order: Order) => {
     executor ??= createExecutor(order.token);
     void executor.run(order);
   });
-  report({ kind: 'ready' });
+  send({ kind: 'ready' });
 }
 
 /** @param token secret of the job in a secure cluster. The token arrives with an order, because anybody can list a process's arguments. */
 function createExecutor(token: string | undefined): Executor {
-  const [consensus = '', credentialsFile = '', certsDir = ''] = process.argv.slice(3);
+  const [consensus = '', credentialsFile = '', certsDir = ''] = process.argv.slice(2);
   const endpoints = consensus.split(',').filter((address) => address !== '');
   const password = credentialsFile === '' ? undefined : readCredentials(credentialsFile);
   const tls = certsDir === '' ? undefined : clientTlsFiles(certsDir);
@@ -37,7 +38,19 @@ function createExecutor(token: string | undefined): Executor {
 }
 
 function report(message: ExecutorReport): void {
-  process.send?.(message);
+  if (message.kind === 'progress') return send(message);
+  // Node.js finds unhandled rejections only between turns of the event loop. They must fail this attempt, not the next.
+  setImmediate(send, message);
+}
+
+function send(message: ExecutorMessage): void {
+  try {
+    writeFileSync(MESSAGES_FD, `${JSON.stringify(message)}\n`);
+  } catch (error) {
+    if (error instanceof RangeError) throw error; // User code has filled the stack.
+    // The worker is dead. Wait for the watchdog, because an exit would leave the descendants alive.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+  }
 }
 
 main();

@@ -1,66 +1,60 @@
-import path from 'node:path';
+import { type BuiltInName, type OutputOrder, parseSettings, type ProgramOrder, type SplitOrder } from '@synod/engine';
 import { type mapreduceV1, required } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
-import { type Order, parseSettings, type ProgramOrder, type SplitOrder } from '@synod/engine';
+import type { TaskOrder } from './pool/assignment';
 
-/**
- * Converts a map task from the master into an executor instruction.
- * @param bundle path of the user program; undefined for a built-in program
- * @param scratch folder for the attempt's temporary files
- */
-export function mapOrder(task: mapreduceV1.RunMap__Output, bundle: string | undefined, scratch: string): Order {
+export type Task = mapreduceV1.RunMap__Output | mapreduceV1.RunReduce__Output;
+
+/** Paths of an attempt's files on this worker. */
+interface TaskFiles {
+  /** User program. Undefined for a built-in program. */
+  readonly bundle: string | undefined;
+  readonly runFile: string;
+}
+
+const BUILT_IN_NAMES: Partial<Record<mapreduceV1.BuiltInProgram__Output, BuiltInName>> = {
+  BUILT_IN_PROGRAM_WORDCOUNT: 'wordcount',
+  BUILT_IN_PROGRAM_INDEX: 'index',
+  BUILT_IN_PROGRAM_GREP: 'grep',
+  BUILT_IN_PROGRAM_SORT: 'sort',
+};
+
+/** Converts a task from the master into an order for an executor. */
+export function orderOf(task: Task, { bundle, runFile }: TaskFiles): TaskOrder {
   const program = required(task.program, 'program');
-  return {
-    kind: 'map',
+  const common = {
     attempt: task.attempt,
     program: programOrder(program, bundle),
     settings: parseSettings(program.settings),
-    scratchPrefix: path.join(scratch, 'map'),
-    split: splitOrder(task),
-    output: { kind: 'shuffle', partitions: program.partitions, runFile: path.join(scratch, 'output.run') },
+    skip: task.skip,
+    token: program.token === '' ? undefined : program.token,
   };
-}
-
-export function reduceOrder(task: mapreduceV1.RunReduce__Output, bundle: string | undefined, scratch: string): Order {
-  return {
-    kind: 'reduce',
-    attempt: task.attempt,
-    program: programOrder(required(task.program, 'program'), bundle),
-    settings: parseSettings(required(task.program, 'program').settings),
-    partitions: { start: task.partition, end: task.partition + 1 },
-    sources: task.sources,
-    scratchPrefix: path.join(scratch, 'reduce'),
-    output: { kind: 'file', path: task.outputFile },
-  };
-}
-
-function programOrder(program: mapreduceV1.JobProgram__Output, bundle: string | undefined): ProgramOrder {
-  if (bundle !== undefined) return { kind: 'user', path: bundle };
-  const builtIn = program.builtIn ?? 'BUILT_IN_PROGRAM_UNSPECIFIED';
-  switch (builtIn) {
-    case 'BUILT_IN_PROGRAM_WORDCOUNT':
-      return { kind: 'built-in', name: 'wordcount' };
-    case 'BUILT_IN_PROGRAM_INDEX':
-      return { kind: 'built-in', name: 'index' };
-    case 'BUILT_IN_PROGRAM_GREP':
-    case 'BUILT_IN_PROGRAM_SORT':
-    case 'BUILT_IN_PROGRAM_UNSPECIFIED':
-      throw new SynodError(
-        'unimplemented',
-        'this worker does not know the program; it runs an older release than the master',
-      );
+  if ('sources' in task) {
+    const partitions = { start: task.partition, end: task.partitionEnd };
+    return { ...common, kind: 'reduce', partitions, sources: task.sources, output: resultsOrder(task, program) };
   }
+  const partitions = task.boundaries.length > 0 ? task.boundaries : program.partitions;
+  const output = partitions === 0 ? resultsOrder(task, program) : ({ kind: 'shuffle', partitions, runFile } as const);
+  return { ...common, kind: 'map', split: splitOrder(task), output };
+}
+
+function programOrder({ builtIn }: mapreduceV1.JobProgram__Output, bundle: string | undefined): ProgramOrder {
+  if (bundle !== undefined) return { kind: 'user', path: bundle };
+  const name = builtIn && BUILT_IN_NAMES[builtIn];
+  if (name !== undefined) return { kind: 'built-in', name };
+  throw new SynodError('unimplemented', "this worker does not know the program; upgrade it to the master's release");
+}
+
+function resultsOrder({ outputFile }: Task, { storeOutput }: mapreduceV1.JobProgram__Output): OutputOrder {
+  return storeOutput ? { kind: 'store', ...storeOutput } : { kind: 'file', path: outputFile };
 }
 
 function splitOrder(task: mapreduceV1.RunMap__Output): SplitOrder {
-  if (task.split === 'store') {
-    const { readTs, start, end, keys } = required(task.store, 'store');
-    return { kind: 'store', readTs: BigInt(readTs), start, end, keys };
-  }
+  if (task.store) return { kind: 'store', ...task.store, readTs: BigInt(task.store.readTs) };
   const { folder, ranges } = required(task.files, 'files');
   return {
     kind: 'files',
     folder,
-    ranges: ranges.map(({ document, start, end }) => ({ document, start: Number(start), end: Number(end) })),
+    ranges: ranges.map((range) => ({ ...range, start: Number(range.start), end: Number(range.end) })),
   };
 }

@@ -1,4 +1,5 @@
-import { mkdir, rm } from 'node:fs/promises';
+import { randomUUID } from 'node:crypto';
+import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
@@ -12,22 +13,22 @@ import {
   ServiceLog,
   StatusServer,
 } from '@synod/service-kit';
-import { BundleCache } from './bundle-cache';
 import { ClusterMembership } from './cluster';
 import { readConfig } from './config';
-import { ExecutorPool } from './executor-pool';
+import { JobFiles } from './jobs/job-files';
 import { MapOutputs } from './map-outputs';
+import { fetchBundle } from './masters/fetch-bundle';
+import { type MasterDirectory, MasterLinks } from './masters/master-links';
+import { ExecutorPool } from './pool/executor-pool';
 import { shuffleService } from './shuffle-service';
+import { Worker } from './worker';
 import { exposeWorker } from './worker-metrics';
-import { WorkerNode, type MasterDirectory } from './worker-node';
 
 const SERVICE = 'mapreduce-worker';
 /** Format number of the data folder. */
 const FORMAT = 1;
 /** Maximum size of the send queue for one reducer. */
 const SHUFFLE_QUEUE_BYTES = 4 * 1024 * 1024;
-/** Number of task attempts that an executor runs before it is replaced. */
-const ATTEMPTS_PER_EXECUTOR = 1_000;
 
 /** Starts a MapReduce worker, which runs tasks in child processes and sends map outputs to reducers. */
 export async function startMapReduceWorker(context: ServiceContext): Promise<Running> {
@@ -42,13 +43,9 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log };
-  const scratch = path.join(data.folder, 'scratch');
-  const bundleFolder = path.join(data.folder, 'bundles');
-  // Delete the files of an earlier run of this worker, because no master needs them any more.
-  for (const folder of [scratch, bundleFolder]) {
-    await rm(folder, { recursive: true, force: true });
-    await mkdir(folder);
-  }
+  const scratch = path.resolve(data.folder, 'scratch');
+  // No master needs the files of an earlier process. Only earlier releases have the folder `bundles`.
+  for (const folder of [scratch, path.join(data.folder, 'bundles')]) await rm(folder, { recursive: true, force: true });
 
   const channels = new GrpcChannels({}, channelTls(tls.calls), engine);
   const limits = { queueBytesMax: SHUFFLE_QUEUE_BYTES };
@@ -74,27 +71,35 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     heapMb,
     slots,
     noProgressMs,
-    attemptsPerExecutor: ATTEMPTS_PER_EXECUTOR,
+    scratch,
   });
-  const bundles = new BundleCache(bundleFolder, channels);
+  const worker = new Worker(
+    {
+      ...ports,
+      pool,
+      outputs,
+      files: new JobFiles(scratch, log),
+      fetchBundle: (master, sha256) => fetchBundle(channels, master, sha256),
+    },
+    { nodeId: config.nodeId, incarnation: randomUUID().slice(0, 8), address, slots },
+  );
   const cluster =
     consensus.length === 0
       ? undefined
       : new ClusterMembership({ ...ports, channels }, consensus, config.consensusCredentials);
   const named: MasterDirectory = { masters: () => masters ?? [], onChange: () => () => undefined };
-  const node = new WorkerNode(
-    { ...ports, transport, pool, outputs, bundles, scratch },
-    { nodeId: config.nodeId, address, slots },
-    masters === undefined && cluster !== undefined ? cluster.directory : named,
+  const directory = masters === undefined && cluster !== undefined ? cluster.directory : named;
+  const links = new MasterLinks({ ...ports, transport, directory }, config.nodeId, (session, message) =>
+    worker.receive(session, message),
   );
   exposeWorker(metrics, { pool, outputs, shuffledBytes: () => shuffledBytes });
   const status = new StatusServer(
     metrics,
-    () => (node.connectedMasters === 0 ? 'no master is connected' : undefined),
+    () => (worker.registered ? undefined : 'no master is connected'),
     tls.clients,
   );
   await status.listen(config.httpListen, tls.clients);
-  node.start();
+  links.start();
   log.info('listening', { clients: listening, http: config.httpListen });
   const { nodeId, httpListen: httpAddress } = config;
   const joined = cluster?.join({ nodeId, incarnation: data.version.incarnation, address, httpAddress });
@@ -102,10 +107,10 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
 
   return {
     stop: async () => {
-      node.stop();
-      pool.close();
-      await cluster?.leave();
-      await server.stop({ drainMs: 0 });
+      links.stop();
+      worker.stop();
+      // Close the port early. The master reassigns this worker's tasks as soon as the port refuses connections.
+      await Promise.all([server.stop({ drainMs: 0 }), pool.close(), cluster?.leave()]);
       channels.close();
       await status.stop();
       tls.close();

@@ -1,5 +1,5 @@
 import type { Metrics } from '@synod/service-kit';
-import type { ExecutorPool } from './executor-pool';
+import type { ExecutorPool } from './pool/executor-pool';
 import type { MapOutputs } from './map-outputs';
 
 /** Registers the metrics of the worker. */

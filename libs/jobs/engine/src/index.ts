@@ -11,6 +11,7 @@ export type { ExecutorPorts } from './tasks/context';
 export type * from './tasks/orders';
 export { AttemptError, badRecord, type BadRecord, type Failure, type Place } from './tasks/failure';
 export { describeThrown, userSource } from './user/errors';
+export { PROGRESS_MS } from './tasks/progress';
 export { readPlace } from './tasks/place-file';
 // Port to the map outputs of other workers.
 export type { FetchedPiece, ShuffleClient } from './shuffle/shuffle-client';

@@ -50,6 +50,10 @@ export class WorkerLedger<Session, Report> {
     this.jobs.set(job, work);
   }
 
+  isRunning(attempt: AttemptId): boolean {
+    return this.workOf(attempt)?.running.has(attempt) === true;
+  }
+
   /**
    * Keeps the report of an attempt until a master acknowledges it.
    * @param leaves data that the attempt leaves on this worker

@@ -51,12 +51,9 @@ export class PartFile implements ResultSink {
   async finish(): Promise<void> {
     this.flush();
     fsyncSync(this.file);
-    const folder = openSync(path.dirname(this.name), 'r');
-    try {
-      fsyncSync(folder);
-    } finally {
-      closeSync(folder);
-    }
+    // The file's folder is new too.
+    const folder = path.dirname(this.name);
+    for (const changed of [folder, path.dirname(folder)]) syncFolder(changed);
   }
 
   async close(): Promise<void> {
@@ -71,5 +68,14 @@ export class PartFile implements ResultSink {
   private write(bytes: Uint8Array): void {
     // A gzip file may consist of several members (RFC 1952, §2.2).
     writeFileSync(this.file, this.settings.outputGzip ? gzipSync(bytes) : bytes);
+  }
+}
+
+function syncFolder(name: string): void {
+  const folder = openSync(name, 'r');
+  try {
+    fsyncSync(folder);
+  } finally {
+    closeSync(folder);
   }
 }

@@ -54,7 +54,11 @@ export class Stage implements CallContext {
 
   /** Marks the start of user code. */
   enter(call: Call): void {
-    this.attempt.placeFile?.enter(call.subject.place());
+    const { placeFile, progress } = this.attempt;
+    if (placeFile === undefined) return;
+    // A wait for the disk or the store must not count as time spent on this record.
+    progress.report();
+    placeFile.enter(call.subject.place());
   }
 
   /** Marks the end of user code. */

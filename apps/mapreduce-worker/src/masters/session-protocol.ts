@@ -1,6 +1,9 @@
 import { type mapreduceV1, messageCodec } from '@synod/messages';
 import type { Protocol } from '@synod/runtime';
 
+/** Version that the worker announces in its Hello. */
+export const PROTOCOL_VERSION = 2;
+
 /** Message from a worker to the master, as defined in protos/synod/mapreduce/v1/master.proto. */
 export type WorkerMessage = mapreduceV1.WorkerMessage;
 /** Message from the master to a worker. */

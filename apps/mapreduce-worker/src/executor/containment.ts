@@ -1,0 +1,71 @@
+import { ChildProcess } from 'node:child_process';
+import { Writable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
+import { describeThrown, userSource } from '@synod/engine';
+import { type ExecutorMessage, type LastWords, SOURCE_FUNCTION } from './channels';
+
+/** Size of the console output in one message. */
+const PRINT_BYTES_MAX = 64 * 1024;
+/** Depth of stack traces. User code may lie far below a library. */
+const STACK_FRAMES = 100;
+
+type Send = (message: ExecutorMessage) => void;
+
+/** Prepares this process for user code. The measures contain mistakes; they do not stop an attacker. */
+export function containUserCode(send: Send): void {
+  // Only files loaded from now on get source maps. The executor's own map would slow down every start.
+  process.setSourceMapsEnabled(true);
+  Error.stackTraceLimit = STACK_FRAMES;
+  Object.defineProperty(globalThis, SOURCE_FUNCTION, { value: runningUserSource });
+  captureConsole(send);
+  reportLastWords(send);
+  keepChildrenInGroup();
+}
+
+/** Sends console output in order with the reports, so that each line belongs to the right attempt. */
+function captureConsole(send: Send): void {
+  for (const [name, fd] of Object.entries({ stdout: 1, stderr: 2 })) {
+    const decoder = new StringDecoder();
+    const stream = new Writable({
+      write(bytes: Buffer, _encoding, done) {
+        for (let at = 0; at < bytes.length; at += PRINT_BYTES_MAX) {
+          send({ kind: 'print', text: decoder.write(bytes.subarray(at, at + PRINT_BYTES_MAX)) });
+        }
+        done();
+      },
+    });
+    Object.defineProperty(process, name, { value: Object.assign(stream, { fd }) });
+  }
+}
+
+function reportLastWords(send: Send): void {
+  const die = (words: LastWords): void => {
+    send(words);
+    process.kill(process.pid, 'SIGKILL');
+  };
+  const uncaught = (what: string) => (thrown: unknown) => {
+    const { text, source } = describeThrown(thrown);
+    die({ kind: 'uncaught', cause: `${what}: ${text}`, source });
+  };
+  process.on('exit', (code) =>
+    die({ kind: 'exit', cause: `process.exit(${code}) was called`, source: runningUserSource() }),
+  );
+  process.on('uncaughtException', uncaught('uncaught exception'));
+  process.on('unhandledRejection', uncaught('unhandled rejection'));
+}
+
+/** Turns off the option `detached`, because the worker kills the executor's process group. */
+function keepChildrenInGroup(): void {
+  const prototype = ChildProcess.prototype as unknown as { spawn: (this: unknown, options: object) => unknown };
+  const { spawn } = prototype;
+  prototype.spawn = function (options) {
+    return spawn.call(this, { ...options, detached: false });
+  };
+}
+
+/** Returns the innermost position of user code on the current stack. */
+function runningUserSource(): string | undefined {
+  const frames = String(new Error().stack).split('\n');
+  // The watchdog's call has no file, and a package may be working for the engine.
+  return userSource(frames.filter((frame) => frame.includes('/') && !frame.includes('/node_modules/')).join('\n'));
+}

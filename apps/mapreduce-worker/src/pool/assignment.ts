@@ -1,0 +1,29 @@
+import type { ExecutorReport, MapOrder, ReduceOrder } from '@synod/engine';
+import type { JobId } from '@synod/mapreduce';
+
+type ExecutorPaths = 'scratchPrefix' | 'placeFile';
+
+/** Order without the paths that depend on the executor. */
+export type TaskOrder = Omit<MapOrder, ExecutorPaths> | Omit<ReduceOrder, ExecutorPaths>;
+
+/** Attempt that the worker hands to its pool of executors. */
+export interface Assignment {
+  readonly job: JobId;
+  readonly order: TaskOrder;
+  /** True if the executor must name each record in a file before user code sees the record. */
+  readonly careful: boolean;
+  /** Receiver of the attempt's console output. */
+  readonly print: (text: string) => void;
+}
+
+export type AttemptEnd = Exclude<ExecutorReport, { kind: 'ready' | 'progress' }> | typeof STOPPED;
+
+export const STOPPED = { kind: 'stopped' } as const;
+
+/** Returns a failure that does not count against the job. */
+export function machineFault(cause: unknown): AttemptEnd {
+  return {
+    kind: 'failed',
+    failure: { kind: 'machine', message: cause instanceof Error ? cause.message : String(cause) },
+  };
+}

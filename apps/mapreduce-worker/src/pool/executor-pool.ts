@@ -1,0 +1,134 @@
+import type { AttemptId, JobId } from '@synod/mapreduce';
+import type { Cancel } from '@synod/runtime';
+import { type Assignment, type AttemptEnd, machineFault, STOPPED } from './assignment';
+import type { ProcessOptions } from './executor-process';
+import { type Limits, limitsOf, type WorkerLimits } from './limits';
+import { type AttemptProgress, type PoolPorts, SupervisedExecutor } from './supervised-executor';
+
+export interface ExecutorPoolOptions extends ProcessOptions, WorkerLimits {
+  /** Maximum number of attempts that run at once. */
+  readonly slots: number;
+}
+
+interface Waiting extends Assignment {
+  readonly resolve: (end: AttemptEnd) => void;
+}
+
+/** Maximum number of executors for each slot. Jobs that take turns in a slot would otherwise start a process for every task. */
+const EXECUTORS_PER_SLOT = 3;
+/** Delay before a spare executor starts. The start would otherwise compete with the commit of the job that has just ended. */
+const SPARE_DELAY_US = 30_000;
+
+/** Executors of a worker, and the attempts that wait for a slot. Executors start on demand and stay for further attempts. */
+export class ExecutorPool {
+  /** Executors whose processes exist, least recently used first. */
+  private readonly executors = new Set<SupervisedExecutor>();
+  private readonly queue = new Set<Waiting>();
+  private cancelSpare: Cancel = () => undefined;
+  private closed = false;
+
+  constructor(
+    private readonly ports: PoolPorts,
+    private readonly options: ExecutorPoolOptions,
+  ) {}
+
+  get busy(): number {
+    return this.progress().length;
+  }
+
+  get queued(): number {
+    return this.queue.size;
+  }
+
+  progress(): AttemptProgress[] {
+    return [...this.executors].flatMap(({ progress }) => progress ?? []);
+  }
+
+  /** Runs an attempt as soon as a slot is free. Never rejects. */
+  run(assignment: Assignment): Promise<AttemptEnd> {
+    return new Promise((resolve) => {
+      this.queue.add({ ...assignment, resolve });
+      this.dispatch();
+    });
+  }
+
+  /** Stops an attempt immediately, if the attempt is waiting or running. */
+  stop(attempt: AttemptId): void {
+    this.dequeue(({ order }) => order.attempt === attempt);
+    for (const executor of this.executors) if (executor.progress?.attempt === attempt) executor.kill();
+  }
+
+  /** Stops all attempts of a job, and kills everything that the job has started (invariant `nothing-outlives-a-job`). */
+  release(job: JobId): void {
+    this.dequeue((waiting) => waiting.job === job);
+    const used = [...this.executors].filter((executor) => executor.serves(job));
+    if (used.length === 0) return;
+    for (const executor of used) executor.kill();
+    this.cancelSpare();
+    this.cancelSpare = this.ports.timers.after(SPARE_DELAY_US, () => this.startSpares(used.length));
+  }
+
+  /** Kills all executors, and waits until they have ended. */
+  async close(): Promise<void> {
+    this.closed = true;
+    this.cancelSpare();
+    this.dequeue(() => true);
+    for (const executor of this.executors) executor.kill();
+    await Promise.all([...this.executors].map(({ gone }) => gone));
+  }
+
+  private get idle(): SupervisedExecutor[] {
+    return [...this.executors].filter(({ idle }) => idle);
+  }
+
+  private dispatch(): void {
+    for (const waiting of this.queue) {
+      if (this.closed || this.busy === this.options.slots) return;
+      this.queue.delete(waiting);
+      void this.execute(waiting)
+        .catch(machineFault)
+        .then((end) => {
+          this.dispatch();
+          waiting.resolve(end);
+        });
+    }
+  }
+
+  private async execute(assignment: Assignment): Promise<AttemptEnd> {
+    const limits = limitsOf(assignment.order.settings.limits, this.options);
+    const fitting = this.idle.filter((executor) => executor.fits(limits)).reverse();
+    // A careful attempt avoids the job's used executors. A leak of earlier tasks would be blamed on an innocent record.
+    const used = assignment.careful ? undefined : fitting.find(({ owner }) => owner === assignment.job);
+    const executor = used ?? fitting.find(({ owner }) => owner === undefined) ?? this.start(limits);
+    this.executors.delete(executor);
+    this.executors.add(executor);
+    return executor.run(assignment, limits);
+  }
+
+  private start(limits: Limits): SupervisedExecutor {
+    const { idle } = this;
+    if (idle.length + this.busy >= EXECUTORS_PER_SLOT * this.options.slots) idle[0]?.kill();
+    const executor = new SupervisedExecutor(this.ports, this.options, limits);
+    this.executors.add(executor);
+    void executor.gone.then(() => this.executors.delete(executor));
+    return executor;
+  }
+
+  /** Replaces the executors of an ended job, so that the next job need not wait for a process to start. */
+  private startSpares(count: number): void {
+    const missing = Math.min(count, this.options.slots - this.busy - this.idle.length);
+    try {
+      for (let started = 0; started < missing; started++) this.start(limitsOf({}, this.options));
+    } catch (error) {
+      // The next attempt tries again, and reports the fault to the master.
+      this.ports.log.warn('a spare executor did not start', { error: String(error) });
+    }
+  }
+
+  private dequeue(matches: (waiting: Waiting) => boolean): void {
+    for (const waiting of [...this.queue].filter(matches)) {
+      this.queue.delete(waiting);
+      waiting.resolve(STOPPED);
+    }
+  }
+}

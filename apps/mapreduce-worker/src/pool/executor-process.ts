@@ -1,0 +1,160 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Duplex } from 'node:stream';
+import type { Order } from '@synod/engine';
+import type { Log, Timers } from '@synod/runtime';
+import {
+  type ExecutorMessage,
+  MESSAGES_FD,
+  type ProbeAnswers,
+  type ProbeName,
+  WATCHDOG_FD,
+} from '../executor/channels';
+import { FAMILY_VARIABLE, ProcessFamily } from '../executor/process-family';
+import { removeInBackground } from '../jobs/scratch';
+import type { Death } from './supervisor';
+
+export interface ProcessOptions {
+  /** Path of the bundled `executor-main.js`. */
+  readonly entry: string;
+  /** Folder below which each executor gets a folder for temporary files. */
+  readonly scratch: string;
+  /** Addresses of the consensus members, through which tasks reach the store. */
+  readonly consensus: readonly string[];
+  /** File with the user name and password for the store. Required if the cluster has authentication enabled. */
+  readonly credentialsFile?: string | undefined;
+  /** Certificates folder of a secure cluster. An executor reads only the certificate authority. */
+  readonly certsDir?: string | undefined;
+  readonly heapMb: number;
+}
+
+export interface ProcessListener {
+  receive(message: ExecutorMessage): void;
+  /** Handles the end of the process, after its last message. */
+  died(death: Death): void;
+}
+
+/** Amount of standard error output to keep. V8 prints a native stack trace after the cause of a crash. */
+const STDERR_CHARACTERS = 16_384;
+/** Time to wait for the last output of a dead executor. A descendant that has escaped could keep the pipes open forever. */
+const DRAIN_US = 1_000_000;
+
+/** Child process that runs attempts. Its descendants and its temporary files end with the process. */
+export class ExecutorProcess {
+  /** Folder for the temporary files of the engine and of user code. */
+  readonly folder: string;
+  /** Promise that resolves when the process has ended and its descendants are killed. */
+  readonly gone: Promise<void>;
+  private readonly child: ChildProcess;
+  private family: ProcessFamily | undefined;
+  /** Probes that the watchdog has not answered yet. */
+  private readonly probes = new Map<ProbeName, (value: never) => void>();
+  private stderr = '';
+  private token: string | undefined;
+
+  /** @throws {Error} if the folder cannot be created */
+  constructor(
+    private readonly ports: { readonly timers: Timers; readonly log: Log },
+    { entry, scratch, consensus, credentialsFile = '', certsDir = '', heapMb }: ProcessOptions,
+    listener: ProcessListener,
+  ) {
+    const mark = randomUUID();
+    this.folder = path.join(scratch, `executor.${mark.slice(0, 8)}`);
+    mkdirSync(this.folder, { recursive: true });
+    this.child = fork(entry, [consensus.join(','), credentialsFile, certsDir], {
+      // This serialization format preserves buffers.
+      serialization: 'advanced',
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe', 'ipc'],
+      // Hide the worker's environment variables from user code.
+      env: { PATH: process.env['PATH'], TMPDIR: this.folder, [FAMILY_VARIABLE]: mark },
+      execArgv: [`--max-old-space-size=${heapMb}`],
+    });
+    if (this.child.pid !== undefined) {
+      this.family = new ProcessFamily(this.child.pid, mark);
+      this.listen(listener);
+    }
+    this.gone = this.death().then((death) => {
+      listener.died(death);
+      removeInBackground(this.folder, ports.log);
+    });
+  }
+
+  send(order: Order): void {
+    this.token = order.token;
+    // A send fails only if the process has died, which the listener learns anyway.
+    this.child.send(order, () => undefined);
+  }
+
+  /** Asks the watchdog thread. If several calls wait for the same probe, only the latest call gets the answer. */
+  probe<Name extends ProbeName>(name: Name): Promise<ProbeAnswers[Name]> {
+    if (!this.probes.has(name)) this.pipe(WATCHDOG_FD).write(`${name}\n`);
+    return new Promise((resolve) => this.probes.set(name, resolve));
+  }
+
+  kill(): void {
+    this.family?.killGroup();
+  }
+
+  private listen(listener: ProcessListener): void {
+    this.readLines(MESSAGES_FD, (message) => listener.receive(message as ExecutorMessage));
+    this.readLines(WATCHDOG_FD, (answer) => {
+      const [name, value] = answer as [ProbeName, never];
+      this.probes.get(name)?.(value);
+      this.probes.delete(name);
+    });
+    // Only V8, native code and child processes write to these two streams.
+    for (const stream of [this.child.stdout, this.child.stderr]) {
+      stream
+        ?.setEncoding('utf8')
+        .on('data', (text: string) => listener.receive({ kind: 'print', text: this.redacted(text) }));
+    }
+    this.child.stderr?.on('data', (text: string) => (this.stderr = (this.stderr + text).slice(-STDERR_CHARACTERS)));
+  }
+
+  private readLines(fd: number, receive: (value: object) => void): void {
+    const lines = createInterface({ input: this.pipe(fd) });
+    // A pipe breaks only if the process has died.
+    for (const source of [lines, this.pipe(fd)]) source.on('error', () => this.kill());
+    lines.on('line', (line) => {
+      const value = parseObject(this.redacted(line));
+      if (value !== undefined) receive(value);
+    });
+  }
+
+  private death(): Promise<Death> {
+    return new Promise((resolve) => {
+      this.child.on('error', ({ message }) => resolve({ code: null, signal: null, stderr: `Error: ${message}` }));
+      this.child.on('close', (code, signal) => resolve({ code, signal, stderr: this.stderr }));
+      this.child.on('exit', () => {
+        this.family?.killGroup();
+        this.family?.killStrays();
+        // The system may now reuse the process id.
+        this.family = undefined;
+        const cancel = this.ports.timers.after(DRAIN_US, () => this.child.stdio.forEach((pipe) => pipe?.destroy()));
+        void this.gone.then(cancel);
+      });
+    });
+  }
+
+  private pipe(fd: number): Duplex {
+    return this.child.stdio[fd] as Duplex;
+  }
+
+  /** Removes the job's token from a text of the executor, because the text reaches logs and clients. */
+  private redacted(text: string): string {
+    return this.token === undefined ? text : text.replaceAll(this.token, '[token]');
+  }
+}
+
+/** Returns undefined for a line that the death of the executor has cut off. */
+function parseObject(line: string): object | undefined {
+  try {
+    return Object(JSON.parse(line)) as object;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,147 @@
+import path from 'node:path';
+import { readPlace } from '@synod/engine';
+import type { AttemptId, JobId } from '@synod/mapreduce';
+import type { Clock, Log, Timers } from '@synod/runtime';
+import type { ExecutorMessage } from '../executor/channels';
+import { sizeOf } from '../jobs/scratch';
+import { type Assignment, type AttemptEnd, machineFault, STOPPED } from './assignment';
+import { ExecutorProcess, type ProcessOptions } from './executor-process';
+import type { Limits } from './limits';
+import { type Death, Supervisor } from './supervisor';
+
+export interface PoolPorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly log: Log;
+}
+
+export interface AttemptProgress {
+  readonly attempt: AttemptId;
+  readonly records: number;
+  readonly fraction: number;
+}
+
+/** Attempt that occupies an executor. */
+interface Running {
+  readonly assignment: Assignment;
+  readonly supervisor: Supervisor;
+  readonly resolve: (end: AttemptEnd) => void;
+  progress: AttemptProgress;
+}
+
+const START_SECONDS_MAX = 60;
+
+/** Executor that runs one attempt at a time under a `Supervisor`. A failed attempt kills the executor, because user code may still run. */
+export class SupervisedExecutor {
+  /** Job that has the executor to itself. User code leaves state behind, and a job's token must stay secret. */
+  owner: JobId | undefined;
+  private phase: 'starting' | 'ready' | 'dead' = 'starting';
+  private running: Running | undefined;
+  private readonly process: ExecutorProcess;
+
+  constructor(
+    private readonly ports: PoolPorts,
+    options: ProcessOptions,
+    private readonly size: Pick<Limits, 'heapMb' | 'memoryMb'>,
+  ) {
+    const listener = { receive: this.receive.bind(this), died: this.died.bind(this) };
+    this.process = new ExecutorProcess(ports, { ...options, heapMb: size.heapMb }, listener);
+    const cancel = ports.timers.after(START_SECONDS_MAX * 1e6, () => {
+      if (this.phase === 'starting') this.kill(machineFault(`an executor did not start in ${START_SECONDS_MAX} s`));
+    });
+    void this.gone.then(cancel);
+  }
+
+  get gone(): Promise<void> {
+    return this.process.gone;
+  }
+
+  get idle(): boolean {
+    return this.phase !== 'dead' && this.running === undefined;
+  }
+
+  /** Progress of the current attempt, if there is one. */
+  get progress(): AttemptProgress | undefined {
+    return this.running?.progress;
+  }
+
+  serves(job: JobId): boolean {
+    return this.owner === job || this.running?.assignment.job === job;
+  }
+
+  /** Reports whether the executor has the given memory limits. A process keeps its heap size, and memory from earlier attempts. */
+  fits({ heapMb, memoryMb }: Limits): boolean {
+    return heapMb === this.size.heapMb && memoryMb === this.size.memoryMb;
+  }
+
+  /** Runs an attempt on an idle executor. Never rejects. */
+  run(assignment: Assignment, limits: Limits): Promise<AttemptEnd> {
+    const { attempt, program, token, output } = assignment.order;
+    if (program.kind === 'user' || token !== undefined) this.owner = assignment.job;
+    const supervisor = new Supervisor(this.ports, assignment, limits, {
+      memoryBytes: () => this.process.probe('memoryBytes'),
+      source: () => this.process.probe('source'),
+      diskBytes: async () =>
+        (await sizeOf(this.process.folder)) + (output.kind === 'shuffle' ? await sizeOf(output.runFile) : 0),
+      place: () => (assignment.careful ? readPlace(this.placeFile) : undefined),
+    });
+    return new Promise((resolve) => {
+      this.running = { assignment, supervisor, resolve, progress: { attempt, records: 0, fraction: 0 } };
+      if (this.phase === 'ready') this.begin(this.running);
+    });
+  }
+
+  /** Kills the process, and ends the current attempt with `end`. */
+  kill(end: AttemptEnd = STOPPED): void {
+    this.phase = 'dead';
+    this.process.kill();
+    this.settle(end);
+  }
+
+  private get placeFile(): string {
+    return path.join(this.process.folder, 'synod.place');
+  }
+
+  private begin(running: Running): void {
+    const { order, careful } = running.assignment;
+    const scratchPrefix = path.join(this.process.folder, order.attempt);
+    this.process.send({ ...order, scratchPrefix, placeFile: careful ? this.placeFile : undefined });
+    void running.supervisor.watch().then((failure) => {
+      if (this.running === running) this.kill(failure);
+    });
+  }
+
+  private receive(message: ExecutorMessage): void {
+    const { running } = this;
+    if (message.kind === 'ready' && this.phase === 'starting') this.phase = 'ready';
+    if (message.kind === 'exit' || message.kind === 'uncaught')
+      return this.kill(running?.supervisor.judgeLastWords(message));
+    if (running === undefined) return;
+    switch (message.kind) {
+      case 'ready':
+        return this.begin(running);
+      case 'print':
+        return running.assignment.print(message.text);
+      case 'progress':
+        running.progress = { ...running.progress, records: message.records, fraction: message.done };
+        return running.supervisor.progressed();
+      case 'failed':
+        return this.kill(message);
+      case 'finished':
+      case 'fetch-failed':
+        return this.settle(running.supervisor.judgeReport(message));
+    }
+  }
+
+  private died(death: Death): void {
+    if (this.phase !== 'starting') return this.kill(this.running?.supervisor.judgeDeath(death));
+    const cause = /^\w*Error\b.*/m.exec(death.stderr)?.[0] ?? death.signal ?? `exit code ${death.code}`;
+    this.kill(machineFault(`an executor did not start: ${cause}`));
+  }
+
+  private settle(end: AttemptEnd): void {
+    this.running?.supervisor.stop();
+    this.running?.resolve(end);
+    this.running = undefined;
+  }
+}

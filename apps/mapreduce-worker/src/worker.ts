@@ -1,0 +1,143 @@
+import { type AttemptId, type JobId, WorkerLedger } from '@synod/mapreduce';
+import { type mapreduceV1, required } from '@synod/messages';
+import type { Cancel, Log, Timers } from '@synod/runtime';
+import type { JobFiles } from './jobs/job-files';
+import { TaskLogs } from './jobs/task-logs';
+import type { MapOutputs } from './map-outputs';
+import type { Session } from './masters/master-links';
+import { reportOf } from './masters/reports';
+import type { MasterMessage } from './masters/session-protocol';
+import { orderOf, type Task } from './orders-from-master';
+import { type AttemptEnd, machineFault, STOPPED } from './pool/assignment';
+import type { ExecutorPool } from './pool/executor-pool';
+
+export interface WorkerParts {
+  readonly timers: Timers;
+  readonly log: Log;
+  readonly pool: Pick<ExecutorPool, 'run' | 'stop' | 'release' | 'progress'>;
+  readonly outputs: MapOutputs;
+  readonly files: JobFiles;
+  readonly fetchBundle: (master: string, sha256: Buffer) => Promise<Buffer>;
+}
+
+export interface WorkerIdentity {
+  readonly nodeId: string;
+  /** Random id of this process. A restarted worker has lost its attempts and map outputs. */
+  readonly incarnation: string;
+  /** Address from which reducers fetch map outputs. */
+  readonly address: string;
+  readonly slots: number;
+}
+
+/** Host of the `WorkerLedger`: carries out the orders of the newest master. Work continues while no master is connected. */
+export class Worker {
+  private readonly ledger = new WorkerLedger<Session, mapreduceV1.AttemptReport>();
+  private readonly logs = new TaskLogs();
+  private cancelHeartbeat: Cancel = () => undefined;
+
+  constructor(
+    private readonly parts: WorkerParts,
+    private readonly identity: WorkerIdentity,
+  ) {}
+
+  /** True while the stream to the leading master is open. */
+  get registered(): boolean {
+    return this.ledger.session?.open === true;
+  }
+
+  receive(session: Session, message: MasterMessage): void {
+    const { welcome, runMap, runReduce, stop, acknowledge, discard, forgetJob, readLogs } = message;
+    if (welcome) return this.register(session, welcome);
+    // Invariant `workers-obey-the-newest-master`.
+    if (session !== this.ledger.session) return;
+    if (runMap) this.accept(runMap, session);
+    else if (runReduce) this.accept(runReduce, session);
+    else if (stop) this.halt(stop.attempt);
+    else if (acknowledge) this.ledger.acknowledged(acknowledge.attempt);
+    else if (discard) this.discard(discard.attempt);
+    else if (forgetJob) this.forget(forgetJob.jobId);
+    else if (readLogs) this.sendLogs(readLogs, session);
+    else this.parts.log.warn('a master sent a message that this release does not know', { master: session.master });
+  }
+
+  stop(): void {
+    this.cancelHeartbeat();
+  }
+
+  private register(session: Session, { epoch, heartbeatMs }: mapreduceV1.Welcome__Output): void {
+    const { log } = this.parts;
+    const fields = { master: session.master, epoch };
+    const inventory = this.ledger.welcome(session, Number(epoch));
+    if (inventory === undefined) {
+      return log.warn('ignoring a master with an old epoch; restart this worker if the journal was reset', fields);
+    }
+    session.send({ register: { ...this.identity, ...inventory } });
+    log.info('a session with a master began', { ...fields, running: inventory.running.length });
+    this.cancelHeartbeat();
+    this.sendHeartbeats(session, heartbeatMs);
+  }
+
+  private sendHeartbeats(session: Session, intervalMs: number): void {
+    this.cancelHeartbeat = this.parts.timers.after(intervalMs * 1_000, () => {
+      session.send({ heartbeat: { progress: this.parts.pool.progress() } });
+      if (session.open) this.sendHeartbeats(session, intervalMs);
+    });
+  }
+
+  private accept(task: Task, { master }: Session): void {
+    this.ledger.assigned(required(task.program, 'program').jobId, task.attempt);
+    // A full disk or an unreachable master fails only the attempt, because another worker may succeed.
+    this.run(task, master).catch((error: unknown) => this.report(task.attempt, machineFault(error)));
+  }
+
+  private async run(task: Task, master: string): Promise<void> {
+    const { files, pool, outputs, fetchBundle } = this.parts;
+    const { attempt, careful } = task;
+    const { jobId: job, bundleSha256 } = required(task.program, 'program');
+    files.open(job);
+    const bundle = bundleSha256 && (await files.bundle(job, () => fetchBundle(master, bundleSha256)));
+    if (!this.ledger.isRunning(attempt)) return;
+    const order = orderOf(task, { bundle, runFile: files.runFile(job, attempt) });
+    const end = await pool.run({ job, order, careful, print: (text) => this.logs.append(job, attempt, text) });
+    const { output, token } = order;
+    if (end.kind !== 'finished' || !this.ledger.isRunning(attempt)) {
+      if (output.kind !== 'store') files.remove(output.kind === 'shuffle' ? output.runFile : output.path);
+    } else if (end.run !== undefined && output.kind === 'shuffle') {
+      outputs.add(attempt, { path: output.runFile, offsets: end.run.offsets, token });
+    }
+    this.report(attempt, end);
+  }
+
+  /** Reports the first end of an attempt, and ignores any later end. */
+  private report(attempt: AttemptId, end: AttemptEnd): void {
+    const report = reportOf(attempt, end);
+    const leaves = this.parts.outputs.find(attempt) === undefined ? 'nothing' : 'map-output';
+    if (this.ledger.ended(attempt, report, leaves)) this.ledger.session?.send({ report });
+  }
+
+  private halt(attempt: AttemptId): void {
+    this.parts.pool.stop(attempt);
+    this.report(attempt, STOPPED);
+  }
+
+  private discard(attempt: AttemptId): void {
+    const { outputs, files } = this.parts;
+    const output = outputs.find(attempt);
+    if (output === undefined) return;
+    this.ledger.discarded(attempt);
+    outputs.drop(attempt);
+    files.remove(output.path);
+  }
+
+  private forget(job: JobId): void {
+    const { pool, outputs, files } = this.parts;
+    for (const attempt of this.ledger.forget(job).outputs) outputs.drop(attempt);
+    pool.release(job);
+    files.close(job);
+  }
+
+  private sendLogs({ request, jobId }: mapreduceV1.ReadLogs__Output, session: Session): void {
+    const logs = this.logs.read(jobId).map((log) => ({ ...log, nodeId: this.identity.nodeId }));
+    session.send({ logs: { request, logs } });
+  }
+}
