@@ -19,7 +19,7 @@ const SEEDS = {
   backup: 4,
   consensus: 30,
   users: 20,
-  jobs: 300,
+  jobs: 1000,
 };
 /** Number of seeds per area that the `simulation` stage runs on unmodified code. The `mutants` stage need not repeat these runs. */
 const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);

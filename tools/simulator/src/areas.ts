@@ -56,6 +56,6 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStates: ['digests-equal', 'digests-outvoted', 'stray-row-copied', 'folder-quarantined'],
     rareStatesFromSeeds: 50,
   },
-  jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 300 },
+  jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },
 };

@@ -65,6 +65,10 @@ class JobsArea implements Site {
     return job;
   }
 
+  committing(job: SimJob): void {
+    if (this.climate === 'harsh' && this.world.strikes(8)) this.world.later(0, () => cancel(job, this.elect()));
+  }
+
   go(): Promise<void> {
     const { world, jobs, workers, journal } = this;
     // A new master waits only for the workers in the journal. Without this pause, even a gentle run could repeat a task.
@@ -191,11 +195,16 @@ class JobsArea implements Site {
       'ail-worker': () => {
         anyWorker().ailment = random.pick(['full-disk', 'slow', 'unreachable', 'none']);
       },
-      cancel: () => {
-        // Only one job is ever cancelled, so that most jobs run to their end.
-        this.job('j0').cancelled = true;
-        this.anyMaster()?.step({ kind: 'cancel', job: 'j0', reason: 'cancelled by the client' });
+      'cut-off-worker': () => {
+        anyWorker().ailment = 'cut-off';
       },
+      // Only one job is cancelled at random times, so that most jobs run to their end.
+      cancel: () => cancel(this.job('j0'), this.anyMaster()),
     };
   }
+}
+
+function cancel(job: SimJob, master: SimMaster | undefined): void {
+  job.cancelled = true;
+  master?.step({ kind: 'cancel', job: job.id, reason: 'cancelled by the client' });
 }

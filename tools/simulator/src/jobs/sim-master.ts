@@ -96,7 +96,7 @@ export class SimMaster {
   private tick(): void {
     const { world, workers } = this.site;
     for (const [worker, session] of this.sessions) {
-      const silent = worker.process.state !== 'running' && world.random.chance(1, 4);
+      const silent = !worker.responsive && world.random.chance(1, 4);
       if (!silent && !session.broken) continue;
       session.broken = true;
       this.sessions.delete(worker);
@@ -107,7 +107,7 @@ export class SimMaster {
       );
     }
     for (const worker of workers.values()) {
-      if (worker.process.state !== 'running' || this.sessions.has(worker)) continue;
+      if (!worker.responsive || this.sessions.has(worker)) continue;
       const session = new SimSession(world, this, worker.process);
       this.sessions.set(worker, session);
       session.toWorker(() => worker.welcome(session));
@@ -131,6 +131,7 @@ export class SimMaster {
       case 'plan':
         return this.call(() => undefined, { kind: 'planned', job: job.id, plan: job.plan });
       case 'commit':
+        this.site.committing(job);
         return this.call(() => job.commit(effect.parts), { kind: 'committed', job: job.id });
       case 'release':
         return this.call(() => job.release(), { kind: 'released', job: job.id });

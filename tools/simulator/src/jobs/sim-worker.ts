@@ -11,6 +11,8 @@ export interface Site {
   /** Latest worker of each node. */
   readonly workers: Map<string, SimWorker>;
   job(id: string): SimJob;
+  /** Notifies the run that a master starts a commit, so that faults can aim at that moment. */
+  committing(job: SimJob): void;
 }
 
 /** One worker process around the production `WorkerLedger`. */
@@ -18,7 +20,7 @@ export class SimWorker {
   readonly process: SimProcess;
   readonly outputs = new Map<AttemptId, Partitions>();
   /** Trouble of the machine. Has no effect after the faults have ended. */
-  ailment: 'full-disk' | 'slow' | 'unreachable' | 'none' = 'none';
+  ailment: 'full-disk' | 'slow' | 'unreachable' | 'cut-off' | 'none' = 'none';
   private readonly ledger = new WorkerLedger<SimSession, AttemptReport>();
   private readonly running = new Set<AttemptId>();
   private readonly slots: number;
@@ -34,6 +36,11 @@ export class SimWorker {
 
   get id(): string {
     return this.process.node;
+  }
+
+  /** Whether masters can reach this worker. A worker that is cut off from the masters keeps running its attempts. */
+  get responsive(): boolean {
+    return this.process.state === 'running' && !this.suffers('cut-off');
   }
 
   get clean(): boolean {

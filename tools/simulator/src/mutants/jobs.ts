@@ -20,7 +20,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'accepted'",
     replace: "emit({ kind: 'accepted'",
     killedBy: ['accepted-job-is-kept'],
-    seed: 1,
+    seed: 8,
   },
   {
     name: 'report-acknowledged-before-journal',
@@ -30,7 +30,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'acknowledge'",
     replace: "emit({ kind: 'acknowledge'",
     killedBy: ['finished-work-is-kept'],
-    seed: 1,
+    seed: 8,
   },
   {
     name: 'files-committed-before-journal',
@@ -40,7 +40,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'commit'",
     replace: "emit({ kind: 'commit'",
     killedBy: ['one-committed-attempt-per-task', 'only-success-has-files', 'no-write-after-the-end'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'job-released-before-journal',
@@ -50,7 +50,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'effects.whenDurable(() => this.release())',
     replace: 'this.release()',
     killedBy: ['job-outcome-is-final', 'no-write-after-the-end', 'output-equals-sequential'],
-    seed: 1,
+    seed: 247,
   },
   {
     name: 'task-assigned-before-journal',
@@ -60,7 +60,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'if (blocked === undefined) return;',
     replace: 'return;',
     killedBy: ['output-equals-sequential', 'results-are-written-once', 'finished-work-is-kept', 'counters-are-exact'],
-    seed: 1,
+    seed: 8,
   },
   {
     name: 'new-master-does-not-wait',
@@ -70,7 +70,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'return this.awaited.size > 0;',
     replace: 'return false;',
     killedBy: ['finished-work-is-kept'],
-    seed: 1,
+    seed: 11,
   },
   {
     name: 'user-error-counted-twice',
@@ -80,7 +80,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'compareRanks(name, task.blame.obsolete) <= 0',
     replace: 'false',
     killedBy: ['machine-faults-fail-no-job'],
-    seed: 1,
+    seed: 67,
   },
   {
     name: 'repeated-map-counted-twice',
@@ -90,7 +90,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'this.addToSums(task.completion, -1);',
     replace: ';',
     killedBy: ['counters-are-exact', 'replay-equals-state', 'machine-faults-fail-no-job'],
-    seed: 1,
+    seed: 5,
   },
   {
     name: 'map-digests-not-compared',
@@ -105,7 +105,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
       'counters-are-exact',
       'machine-faults-fail-no-job',
     ],
-    seed: 1,
+    seed: 76,
   },
   {
     name: 'worker-obeys-deposed-master',
@@ -115,7 +115,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'if (epoch < this.epoch) return undefined;',
     replace: '',
     killedBy: ['workers-obey-the-newest-master'],
-    seed: 1,
+    seed: 30,
   },
   {
     name: 'fence-ignores-holder',
@@ -125,7 +125,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'compareRanks(row.holder, last.holder) !== 0',
     replace: 'false',
     killedBy: ['output-equals-sequential', 'results-are-written-once'],
-    seed: 1,
+    seed: 215,
   },
   {
     name: 'fence-repeats-batch',
@@ -135,7 +135,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'row.batches > last.batches',
     replace: 'false',
     killedBy: ['output-equals-sequential', 'results-are-written-once'],
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'fence-ignores-end',
@@ -145,6 +145,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: '!open || row === undefined',
     replace: 'row === undefined',
     killedBy: ['no-write-after-the-end'],
-    seed: 1,
+    seed: 78,
   },
 ];
