@@ -26,7 +26,8 @@ function main() {
     afterWarmUp(() => writeCache(script.createCachedData(), sourceChecksum));
   }
   if (process.sourceMapsEnabled) mapStackTraces();
-  script.runInThisContext()(exports, require, module, __filename, __dirname);
+  // A program recognizes its own stack frames by `__filename`.
+  script.runInThisContext()(exports, require, module, BUNDLE, __dirname);
 }
 
 /** Returns the cached code; undefined if the cache is missing, damaged or made for another bundle. V8 checks only the bundle's length. */
