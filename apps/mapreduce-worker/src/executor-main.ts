@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { connect } from '@synod/client';
 import { readCredentials } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
@@ -8,7 +9,7 @@ import { Executor, type ExecutorReport, type Order } from '@synod/engine';
 import { type ExecutorMessage, MESSAGES_FD } from './executor/channels';
 import { containUserCode } from './executor/containment';
 import { grpcShuffle } from './executor/grpc-shuffle';
-import { StoreSnapshot } from './executor/store-snapshot';
+import { clusterStore } from './store/cluster-store';
 
 /**
  * Runs an executor: a child process of the worker that executes map and reduce attempts with user code. Receives orders from the worker and
@@ -32,7 +33,7 @@ function createExecutor(token: string | undefined): Executor {
   const password = credentialsFile === '' ? undefined : readCredentials(credentialsFile);
   const tls = certsDir === '' ? undefined : clientTlsFiles(certsDir);
   const credentials = token === undefined ? password : { token };
-  const store = new StoreSnapshot({ endpoints, credentials, ...(tls && { tls }) });
+  const store = clusterStore(() => connect({ endpoints, credentials, tls }));
   const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
   return new Executor({ report, shuffle: grpcShuffle(channels, token), store });
 }

@@ -50,7 +50,8 @@ function resultsOrder({ outputFile }: Task, { storeOutput }: mapreduceV1.JobProg
 }
 
 function splitOrder(task: mapreduceV1.RunMap__Output): SplitOrder {
-  if (task.store) return { kind: 'store', ...task.store, readTs: BigInt(task.store.readTs) };
+  if (task.store)
+    return { kind: 'store', ...task.store, readTs: BigInt(task.store.readTs), bytes: Number(task.store.bytes) };
   const { folder, ranges } = required(task.files, 'files');
   return {
     kind: 'files',

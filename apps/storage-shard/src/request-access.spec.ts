@@ -42,6 +42,7 @@ it.each<[string, string[], (key: Buffer, name: string) => StorageRequest]>([
   ['recent get', READABLE, (key) => ({ kind: 'get-recent', shard: 0, keys: [OWN, key], maxAgeUs: 1 })],
   ['read of the past', READABLE, (_, name) => readOf(0, [name], 1n)],
   ['scan', READABLE, (_, name) => scanOf(0, name, `${name}z`, 1n)],
+  ['survey', READABLE, (_, name) => ({ ...scanOf(0, name, `${name}z`, 1n), kind: 'survey', pieceBytes: 1 })],
   ['put', WRITABLE, (key) => mutate({ kind: 'put', key: OWN, value }, { kind: 'put', key, value })],
   ['compare-and-set', BOTH, (key) => mutate({ kind: 'compare-and-set', key, expected: value, value })],
   ['increment', BOTH, (key) => mutate({ kind: 'increment', key, by: 0 })],
@@ -76,4 +77,16 @@ it('not even root prepares or resolves', () => {
   const root = new Permit({ kind: 'user', name: 'root', rights: Rights.ALL }, () => undefined);
   expect(allows(prepareOf(0, { txn: 't' }), root)).toBe(false);
   expect(allows(resolveOf(0, txnOf('root'), committed(9n)), root)).toBe(false);
+});
+
+it('a job may use its own rows, but its owner and other jobs may not', () => {
+  const own = '\0synod/jobs/{a}/';
+  const permitOf = (job: string | undefined) => new Permit({ ...tenant('ada'), job }, () => undefined);
+  for (const request of [
+    readOf(0, [own], 1n),
+    scanOf(0, own, `${own}z`, 1n),
+    commit({ writes: { [`${own}m00001`]: 'v' } }),
+  ])
+    expect(['a', 'ab', undefined].filter((job) => allows(request, permitOf(job)))).toStrictEqual(['a']);
+  expect(allows(scanOf(0, own, '', 1n), permitOf('a'))).toBe(false);
 });

@@ -8,6 +8,7 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
   'get-recent': ['store-user', 'storage-shard'],
   mutate: ['store-user', 'storage-shard'],
   scan: ['store-user', 'storage-shard'],
+  survey: ['store-user'],
   // A read of no keys finds the shard's leader for `synod status`, and needs no right.
   read: ['user', 'job', 'txn-coordinator'],
   'commit-one-phase': ['store-user', 'txn-coordinator'],
@@ -43,6 +44,7 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
       for (const key of request.keys) permit.checkKey('read', key);
       return request;
     case 'scan':
+    case 'survey':
       permit.checkScan(request.start, request.end);
       return request;
     case 'mutate':

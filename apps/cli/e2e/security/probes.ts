@@ -244,6 +244,7 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
           ...only(['coordinator'], batch({ resolve: { shard, txn, outcome: aborted } })),
           ...only(['coordinator', 'storage'], batch({ status: { shard, txn } })),
           ...only(['storage'], batch({ readIndex: {} })),
+          ...only(['root'], batch({ survey: { shard, start: Buffer.from('ann/'), end: Buffer.from('z'), limit: 1 } })),
           ...only(['storage'], batch({ raiseFloor: {} })),
           ...only(['storage'], batch({ digest: {} })),
           ...only(['storage'], batch({ expel: {} })),

@@ -5,6 +5,7 @@ import { findFiles } from '../files/glob-walk';
 import type { JobFolders } from '../files/job-folders';
 import { OutputFolder } from '../files/output-folder';
 import type { AcceptedJob, JobPayloads } from '../job';
+import type { Term } from '../leadership/term';
 import { type Plan, planFiles, planRows } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import type { JobStore } from '../store/job-store';
@@ -30,7 +31,7 @@ export class JobResources {
     private readonly ports: ResourcePorts,
     private readonly id: JobId,
     private readonly job: AcceptedJob,
-    private readonly termEnded: AbortSignal,
+    private readonly term: Pick<Term, 'ended' | 'confirm'>,
   ) {
     this.hold = job.readTs === undefined ? undefined : ports.store.hold(BigInt(job.readTs));
   }
@@ -43,7 +44,7 @@ export class JobResources {
       const plan = await this.persist(signal, () => this.divide(slots));
       await this.persist(signal, () => reserve(plan));
       if (job.output.kind === 'store')
-        await (this.opening = this.persist(signal, () => ports.store.openOutput(id, job)));
+        await (this.opening = this.persist(signal, () => ports.store.openOutput(id, job, () => this.term.confirm())));
       return { kind: 'planned', job: id, plan };
     } catch (error) {
       return { kind: 'plan-failed', job: id, ...failureOf(error) };
@@ -53,7 +54,7 @@ export class JobResources {
   async commit(parts: readonly AttemptId[]): Answer {
     const { id, job } = this;
     try {
-      await this.persist(this.termEnded, () => this.folder()?.commit(parts, partExtension(job.settings)));
+      await this.persist(this.term.ended, () => this.folder()?.commit(parts, partExtension(job.settings)));
       return { kind: 'committed', job: id };
     } catch (error) {
       return { kind: 'commit-failed', job: id, ...failureOf(error) };
@@ -65,7 +66,7 @@ export class JobResources {
     this.abandon();
     await Promise.allSettled([this.opening]); // An output that opened after its closing would stay open.
     try {
-      await this.persist(this.termEnded, () => this.folder()?.release() ?? ports.store.closeOutput(id, job));
+      await this.persist(this.term.ended, () => this.folder()?.release() ?? ports.store.closeOutput(id, job));
     } catch (error) {
       ports.log.warn('the output of a job could not be cleaned up', { job: id, error: failureOf(error).reason });
     }

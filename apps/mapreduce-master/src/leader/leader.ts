@@ -149,7 +149,7 @@ export class Leader {
   }
 
   private track(id: JobId, job: AcceptedJob): RunningJob {
-    const resources = new JobResources(this.parts, id, job, this.term.ended);
+    const resources = new JobResources(this.parts, id, job, this.term);
     const running = { job, resources, accepted: new Deferred(), over: sharedController() };
     this.running.set(id, running);
     return running;

@@ -43,8 +43,10 @@ export function describeSplit({ splits }: Plan['input'], index: number): string 
   const text = (bytes: unknown): string => (typeof bytes === 'string' ? bytesOf(bytes).toString() : '');
   const { files, store } = splits[index] ?? {};
   const [first, ...others] = files?.ranges ?? [];
-  if (first === undefined)
-    return `the keys from ${JSON.stringify(text(store?.start))} to ${JSON.stringify(text(store?.end))}`;
+  if (first === undefined) {
+    const [from, to] = [store?.ranges?.[0], store?.ranges?.at(-1)];
+    return `the keys from ${JSON.stringify(text(from?.start))} in shard ${from?.shard} to ${JSON.stringify(text(to?.end))} in shard ${to?.shard}`;
+  }
   const more = others.length === 0 ? '' : ` and ${others.length} more files`;
   return `bytes ${Number(first.start)} to ${Number(first.end)} of ${text(first.document)}${more}`;
 }

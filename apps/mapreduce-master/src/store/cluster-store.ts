@@ -1,51 +1,38 @@
 import type { SynodClient } from '@synod/client';
-import { prefixEnd, SynodError } from '@synod/runtime';
-import { checkSplitCount } from '../planning/sizes';
+import { SynodError } from '@synod/runtime';
+import { InputSurvey } from './input-survey';
 import type { InputRows, JobStore } from './job-store';
-
-const SAMPLE_ROWS = 1_000;
-const SAMPLE_BYTES = 128;
+import { closeOutput, openOutput } from './output-gate';
 
 /**
  * Returns the store of a cluster.
  * @param connect returns a new client that presents a job's token
  */
 export function clusterStore(client: SynodClient, connect: (token: string) => SynodClient): JobStore {
-  async function* read({ token, ...range }: InputRows) {
+  async function asJob<T>(token: string | undefined, use: (client: SynodClient) => Promise<T>): Promise<T> {
     const own = token === undefined ? undefined : connect(token);
     try {
-      yield* (own ?? client).kv.rows(range);
+      return await use(own ?? client);
     } finally {
       own?.close();
     }
   }
+  const { routing } = client;
+  const surveyOf = ({ router }: SynodClient, rows: InputRows) => new InputSurvey(router, routing, rows);
   return {
     openSnapshot: () => client.timestamps.next(),
     hold: (ts) => client.holds.hold(ts),
-    async split(rows, splitBytesFor) {
-      const ranges: { start: string; bytes: number }[] = [];
-      let total = 0;
-      for await (const { key, value } of read(rows)) {
-        const last = ranges.at(-1);
-        total += value.length;
-        if (last !== undefined && last.bytes + value.length <= splitBytesFor(total)) last.bytes += value.length;
-        else checkSplitCount(ranges.push({ start: key.toString('base64'), bytes: value.length }));
-      }
-      if (ranges.length === 0)
-        throw new SynodError('not-found', `no key of the store begins with ${JSON.stringify(rows.prefix.toString())}`);
-      const end = prefixEnd(rows.prefix)?.toString('base64') ?? '';
-      return ranges.map(({ start, bytes }, at) => ({
-        split: { store: { readTs: String(rows.readTs), start, end: ranges[at + 1]?.start ?? end } },
-        bytes,
-      }));
+    split: (rows, splitBytesFor) => asJob(rows.token, (job) => surveyOf(job, rows).splits(splitBytesFor)),
+    sample: (rows) => asJob(rows.token, (job) => surveyOf(job, rows).sample()),
+    async openOutput(id, { token }, confirm) {
+      // Storage nodes of an earlier release would show the job's rows in scans, and deny the job access to the rows.
+      if (!routing.store.finalized)
+        throw new SynodError(
+          'unavailable',
+          'output into the store needs a finished upgrade; run "synod upgrade finalize"',
+        );
+      await asJob(token, (job) => openOutput(job, id, confirm));
     },
-    async sample(rows) {
-      const sample: Buffer[] = [];
-      for await (const { value } of read(rows))
-        if (sample.push(Buffer.from(value.subarray(0, SAMPLE_BYTES))) === SAMPLE_ROWS) break;
-      return sample;
-    },
-    openOutput: () => Promise.reject(new SynodError('unimplemented', 'jobs cannot write into the store')),
-    closeOutput: () => Promise.resolve(),
+    closeOutput: (id, { token }) => asJob(token, (job) => closeOutput(job, id)),
   };
 }

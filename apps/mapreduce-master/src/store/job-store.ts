@@ -24,8 +24,8 @@ export interface JobStore {
   split(rows: InputRows, splitBytesFor: (inputBytes: number) => number): Promise<SizedSplit[]>;
   /** Returns the beginnings of some values, for choosing range partitions. */
   sample(rows: InputRows): Promise<Buffer[]>;
-  /** Allows the attempts of a job to write their results. */
-  openOutput(id: JobId, job: AcceptedJob): Promise<void>;
+  /** Allows the attempts of a job to write their results. @param confirm throws if another master has taken over */
+  openOutput(id: JobId, job: AcceptedJob, confirm: () => Promise<void>): Promise<void>;
   /** Makes all further writes of a job's attempts fail. */
   closeOutput(id: JobId, job: AcceptedJob): Promise<void>;
 }

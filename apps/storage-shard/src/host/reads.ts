@@ -1,4 +1,10 @@
-import { type StorageRequest, type StorageResponse, TRANSACTION_BYTES_MAX } from '@synod/messages';
+import {
+  isJobRowKey,
+  packRows,
+  type StorageRequest,
+  type StorageResponse,
+  TRANSACTION_BYTES_MAX,
+} from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
 import { type Key, type Lock, type Timestamp } from '@synod/two-phase-commit';
@@ -74,9 +80,9 @@ export class ShardReads {
 
   /**
    * Returns the first `limit` key-value pairs of a range, or fewer. If the response sets `more`, resume the scan after the last returned
-   * key. An empty `end` means no upper bound.
+   * key. An empty `end` means no upper bound. Only a scan that starts among the rows of jobs returns such rows.
    */
-  async scan({ start, end, limit, readTs }: Request<'scan'>): Promise<StorageResponse> {
+  async scan({ start, end, limit, readTs, packed }: Request<'scan'>): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
     for (let from = start; ;) {
       const page = await this.page(from, stop, limit, readTs);
@@ -84,9 +90,18 @@ export class ShardReads {
       this.budget.check();
       for (const { value } of page.entries) this.budget.spend(value);
       const more = page.resume !== undefined;
-      if (page.resume === undefined || page.entries.length > 0) return { kind: 'scan', rows: page.entries, more };
+      const rows = isJobRowKey(start) ? page.entries : page.entries.filter(({ key }) => !isJobRowKey(key));
+      if (page.resume === undefined || rows.length > 0)
+        return packed ? { kind: 'packed', rows: packRows(rows), more } : { kind: 'scan', rows, more };
       from = page.resume;
     }
+  }
+
+  /** Divides a range into pieces. The sizes are estimates, so a survey waits for no write. */
+  async survey({ start, end, limit, pieceBytes }: Request<'survey'>): Promise<StorageResponse> {
+    this.leadership.current();
+    const pieces = await this.state.rows.survey({ start, end: end.length === 0 ? undefined : end, limit, pieceBytes });
+    return { kind: 'surveyed', pieces };
   }
 
   private async page(start: Buffer, end: Buffer | undefined, limit: number, readTs: Timestamp): Promise<ScanPage> {

@@ -220,6 +220,20 @@ describe('a scan', () => {
     expect(rest).toMatchObject({ kind: 'scan', more: false, rows: [{ key: Buffer.from('0/d') }] });
   });
 
+  it('packs its rows on request', async () => {
+    const bench = await filled();
+    const page = await bench.ask({ ...scanOf(0, '0/', '', bench.now(), 1), packed: true });
+    expect(page).toEqual({ kind: 'packed', rows: Buffer.from('\0\x03\0\0\0\x010/a1'), more: true });
+  });
+
+  it('omits the rows of jobs, unless it starts among them', async () => {
+    const bench = await filled();
+    const job = '\0synod/jobs/{a}/';
+    await bench.ask(onePhaseOf(0, { txn: 'j', writes: { [job]: 'open' } }));
+    expect(await bench.ask(scanOf(0, '', '', bench.now(), 1))).toMatchObject({ rows: [{ key: Buffer.from('0/a') }] });
+    expect(await bench.ask(scanOf(0, job, '', bench.now(), 1))).toMatchObject({ rows: [{ key: Buffer.from(job) }] });
+  });
+
   it('waits for an intent in its range, also on a key that does not exist yet', async () => {
     const bench = await filled();
     const txn = handleOf('t', 1);

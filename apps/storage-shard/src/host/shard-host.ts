@@ -177,9 +177,12 @@ export class ShardHost {
       case 'scan':
         checkScanBounds(request);
         checkTimestamp(request.readTs, 'readTs');
-        if (request.limit < 1 || request.limit > SCAN_ROWS_MAX)
-          throw new SynodError('invalid-argument', `limit is ${request.limit}: 1 to ${SCAN_ROWS_MAX}`);
+        checkRowLimit(request.limit);
         return this.reads.scan(request).finally(() => this.checkNotRetired());
+      case 'survey':
+        checkScanBounds(request);
+        checkRowLimit(request.limit);
+        return this.reads.survey(request);
       case 'prepare':
       case 'commit-one-phase': {
         const bytes = checkTransaction(request);
@@ -354,4 +357,9 @@ export class ShardHost {
     if (anchor !== this.parts.shard)
       throw new SynodError('invalid-argument', `txn.anchor is ${anchor}: this is shard ${this.parts.shard}`);
   }
+}
+
+function checkRowLimit(limit: number): void {
+  if (limit < 1 || limit > SCAN_ROWS_MAX)
+    throw new SynodError('invalid-argument', `limit is ${limit}: 1 to ${SCAN_ROWS_MAX}`);
 }

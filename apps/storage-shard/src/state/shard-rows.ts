@@ -1,5 +1,13 @@
 import { invariant } from '@synod/invariant';
-import { type GarbagePage, type ScanPage, type Version, type VersionId, Versions } from '@synod/store';
+import {
+  type GarbagePage,
+  type Piece,
+  type ScanPage,
+  type SurveyOptions,
+  type Version,
+  type VersionId,
+  Versions,
+} from '@synod/store';
 import {
   ByteReader,
   ByteWriter,
@@ -244,6 +252,11 @@ export class ShardRowsReader extends ShardRows {
    */
   page(start: Uint8Array, end: Uint8Array | undefined, ts: Timestamp, limit: number): Promise<ScanPage> {
     return this.keys.versions.page(this.store, { start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX });
+  }
+
+  /** Divides a key range into pieces of similar size. */
+  survey(options: SurveyOptions): Promise<Piece[]> {
+    return this.keys.versions.survey(this.store, options);
   }
 
   /** Timestamp before which no key expires. It may be lower than necessary until `findEarliestDeadline` updates it. */

@@ -1,5 +1,5 @@
 import { ManualTime } from '@synod/metadata/testing';
-import type { StorageRequest, StorageResponse } from '@synod/messages';
+import { isJobRowKey, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { noProbes, silentLog, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -113,7 +113,7 @@ export class ShardBench {
         timestamps: { next: (count) => this.timestamp(count) },
         router: { request: (to, request) => this.route(to, request) },
         retentionMs: () => this.retentionMs,
-        owns: (key) => key.toString('latin1').startsWith(`${shard}/`),
+        owns: (key) => key.toString('latin1').startsWith(`${shard}/`) || isJobRowKey(key),
         addressOf: (node) => `${node}:2500`,
         options,
       });

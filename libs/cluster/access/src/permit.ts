@@ -1,9 +1,9 @@
-import type { Footprint } from '@synod/messages';
+import { type Footprint, jobRowKey } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import { ownedTxnId } from './ownership';
 import { nameOf, type Principal, type User } from './principal';
-import type { KeyUse } from './rights';
+import { type KeyUse, Rights } from './rights';
 
 /**
  * Access rights of one admitted request. The handler must check the request's keys against the permit before any lookup. Only users are
@@ -25,7 +25,7 @@ export class Permit {
 
   /** @throws {SynodError} `permission-denied` */
   checkKey(use: KeyUse, key: Uint8Array): void {
-    if (this.user?.rights.allows(use, key) === false)
+    if (this.user?.rights.allows(use, key) === false && !this.jobRights().allows(use, key))
       this.deny(`${use} a key of this request`, grantHint(`--${use} PREFIX`));
   }
 
@@ -34,7 +34,7 @@ export class Permit {
    * @throws {SynodError} `permission-denied`
    */
   checkScan(start: Uint8Array, end: Uint8Array): void {
-    if (this.user?.rights.allowsScan(start, end) === false)
+    if (this.user?.rights.allowsScan(start, end) === false && !this.jobRights().allowsScan(start, end))
       this.deny('read the whole range', grantHint('--read PREFIX'));
   }
 
@@ -69,6 +69,12 @@ export class Permit {
     const error = new SynodError('permission-denied', remedy === undefined ? message : `${message}; ${remedy}`);
     this.refused(error);
     throw error;
+  }
+
+  /** Returns the rights that a job has beyond the rights of its owner: a job may use the rows that hold its progress. */
+  private jobRights(): Rights {
+    const job = this.user?.job;
+    return new Rights(job === undefined ? [] : [{ kind: 'store', prefix: jobRowKey(job), use: 'read-write' }]);
   }
 }
 

@@ -74,6 +74,7 @@ function onlyReads(request: StorageRequest): boolean {
     case 'read-index':
     case 'read':
     case 'scan':
+    case 'survey':
     case 'status':
       return true;
     case 'mutate':

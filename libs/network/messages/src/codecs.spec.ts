@@ -30,6 +30,15 @@ const error = { kind: 'error', error: { kind: 'not-leader', message: 'ask n2', h
 
 const storageRequests: StorageRequest[] = [
   { kind: 'read', shard: 0, keys: [Buffer.from('a'), Buffer.from([0])], readTs: TS },
+  {
+    kind: 'survey',
+    shard: 1,
+    start: Buffer.from('a'),
+    end: Buffer.from('b'),
+    limit: 10,
+    pieceBytes: Number.MAX_SAFE_INTEGER,
+  },
+  { kind: 'scan', shard: 1, start: Buffer.from('a'), end: Buffer.from('b'), limit: 10, readTs: TS, packed: true },
   { kind: 'scan', shard: 1, start: Buffer.from('a'), end: Buffer.from('b'), limit: 10, readTs: TS },
   { kind: 'prepare', ...work },
   { kind: 'commit-one-phase', afterTs: TS, ...work },
@@ -57,6 +66,8 @@ const storageResponses: StorageResponse[] = [
   { kind: 'held', leaseMs: 3_000 },
   { kind: 'floor', floor: TS, settledTs: TS - 1n, idle: true, cutoverTs: TS - 2n },
   { kind: 'resolved' },
+  { kind: 'packed', rows: Buffer.from('rows'), more: true },
+  { kind: 'surveyed', pieces: [{ start: Buffer.from('a'), bytes: 2 ** 40 }] },
   error,
 ];
 

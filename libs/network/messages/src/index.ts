@@ -52,6 +52,8 @@ export {
 // Requests that services send to each other, and their codecs.
 export type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
 export { FLOOR_SHARD, type FloorReport, type FloorTarget } from './storage';
+export { packRows, rowBounds } from './packed-rows';
+export { isJobRowKey, jobRowKey } from './job-rows';
 export type { TimestampRequest, TimestampResponse } from './oracle';
 export type { CoordinatorRequest, CoordinatorResponse } from './coordinator';
 export { rowToWire, storageProtocol, type StorageProtocol } from './storage-codec';

@@ -83,8 +83,12 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
     case 'read':
       return { id, read: { shard: body.shard, keys: [...body.keys], readTs: wireInt64(body.readTs) } };
     case 'scan': {
-      const { shard, start, end, limit, readTs } = body;
-      return { id, scan: { shard, start, end, limit, readTs: readTs.toString() } };
+      const { shard, start, end, limit, readTs, packed = false } = body;
+      return { id, scan: { shard, start, end, limit, readTs: readTs.toString(), packed } };
+    }
+    case 'survey': {
+      const { shard, start, end, limit, pieceBytes } = body;
+      return { id, survey: { shard, start, end, limit, pieceBytes } };
     }
     case 'prepare':
       return { id, prepare: workToWire(body) };
@@ -154,8 +158,12 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
       return { kind: 'read', shard, keys, readTs: BigInt(readTs) };
     }
     case 'scan': {
-      const { shard, start, end, limit, readTs } = required(message.scan, 'scan');
-      return { kind: 'scan', shard, start, end, limit, readTs: BigInt(readTs) };
+      const { shard, start, end, limit, readTs, packed } = required(message.scan, 'scan');
+      return { kind: 'scan', shard, start, end, limit, readTs: BigInt(readTs), ...(packed && { packed }) };
+    }
+    case 'survey': {
+      const survey = required(message.survey, 'survey');
+      return { kind: 'survey', ...survey, pieceBytes: Number(survey.pieceBytes) };
     }
     case 'prepare':
       return { kind: 'prepare', ...workFromWire(required(message.prepare, 'prepare')) };
@@ -231,6 +239,10 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return { id, read: { values: body.values.map(valueToWire) } };
     case 'scan':
       return { id, scan: { rows: body.rows.map(rowToWire), more: body.more } };
+    case 'packed':
+      return { id, packed: { rows: body.rows, more: body.more } };
+    case 'surveyed':
+      return { id, surveyed: { pieces: [...body.pieces] } };
     case 'prepared':
       return { id, prepared: { prepTs: wireInt64(body.prepTs) } };
     case 'conflict':
@@ -289,6 +301,12 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     case 'scan': {
       const { rows, more } = required(message.scan, 'scan');
       return { kind: 'scan', rows: rows.map(rowFromWire), more };
+    }
+    case 'packed':
+      return { kind: 'packed', ...required(message.packed, 'packed') };
+    case 'surveyed': {
+      const { pieces } = required(message.surveyed, 'surveyed');
+      return { kind: 'surveyed', pieces: pieces.map(({ start, bytes }) => ({ start, bytes: Number(bytes) })) };
     }
     case 'prepared':
       return { kind: 'prepared', prepTs: BigInt(required(message.prepared, 'prepared').prepTs) };

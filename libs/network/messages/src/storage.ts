@@ -79,6 +79,17 @@ export type StorageRequest =
       readonly end: Buffer;
       readonly limit: number;
       readonly readTs: Timestamp;
+      /** True to ask for a `packed` response. A node of an earlier release answers with `scan`. */
+      readonly packed?: true;
+    }
+  /** Divides `[start, end)` into pieces of about `pieceBytes`. Reads at most `limit` rows, and estimates the size of the other rows. */
+  | {
+      readonly kind: 'survey';
+      readonly shard: ShardId;
+      readonly start: Buffer;
+      readonly end: Buffer;
+      readonly limit: number;
+      readonly pieceBytes: number;
     }
   /** Phase 1 of two-phase commit at one shard: validates the reads, takes the locks and logs the writes. */
   | ({ readonly kind: 'prepare' } & VoteRequest)
@@ -126,6 +137,10 @@ export type StorageResponse =
       readonly values: readonly { readonly value: Buffer | undefined; readonly version: Timestamp }[];
     }
   | { readonly kind: 'scan'; readonly rows: readonly Row[]; readonly more: boolean }
+  /** Page of a scan in the format of `packRows`. */
+  | { readonly kind: 'packed'; readonly rows: Buffer; readonly more: boolean }
+  /** Pieces that cover the surveyed range, in key order. Each piece ends at the start of the next piece. */
+  | { readonly kind: 'surveyed'; readonly pieces: readonly { readonly start: Buffer; readonly bytes: number }[] }
   /**
    * The shard has voted to commit the transaction (phase 1). The vote is durable. After this vote, the shard can no longer abort the
    * transaction on its own.

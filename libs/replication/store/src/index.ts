@@ -10,5 +10,7 @@ export {
   type GarbagePage,
   type VersionId,
   type ScanPage,
+  type SurveyOptions,
   type Version,
 } from './mvcc/versions';
+export type { Piece } from './mvcc/pieces';

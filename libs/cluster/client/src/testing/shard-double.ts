@@ -52,6 +52,8 @@ export class ShardDouble {
         return { kind: 'read', values: request.keys.map((key) => this.at(key.toString('latin1'), request.readTs)) };
       case 'scan':
         return this.scan(request);
+      case 'survey':
+        return this.survey(request);
       case 'prepare':
         return answer(state.prepare(workOf(request), this.nextTs()));
       case 'commit-one-phase':
@@ -86,7 +88,7 @@ export class ShardDouble {
     return { kind: 'mutated', firstTs, results };
   }
 
-  private scan({ start, end, limit, readTs }: Asked<'scan'>): StorageResponse {
+  private scan({ start, end, limit, readTs }: Asked<'scan'>): StorageResponse & { kind: 'scan' } {
     const rows: Row[] = [];
     for (const key of this.state.keys()) {
       const bytes = Buffer.from(key, 'latin1');
@@ -97,6 +99,17 @@ export class ShardDouble {
       rows.push({ key: bytes, value, version });
     }
     return { kind: 'scan', rows, more: false };
+  }
+
+  /** Returns one piece if the range fits into `pieceBytes`, and a piece for each row otherwise. */
+  private survey(request: Asked<'survey'>): StorageResponse {
+    const { rows } = this.scan({ ...request, kind: 'scan', readTs: this.nextTs() });
+    const pieces = rows.map(({ key, value }, at) => ({
+      start: at === 0 ? request.start : key,
+      bytes: key.length + value.length,
+    }));
+    const bytes = pieces.reduce((sum, piece) => sum + piece.bytes, 0);
+    return { kind: 'surveyed', pieces: bytes > request.pieceBytes ? pieces : [{ start: request.start, bytes }] };
   }
 
   private at(key: Key, readTs: Timestamp): { value: Value; version: Timestamp } {

@@ -67,8 +67,13 @@ async function* storeBlocks(
   { attempt, store }: InputContext,
 ): AsyncGenerator<Read> {
   const { format } = attempt.settings;
-  for await (const page of store.pages(split)) {
-    yield { group: rowBlocks(page, format === 'auto' ? 'value' : format), shareRead: 0 };
+  const pages = store.pages(split)[Symbol.asyncIterator]();
+  for (let bytesRead = 0; ;) {
+    const next = await attempt.progress.during(pages.next());
+    if (next.done === true) return;
+    const group = rowBlocks(next.value, format === 'auto' ? 'value' : format);
+    for (const { document, bytes } of group) bytesRead += document.rawName.length + bytes.length;
+    yield { group, shareRead: split.bytes > 0 ? Math.min(1, bytesRead / split.bytes) : 0 };
   }
 }
 

@@ -8,13 +8,7 @@ import type { RowPage } from '../tasks/store-port';
 export type Documents = readonly (readonly [string, Buffer])[];
 
 /** Split that stands for all rows of a local store. */
-export const ALL_ROWS: SplitOrder = {
-  kind: 'store',
-  readTs: 0n,
-  start: new Uint8Array(),
-  end: new Uint8Array(),
-  keys: [],
-};
+export const ALL_ROWS: SplitOrder = { kind: 'store', readTs: 0n, ranges: [], bytes: 0 };
 
 /** Output that stands for the sink of a local store. */
 export const INTO_STORE: OutputOrder = { kind: 'store', prefix: new Uint8Array() };

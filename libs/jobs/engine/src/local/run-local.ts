@@ -67,6 +67,7 @@ function listSink(pairs: [Buffer, Buffer][], format: LineFormat | undefined): Re
   return {
     resumed: undefined,
     due: false,
+    transactional: format === undefined,
     refusal: (key, value) => format?.refusal(key, value),
     add: (key, value) => void pairs.push([Buffer.from(key), Buffer.from(value)]),
     save: done,

@@ -58,7 +58,16 @@ class StoreDouble {
       if (--crashAt === 0) throw new Error('crash');
     };
     const add = (key: Buffer, value: Buffer): void => void held.push(`${key.toString()}=${value.toString()}`);
-    return { resumed: this.checkpoint, due, add, save, finish: save, refusal: () => undefined, close: async () => {} };
+    return {
+      resumed: this.checkpoint,
+      transactional: true,
+      due,
+      add,
+      save,
+      finish: save,
+      refusal: () => undefined,
+      close: async () => {},
+    };
   }
 }
 
@@ -89,6 +98,36 @@ describe('a task that writes into the store', () => {
       expect(crashing.written).toEqual(calm.written);
       expect((await attempt()).reports).toEqual(expected.reports);
     });
+  });
+
+  it.each([
+    [5_001, 0],
+    [5, 2 ** 20],
+  ])('blames a record with %i results of %i bytes, which exceed a transaction', async (count, size) => {
+    const job = defineJob({
+      map: ({ emit }) => Array.from({ length: count }).forEach((_, key) => emit(key, Buffer.alloc(size))),
+    });
+    await expect(runJob(job, { f: 'x' }, { openSink: () => new StoreDouble().open() })).rejects.toThrow(
+      /byte 0 of f: .*at most 5000 pairs and 4 MiB/,
+    );
+  });
+
+  it('runs a batch record by record if its results exceed a transaction', async () => {
+    const job = defineJob({ mapBatch: ({ bytes, offset, emit }) => bytes.forEach((_, at) => emit(offset + at, '')) });
+    const store = new StoreDouble();
+    const attempt = (crashAt: number) =>
+      runJob(job, { f: `${'x'.repeat(2_999)}\n`.repeat(2) }, { openSink: () => store.open({ crashAt }) });
+    await expect(attempt(1)).rejects.toThrow('crash');
+    expect(store.written).toHaveLength(3_000);
+    await attempt(Infinity);
+    expect(store.written).toHaveLength(6_000);
+  });
+
+  it('reports progress while it waits for the store', async () => {
+    let answer: (() => void) | undefined;
+    const sink = { ...new StoreDouble().open(), finish: () => new Promise<void>((resolve) => (answer = resolve)) };
+    const running = runJob(defineJob({ map }), { f: 'x' }, { openSink: () => sink, report: () => answer?.() });
+    await expect(running).resolves.toMatchObject({ counters: { seen: 1 } });
   });
 
   it('does not repeat the asynchronous calls before a failed call', async () => {

@@ -9,17 +9,22 @@ export interface Checkpoint {
   readonly skipped: readonly BadRecord[];
 }
 
+/** Limits on the results of one record or key in a transactional sink. Half of a transaction remains for the results of earlier calls. */
+export const CALL_RESULTS_MAX = { pairs: 5_000, bytes: 4 * 2 ** 20 } as const;
+
 /** Destination of the final pairs of one attempt: an output file, or the store. */
 export interface ResultSink {
   /** Last checkpoint that an earlier attempt of the task saved. The new attempt continues after the checkpoint. */
   readonly resumed: Checkpoint | undefined;
+  /** True if each `save` is one transaction of the store. The engine then enforces `CALL_RESULTS_MAX`. */
+  readonly transactional?: boolean;
   /** Returns the reason why the output cannot hold a pair, or undefined. The engine blames the record that emitted the pair. */
   refusal(key: Buffer, value: Buffer): string | undefined;
   /** Copies a pair. */
   add(key: Buffer, value: Buffer): void;
   /** True if the sink needs a call of `save`. The engine asks after every record or key. */
   readonly due: boolean;
-  /** Writes the pairs since the last call and the checkpoint, atomically. The write may continue after the promise resolves. */
+  /** Writes the pairs since the last call and the checkpoint, atomically.  */
   save(checkpoint: Checkpoint): Promise<void>;
   /** Saves a last time, and waits until all pairs are durable. */
   finish(checkpoint: Checkpoint): Promise<void>;

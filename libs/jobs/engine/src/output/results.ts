@@ -35,6 +35,10 @@ export class Results {
     return this.sink.due;
   }
 
+  get transactional(): boolean {
+    return this.sink.transactional === true;
+  }
+
   /** Returns the reason why the output cannot hold a pair, or undefined. */
   refusal(key: Buffer, value: Buffer): string | undefined {
     return this.sink.refusal(key, value);
@@ -55,7 +59,7 @@ export class Results {
 
   /** Saves a checkpoint. The pairs added so far must belong to exactly the input up to the cursor. */
   save(cursor: string): Promise<void> {
-    return this.sink.save(this.attempt.checkpoint(cursor));
+    return this.attempt.progress.during(this.sink.save(this.attempt.checkpoint(cursor)));
   }
 
   /** Fails the job if results of the given size exceed the output limit. */
@@ -82,12 +86,14 @@ export async function writeResults(
   produce: (results: Results) => Promise<void>,
 ): Promise<void> {
   const sink: ResultSink =
-    output.kind === 'file' ? new PartFile(output.path, order.settings) : await store.openSink(order, output);
+    output.kind === 'file'
+      ? new PartFile(output.path, order.settings)
+      : await attempt.progress.during(store.openSink(order, output));
   try {
     if (sink.resumed !== undefined) attempt.resume(sink.resumed);
     if (sink.resumed?.cursor === FINISHED) return;
     await produce(new Results(sink, attempt));
-    await sink.finish(attempt.checkpoint(FINISHED));
+    await attempt.progress.during(sink.finish(attempt.checkpoint(FINISHED)));
   } finally {
     await sink.close();
   }

@@ -19,18 +19,18 @@ export interface FileRange {
   readonly stamp?: string;
 }
 
+/** Keys of one shard, from `start` (included) to `end` (excluded). An empty `end` means no upper limit. */
+export interface ShardRange {
+  readonly shard: number;
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
 /** Input of a map attempt. */
 export type SplitOrder =
   | { readonly kind: 'files'; readonly folder: Uint8Array; readonly ranges: readonly FileRange[] }
-  /** Range of keys in the store, from `start` (included) to `end` (excluded), at one timestamp. An empty `end` means no upper limit. */
-  | {
-      readonly kind: 'store';
-      readonly readTs: bigint;
-      readonly start: Uint8Array;
-      readonly end: Uint8Array;
-      /** Keys of the input split, listed only for small splits. If the list is empty, the executor scans the split's key range. */
-      readonly keys: readonly Uint8Array[];
-    };
+  /** Rows of the store at one timestamp. `bytes` is the estimated size of the keys and values, or 0 if the size is unknown. */
+  | { readonly kind: 'store'; readonly readTs: bigint; readonly ranges: readonly ShardRange[]; readonly bytes: number };
 
 /** Map outputs that a reducer must fetch from one worker. */
 export interface SourceOrder {

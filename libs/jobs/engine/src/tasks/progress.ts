@@ -14,6 +14,16 @@ export class Progress {
 
   constructor(private readonly send: (report: ExecutorReport) => void) {}
 
+  /** Waits for a call to the store, and keeps reporting meanwhile. A slow store must not look like user code that hangs. */
+  async during<T>(call: Promise<T>): Promise<T> {
+    const timer = setInterval(() => this.report(), PROGRESS_MS);
+    try {
+      return await call;
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
   /** Runs `work` without sending reports. */
   silently(work: () => void): void {
     const { silent } = this;

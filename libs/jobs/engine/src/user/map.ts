@@ -45,11 +45,12 @@ export async function mapBatches(map: (batch: JobBatch) => unknown, { input, sta
       if (call === undefined || (call.thrown !== undefined && stage.undo(call))) {
         for (const span of recordsOf(block, settings.delimiter)) {
           if (stage.admits(span)) settleMap(stage, span, stage.call(span, run));
+          if (results?.due) await results.save(String(span.endPosition));
         }
       } else {
         settleMap(stage, whole, call);
+        if (results?.due) await results.save(String(whole.endPosition));
       }
-      if (results?.due) await results.save(String(whole.endPosition));
     }
   }
 }

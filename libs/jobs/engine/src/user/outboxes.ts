@@ -1,4 +1,5 @@
 import type { Fold } from '@synod/kernel';
+import { CALL_RESULTS_MAX } from '../output/result-sink';
 import type { Results } from '../output/results';
 import type { Collector } from '../shuffle/collector';
 import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from './encoding';
@@ -65,6 +66,8 @@ export class ShuffleOutbox implements Outbox {
 
 /** Next stage of a `ListOutbox`. */
 export interface PairReceiver {
+  /** True if the pairs of one call must fit into a transaction of the store. */
+  readonly transactional?: boolean;
   /** Returns the reason why the receiver cannot take a pair, or undefined. */
   refusal(key: Buffer, value: Buffer): string | undefined;
   add(key: Buffer, value: Buffer): void;
@@ -82,7 +85,7 @@ export class ListOutbox implements Outbox {
 
   add(key: string | Uint8Array, value: Encoded): void {
     const pair = { key: toBuffer(key), value: toBuffer(value) };
-    const refusal = this.receiver.refusal(pair.key, pair.value);
+    const refusal = this.receiver.refusal(pair.key, pair.value) ?? this.excess(pair.key.length + pair.value.length);
     if (refusal !== undefined) throw new RangeError(refusal);
     this.pairs.push(pair);
     this.size += pair.key.length + pair.value.length + PAIR_OVERHEAD_BYTES;
@@ -104,6 +107,15 @@ export class ListOutbox implements Outbox {
   rollback(): void {
     this.pairs = [];
     this.size = 0;
+  }
+
+  /** Returns the reason why the call cannot emit another pair of the given size, or undefined. */
+  private excess(pairBytes: number): string | undefined {
+    const { pairs, bytes } = CALL_RESULTS_MAX;
+    const heldBytes = this.size - this.pairs.length * PAIR_OVERHEAD_BYTES;
+    if (this.receiver.transactional !== true || (this.pairs.length < pairs && heldBytes + pairBytes <= bytes))
+      return undefined;
+    return `one call may write at most ${pairs} pairs and ${bytes / 2 ** 20} MiB into the store; emit less, or write to a folder`;
   }
 }
 

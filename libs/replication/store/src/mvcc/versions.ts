@@ -9,6 +9,7 @@ import {
   SynodError,
   withSnapshot,
 } from '@synod/runtime';
+import { bisect, joinPieces, type Piece, totalBytes } from './pieces';
 import { VersionKeys } from './version-keys';
 
 /** State of a key after one write. */
@@ -38,6 +39,16 @@ export interface PageOptions {
   readonly limit: number;
   /** Target size of a page's keys and values, in bytes. The first entry that reaches this size ends the page. */
   readonly bytesMax: number;
+}
+
+/** Key range and limits of a survey. */
+export interface SurveyOptions {
+  readonly start: Buffer;
+  /** Exclusive end of the range. Undefined to include all keys from `start` on. */
+  readonly end: Buffer | undefined;
+  /** Maximum number of rows to read. */
+  readonly limit: number;
+  readonly pieceBytes: number;
 }
 
 export interface ScanPage {
@@ -82,6 +93,12 @@ const HEADER_BYTES = TIMESTAMP_BYTES + 1;
 const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
 const VISITS_MAX = 20_000;
+/** Size of the separate values that a survey reads. Each further separate value counts with the mean size. */
+const SAMPLED_BYTES_MAX = 256 << 10;
+/** Typical space for the compressed key, the header and the checksum of a row in a table file. */
+const STORED_OVERHEAD_BYTES = 20;
+/** Number of small pieces that a survey joins into one piece. A higher number makes the pieces more even. */
+const SURVEY_FINENESS = 4;
 
 /**
  * Keeps the versions of every key in a store (multi-version concurrency control). Writing and reading the newest version need
@@ -181,6 +198,20 @@ export class Versions {
     });
   }
 
+  /** Divides a range into pieces by the size of its keys and newest values. Reads only the first rows, and asks the store for the size of the rest. */
+  async survey(store: PointStore, options: SurveyOptions): Promise<Piece[]> {
+    const { start, end, limit, pieceBytes } = options;
+    const { head, storedBytes } = await withSnapshot(store, (snapshot) => this.measureHead(snapshot, options));
+    const last = head[limit - 1];
+    if (last === undefined) return joinPieces(start, head, pieceBytes);
+    // The store's estimate omits the separate values.
+    const scale = Math.max(1, totalBytes(head) / storedBytes);
+    const measure = async (from: Buffer, to: Buffer | undefined): Promise<number> =>
+      (await store.approximateBytes?.(this.keys.newestRange(from, to))) ?? 0;
+    const tail = await bisect(successor(last.start), end, pieceBytes / scale / SURVEY_FINENESS, measure);
+    return joinPieces(start, [...head, ...tail.map((piece) => ({ ...piece, bytes: piece.bytes * scale }))], pieceBytes);
+  }
+
   /**
    * Yields pages of versions that are safe to delete. Among a key's versions at or below `floor`, only the newest must stay. If that
    * version is a tombstone, it is safe to delete too. Keeps no snapshot open between pages.
@@ -253,6 +284,26 @@ export class Versions {
     const row = writer.finish();
     transaction.put(this.keys.newest(key).lend(), row);
     return row;
+  }
+
+  /** Returns a piece for each of the first rows of a range, and the space that these rows take in table files. */
+  private async measureHead(snapshot: PointSnapshot, { start, end, limit }: SurveyOptions) {
+    const head: Piece[] = [];
+    const sampled = { count: 0, bytes: 0 };
+    let storedBytes = 0;
+    for await (const { key: stored, value: row } of snapshot.range({ ...this.keys.newestRange(start, end), limit })) {
+      const key = this.keys.keyOfNewest(stored);
+      const isSeparate = tagOf(row) === TAG.separate;
+      const isGuessed = isSeparate && sampled.bytes >= SAMPLED_BYTES_MAX;
+      const size = isGuessed ? sampled.bytes / sampled.count : this.decode(snapshot, key, row).value?.length;
+      if (isSeparate) {
+        sampled.count++;
+        sampled.bytes += size ?? 0;
+      }
+      head.push({ start: key, bytes: size === undefined ? 0 : key.length + size });
+      storedBytes += row.length + STORED_OVERHEAD_BYTES;
+    }
+    return { head, storedBytes };
   }
 
   private async readHistory(snapshot: PointSnapshot, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {

@@ -1,0 +1,123 @@
+import { rangeOf, type Routing, type ScanRange, type ShardRouter } from '@synod/client';
+import { type Row, SCAN_ROWS_MAX } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { SizedSplit } from '../job';
+import type { InputRows } from './job-store';
+
+/** Number of rows that a shard counts before it estimates the rest. */
+const COUNTED_ROWS = 1_000;
+/** Size of a split below which shards count as many rows as they can. An estimate omits recent writes, and is too coarse for small splits. */
+const SMALL_SPLIT_BYTES = 1 << 20;
+/** Size that a shard is assumed to have during an upgrade. */
+const ASSUMED_BYTES = 1 << 20;
+const PARALLEL_MAX = 16;
+const SAMPLE = { places: 64, rowsPerPlace: 16, bytesPerRow: 128 } as const;
+
+/** Range of keys in one shard, with its estimated size. */
+interface Piece extends ScanRange {
+  readonly shard: number;
+  readonly bytes: number;
+}
+
+/** Plans a job's input from the shards' size estimates. The splits cover every shard, so a wrong estimate cannot lose a row. */
+export class InputSurvey {
+  constructor(
+    private readonly router: ShardRouter,
+    private readonly routing: Routing,
+    private readonly rows: InputRows,
+  ) {}
+
+  /** Cuts large shards and joins small shards. @throws {SynodError} `not-found` if there are no rows */
+  async splits(splitBytesFor: (inputBytes: number) => number): Promise<SizedSplit[]> {
+    const limit = splitBytesFor(0) < SMALL_SPLIT_BYTES ? SCAN_ROWS_MAX : COUNTED_ROWS;
+    const shards = await this.wholeShards(limit);
+    await this.checkNotEmpty(shards);
+    const splitBytes = splitBytesFor(totalBytes(shards));
+    const pieces: Piece[] = [];
+    for (const shard of shards)
+      pieces.push(...(shard.bytes > 1.5 * splitBytes ? await this.divide(shard, limit, splitBytes) : [shard]));
+    return grouped(pieces, splitBytes).map((group) => this.splitOf(group));
+  }
+
+  /** Returns the beginnings of values from all parts of the largest shard. Keys are hashed to shards, so a shard is itself a sample. */
+  async sample(): Promise<Buffer[]> {
+    const largest = (await this.wholeShards(COUNTED_ROWS)).reduce((a, b) => (b.bytes > a.bytes ? b : a));
+    const sample: Buffer[] = [];
+    for (const piece of await this.divide(largest, COUNTED_ROWS, Math.ceil(largest.bytes / SAMPLE.places))) {
+      for (const { value } of await this.firstRows(piece, SAMPLE.rowsPerPlace))
+        sample.push(Buffer.from(value.subarray(0, SAMPLE.bytesPerRow)));
+    }
+    return sample;
+  }
+
+  /** Returns one piece for each shard. */
+  private async wholeShards(limit: number): Promise<Piece[]> {
+    const range = rangeOf({ prefix: this.rows.prefix });
+    const waiting = Array.from({ length: this.routing.shardCount }, (_, shard) => ({
+      ...range,
+      shard,
+      bytes: ASSUMED_BYTES,
+    }));
+    const pieces: Piece[] = [];
+    while (waiting.length > 0) {
+      const round = waiting.splice(0, PARALLEL_MAX).map((shard) => this.divide(shard, limit, Number.MAX_SAFE_INTEGER));
+      pieces.push(...(await Promise.all(round)).flat());
+    }
+    return pieces;
+  }
+
+  private async divide(whole: Piece, limit: number, pieceBytes: number): Promise<Piece[]> {
+    if (!this.routing.store.finalized) return [whole]; // Storage nodes of an earlier release do not know the request.
+    const { shard, start, end } = whole;
+    const answer = await this.router.request(shard, { kind: 'survey', shard, start, end, limit, pieceBytes });
+    if (answer.kind !== 'surveyed')
+      throw new SynodError('corrupt', `shard ${shard} answered a survey with ${answer.kind}`);
+    return answer.pieces.map((piece, at) => ({ ...piece, shard, end: answer.pieces[at + 1]?.start ?? end }));
+  }
+
+  private async checkNotEmpty(shards: readonly Piece[]): Promise<void> {
+    for (const shard of shards.toSorted((a, b) => b.bytes - a.bytes))
+      if ((await this.firstRows(shard, 1)).length > 0) return;
+    throw new SynodError('not-found', `no key of the store begins with ${JSON.stringify(this.rows.prefix.toString())}`);
+  }
+
+  private async firstRows({ shard, start, end }: Piece, limit: number): Promise<readonly Row[]> {
+    const answer = await this.router.request(shard, {
+      kind: 'scan',
+      shard,
+      start,
+      end,
+      limit,
+      readTs: this.rows.readTs,
+    });
+    if (answer.kind === 'scan') return answer.rows;
+    throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
+  }
+
+  private splitOf(pieces: readonly Piece[]): SizedSplit {
+    const ranges = pieces.map(({ shard, start, end }) => ({
+      shard,
+      start: start.toString('base64'),
+      end: end.toString('base64'),
+    }));
+    const bytes = totalBytes(pieces);
+    return { split: { store: { readTs: String(this.rows.readTs), ranges, bytes } }, bytes };
+  }
+}
+
+/** Lays the pieces end to end, with a new group every `splitBytes`. Each piece belongs to the group that contains its middle. */
+function grouped(pieces: readonly Piece[], splitBytes: number): Piece[][] {
+  const groups: Piece[][] = [[]];
+  let [offset, index] = [0, 0];
+  for (const piece of pieces) {
+    const wanted = piece.bytes === 0 ? index : Math.floor((offset + piece.bytes / 2) / splitBytes);
+    if (wanted > index && offset > 0) groups.push([]);
+    groups.at(-1)?.push(piece);
+    [offset, index] = [offset + piece.bytes, wanted];
+  }
+  return groups;
+}
+
+function totalBytes(pieces: readonly Piece[]): number {
+  return pieces.reduce((sum, { bytes }) => sum + bytes, 0);
+}

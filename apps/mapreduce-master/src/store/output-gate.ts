@@ -1,0 +1,46 @@
+import type { SynodClient, Transaction } from '@synod/client';
+import type { JobId } from '@synod/mapreduce';
+import { jobRowKey } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+
+// Invariant `no-write-after-the-end`: each transaction of an attempt reads the job's row, and writes only if the row exists.
+
+/**
+ * Creates the row of a job. A deposed master cannot reopen a closed output: if the closing precedes the read of the row, `confirm` fails.
+ * If the closing follows the read, the commit conflicts or precedes the closing.
+ * @param confirm throws if another master has taken over
+ */
+export function openOutput(client: SynodClient, job: JobId, confirm: () => Promise<void>): Promise<void> {
+  return transact(client, async (transaction) => {
+    if ((await transaction.get(jobRowKey(job))) !== undefined) return;
+    await confirm();
+    transaction.put(jobRowKey(job), 'open');
+  });
+}
+
+/** Deletes the row of a job, and then the rows of its tasks. */
+export async function closeOutput(client: SynodClient, job: JobId): Promise<void> {
+  const prefix = jobRowKey(job);
+  // Even the deletion of a missing row makes a new version, which aborts an unfinished `openOutput`.
+  await remove(client, [{ key: prefix }]);
+  for (;;) {
+    const { rows, after } = await transact(client, (transaction) => transaction.scan({ prefix }));
+    await remove(client, rows);
+    if (after === undefined) return;
+  }
+}
+
+function remove(client: SynodClient, rows: readonly { readonly key: Buffer }[]): Promise<void> {
+  return transact(client, async (transaction) => rows.forEach(({ key }) => transaction.delete(key)));
+}
+
+/** Runs a transaction. Reports an expired transaction as a transient error, so that a master tries again after a long pause. */
+async function transact<T>(client: SynodClient, work: (transaction: Transaction) => Promise<T>): Promise<T> {
+  try {
+    return await client.transaction(work);
+  } catch (cause) {
+    if (cause instanceof SynodError && cause.kind === 'expired')
+      throw new SynodError('unavailable', cause.message, { cause });
+    throw cause;
+  }
+}

@@ -1,0 +1,21 @@
+import type { SynodClient } from '@synod/client';
+import type { StorePort } from '@synod/engine';
+import { systemClock, SynodError, systemTimers } from '@synod/runtime';
+import { FencedSink } from './fenced-sink';
+import { splitPages } from './split-pages';
+
+/** Returns an executor's access to the store. Connects on first use, and again after a failed connection. */
+export function clusterStore(connect: () => Promise<SynodClient>): StorePort {
+  let client: SynodClient | undefined;
+  const connected = async (): Promise<SynodClient> =>
+    (client ??= await connect().catch((cause: Error) => {
+      // A wrong setting of this worker must not fail the job.
+      throw new SynodError('unavailable', `cannot connect to the store: ${cause.message}`, { cause });
+    }));
+  return {
+    async *pages(split) {
+      yield* splitPages((await connected()).router, systemTimers, split);
+    },
+    openSink: async ({ attempt }, { prefix }) => FencedSink.open(await connected(), systemClock, attempt, prefix),
+  };
+}

@@ -1,0 +1,70 @@
+import type { SynodClient } from '@synod/client';
+import type { Checkpoint, ResultSink } from '@synod/engine';
+import type { AttemptId } from '@synod/mapreduce';
+import { isJobRowKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
+import type { Clock, Entry } from '@synod/runtime';
+import { TaskFence } from './task-fence';
+
+/** Size at which a batch is written. The rest of a transaction is reserved for the results of the last record. */
+const BATCH = { pairs: 3_000, bytes: 1 << 20 } as const;
+/** Age at which a batch is written, even an empty batch. The age bounds the work that a crash repeats. */
+const BATCH_US = 1_000_000;
+const CURSOR_BYTES_MAX = VALUE_BYTES_MAX / 2;
+
+/** Collects the results of an attempt, and writes them into the store in batches. */
+export class FencedSink implements ResultSink {
+  readonly transactional = true;
+  private batch: Entry[] = [];
+  private batchBytes = 0;
+  private savedUs: number;
+
+  private constructor(
+    private readonly fence: TaskFence,
+    private readonly clock: Clock,
+    private readonly prefix: Uint8Array,
+    readonly resumed: Checkpoint | undefined,
+  ) {
+    this.savedUs = clock.monotonicUs();
+  }
+
+  /** Claims the output of a task for an attempt. */
+  static async open(client: SynodClient, clock: Clock, attempt: AttemptId, prefix: Uint8Array): Promise<FencedSink> {
+    const fence = new TaskFence(client, attempt);
+    return new FencedSink(fence, clock, prefix, await fence.claim());
+  }
+
+  get due(): boolean {
+    if (this.batch.length >= BATCH.pairs || this.batchBytes >= BATCH.bytes) return true;
+    return this.clock.monotonicUs() - this.savedUs >= BATCH_US;
+  }
+
+  refusal(key: Buffer, value: Buffer): string | undefined {
+    const whole = Buffer.concat([this.prefix, key]);
+    if (whole.length === 0 || whole.length > KEY_BYTES_MAX)
+      return `the key has ${whole.length} bytes with its prefix, but keys of the store have 1 to ${KEY_BYTES_MAX}`;
+    if (value.length > VALUE_BYTES_MAX)
+      return `the value has ${value.length} bytes, but values of the store have at most ${VALUE_BYTES_MAX}`;
+    return isJobRowKey(whole) ? 'the key is reserved for the progress of jobs' : undefined;
+  }
+
+  add(key: Buffer, value: Buffer): void {
+    this.batch.push({ key: Buffer.concat([this.prefix, key]), value: Buffer.from(value) });
+    this.batchBytes += this.prefix.length + key.length + value.length;
+  }
+
+  async save(checkpoint: Checkpoint): Promise<void> {
+    // A giant reduce key does not fit into the fence row. The batch waits for the next key.
+    if (checkpoint.cursor.length <= CURSOR_BYTES_MAX) await this.finish(checkpoint);
+  }
+
+  async finish(checkpoint: Checkpoint): Promise<void> {
+    await this.fence.write(this.batch, checkpoint);
+    this.batch = [];
+    this.batchBytes = 0;
+    this.savedUs = this.clock.monotonicUs();
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
+}

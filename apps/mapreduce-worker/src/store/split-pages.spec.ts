@@ -1,0 +1,32 @@
+import type { ShardRouter } from '@synod/client';
+import { packRows } from '@synod/messages';
+import { SynodError, systemTimers } from '@synod/runtime';
+import { splitPages } from './split-pages';
+
+const SHARDS = [['a', 'b', 'b\0', 'c', 'd'], [], ['e']];
+
+it.each(['packed', 'scan'] as const)(
+  'a split yields each row once from %s answers, although a prefetch fails',
+  async (kind) => {
+    let requests = 0;
+    const request: ShardRouter['request'] = async (shard, scan) => {
+      if (++requests === 2 || scan.kind !== 'scan') throw new SynodError('unavailable', 'no answer');
+      const keys = SHARDS[shard]!.filter((key) => key >= scan.start.toString());
+      const rows = keys
+        .slice(0, 2)
+        .map((key) => ({ key: Buffer.from(key), value: Buffer.from('v'.repeat(shard)), version: 1n }));
+      const more = keys.length > 2;
+      return kind === 'packed' ? { kind, rows: packRows(rows), more } : { kind, rows, more };
+    };
+    const ranges = SHARDS.map((_, shard) => ({ shard, start: Buffer.alloc(0), end: Buffer.alloc(0) }));
+    const fields: string[] = [];
+    for await (const { bytes, bounds } of splitPages({ request }, systemTimers, {
+      kind: 'store',
+      readTs: 1n,
+      ranges,
+      bytes: 0,
+    }))
+      for (let at = 0; at < bounds.length; at += 2) fields.push(bytes.toString('utf8', bounds[at], bounds[at + 1]));
+    expect(fields).toEqual(['a', '', 'b', '', 'b\0', '', 'c', '', 'd', '', 'e', 'vv']);
+  },
+);

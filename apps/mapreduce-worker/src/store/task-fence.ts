@@ -1,0 +1,107 @@
+import type { SynodClient, Transaction } from '@synod/client';
+import type { BadRecord, Checkpoint } from '@synod/engine';
+import { invariant } from '@synod/invariant';
+import {
+  advanceFence,
+  type AttemptId,
+  type AttemptName,
+  claimFence,
+  type Fence,
+  type FenceRow,
+  parseAttemptId,
+  taskName,
+} from '@synod/mapreduce';
+import { jobRowKey } from '@synod/messages';
+import { type Entry, type ErrorKind, SynodError } from '@synod/runtime';
+
+/** Checkpoint in a fence row. Each skipped record has a row of its own, because the whole list may not fit into one value. */
+type Saved = Omit<Checkpoint, 'skipped'> & { readonly skippedCount: number };
+
+/** Errors after which a transaction runs again. A new attempt would be as safe, but would repeat the calls of user code. */
+const TRANSIENT: readonly ErrorKind[] = ['outcome-unknown', 'expired', 'unavailable', 'overloaded', 'conflict'];
+const TRIES_MAX = 2;
+
+/** Runs the transactions of one attempt. Each transaction obeys the fence row of the attempt's task (invariant `results-are-written-once`). */
+export class TaskFence {
+  private readonly attempt: AttemptName;
+  /** Fence row that this attempt wrote last. */
+  private last: FenceRow<Saved> | undefined;
+
+  constructor(
+    private readonly client: Pick<SynodClient, 'transaction'>,
+    id: AttemptId,
+  ) {
+    const attempt = parseAttemptId(id);
+    if (attempt === undefined) throw new SynodError('invalid-argument', `${id} is not the id of an attempt`);
+    this.attempt = attempt;
+  }
+
+  /**
+   * Stops all earlier attempts of the task from writing. Returns their last checkpoint.
+   * @throws {SynodError} `failed-precondition` if the job has ended or a newer attempt holds the task
+   */
+  async claim(): Promise<Checkpoint | undefined> {
+    const { row, skipped } = await this.transact(async (transaction, fence) => {
+      const verdict = claimFence(fence, this.attempt);
+      if (verdict.kind === 'refused') throw fencedOut(fence);
+      transaction.put(this.key(), JSON.stringify(verdict.row));
+      const keys = Array.from({ length: verdict.row.checkpoint?.skippedCount ?? 0 }, (_, index) =>
+        this.key(`/${index}`),
+      );
+      return { row: verdict.row, skipped: await transaction.getMany(keys) };
+    });
+    this.last = row;
+    if (row.checkpoint === undefined) return undefined;
+    const { cursor, counters } = row.checkpoint;
+    return { cursor, counters, skipped: skipped.map((json) => JSON.parse(String(json)) as BadRecord) };
+  }
+
+  /**
+   * Writes results and a checkpoint atomically.
+   * @throws {SynodError} `failed-precondition` if the job has ended or a newer attempt holds the task
+   */
+  async write(results: readonly Entry[], { skipped, ...progress }: Checkpoint): Promise<void> {
+    const { last } = this;
+    invariant(last !== undefined, 'results-are-written-once');
+    this.last = await this.transact((transaction, fence) => {
+      const verdict = advanceFence(fence, last, { ...progress, skippedCount: skipped.length });
+      if (verdict.kind === 'refused') throw fencedOut(fence);
+      invariant(verdict.row.batches === last.batches + 1, 'results-are-written-once');
+      if (verdict.kind === 'written') return verdict.row;
+      for (const { key, value } of results) transaction.put(key, value);
+      for (let index = last.checkpoint?.skippedCount ?? 0; index < skipped.length; index++)
+        transaction.put(this.key(`/${index}`), JSON.stringify(skipped[index]));
+      transaction.put(this.key(), JSON.stringify(verdict.row));
+      return verdict.row;
+    });
+  }
+
+  /** Runs `work` in a transaction that has read the fence. The transaction cannot commit after a newer claim or after the job's end. */
+  private async transact<T>(work: (transaction: Transaction, fence: Fence<Saved>) => T | Promise<T>): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await this.client.transaction(async (transaction) => {
+          const [job, task] = await transaction.getMany([jobRowKey(this.attempt.job), this.key()]);
+          return work(transaction, {
+            open: job !== undefined,
+            row: task && (JSON.parse(task.toString()) as FenceRow<Saved>),
+          });
+        });
+      } catch (cause) {
+        if (!(cause instanceof SynodError) || !TRANSIENT.includes(cause.kind)) throw cause;
+        if (tries === TRIES_MAX)
+          throw new SynodError('unavailable', `cannot write into the store: ${cause.message}`, { cause });
+      }
+    }
+  }
+
+  private key(suffix = ''): Buffer {
+    const { job, kind, index } = this.attempt;
+    return jobRowKey(job, taskName(kind, index) + suffix);
+  }
+}
+
+function fencedOut({ open }: Fence<Saved>): SynodError {
+  const cause = open ? 'a newer attempt has taken over the task' : 'the job has ended';
+  return new SynodError('failed-precondition', `the attempt may no longer write into the store: ${cause}`);
+}

@@ -1,0 +1,17 @@
+// A job that writes into the store keeps its progress in rows of the store. Scans and backups omit these rows.
+
+// The zero byte sorts before the results. The shard of the job's rows is thus the anchor of each commit, and needs no prepare phase.
+const PREFIX = '\0synod/jobs/';
+
+/**
+ * Returns the key of a row in which a job keeps its progress. All rows of a job lie in one shard.
+ * @param name empty for the job's own row, whose key is the prefix of the job's other rows
+ */
+export function jobRowKey(job: string, name = ''): Buffer {
+  return Buffer.from(`${PREFIX}{${job}}/${name}`);
+}
+
+export function isJobRowKey(key: Uint8Array): boolean {
+  for (let at = 0; at < PREFIX.length; at++) if (key[at] !== PREFIX.charCodeAt(at)) return false;
+  return true;
+}

@@ -1,0 +1,53 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { LevelStore } from '../level/level-store';
+import { bisect, totalBytes } from './pieces';
+import { Versions } from './versions';
+
+it('the pieces of any range ascend within the range, and their sizes add up', async () => {
+  const aKey = fc.array(fc.constantFrom(0, 1, 0x80, 0xff), { maxLength: 3 }).map((digits) => Buffer.from(digits));
+  const property = fc.asyncProperty(
+    aKey,
+    fc.option(aKey, { nil: undefined }),
+    fc.array(aKey),
+    async (start, end, keys) => {
+      const measure = async (from: Buffer, to: Buffer | undefined) =>
+        1e6 * keys.filter((key) => key.compare(from) >= 0 && (to === undefined || key.compare(to) < 0)).length;
+      const pieces = await bisect(start, end, 2e6, measure);
+      const cuts = pieces.slice(1).map((piece) => piece.start);
+      expect(
+        cuts.every((cut, at) => cut.compare(cuts[at - 1] ?? start) > 0 && (end === undefined || cut.compare(end) < 0)),
+      ).toBe(true);
+      expect(totalBytes(pieces)).toBe(await measure(start, end));
+    },
+  );
+  await fc.assert(property, { numRuns: 40 });
+});
+
+it.each([100, 600])('a survey that reads 100 of 12,000 rows of %i bytes finds even pieces', async (valueBytes) => {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-survey-'));
+  const versions = new Versions(Buffer.of(7));
+  const keys = Array.from({ length: 12_000 }, (_, index) =>
+    Buffer.from(`orders/2026/${String(index).padStart(8, '0')}`),
+  );
+  const bytes = keys.length * (20 + valueBytes);
+  let store = await LevelStore.open({ folder });
+  try {
+    store.transaction((transaction) =>
+      keys.forEach((key) => versions.put(transaction, key, 1n, Buffer.alloc(valueBytes))),
+    );
+    await store.close();
+    store = await LevelStore.open({ folder }); // Moves the rows into table files.
+    const [start, end] = [Buffer.from('orders/'), Buffer.from('orders0')];
+    const pieces = await versions.survey(store, { start, end, limit: 100, pieceBytes: bytes / 4 });
+    expect(pieces[0]?.start).toEqual(start);
+    expect(Math.abs(totalBytes(pieces) / bytes - 1)).toBeLessThan(0.2);
+    const firstRows = [...pieces.map((piece) => keys.findIndex((key) => key.compare(piece.start) >= 0)), keys.length];
+    expect(Math.max(...pieces.map((_, at) => firstRows[at + 1]! - firstRows[at]!))).toBeLessThan(keys.length / 3);
+  } finally {
+    await store.close();
+    rmSync(folder, { recursive: true });
+  }
+});

@@ -1,0 +1,62 @@
+/** Part of a key range. A piece ends at the start of the next piece. */
+export interface Piece {
+  readonly start: Buffer;
+  /** Estimated size. */
+  readonly bytes: number;
+}
+
+/** Estimates the size of the keys in `[start, end)`. An undefined `end` sets no upper limit. */
+type Measure = (start: Buffer, end: Buffer | undefined) => Promise<number>;
+
+/** Limits that bound the work for one range and the size of the answer. */
+const HALVINGS_MAX = 1_000;
+const PIECES_MAX = 1_000;
+const BOUND_BYTES_MAX = 1_024;
+/** Size below which a piece is not halved. The index of a table file knows only the positions of whole blocks. */
+const RESOLUTION_BYTES = 32 << 10;
+
+/** Divides a range into pieces of at most about `pieceBytes`, without knowing any key. Halves the largest piece again and again. */
+export async function bisect(
+  start: Buffer,
+  end: Buffer | undefined,
+  pieceBytes: number,
+  measure: Measure,
+): Promise<Piece[]> {
+  const pieces: Piece[] = [{ start, bytes: await measure(start, end) }];
+  while (pieces.length <= HALVINGS_MAX) {
+    const largest = pieces.reduce((a, b) => (b.bytes > a.bytes ? b : a));
+    const at = pieces.indexOf(largest);
+    const middle = keyBetween(largest.start, pieces[at + 1]?.start ?? end ?? Buffer.of(0xff, 0xff));
+    if (middle === undefined || largest.bytes <= Math.max(pieceBytes, RESOLUTION_BYTES)) break;
+    // A compaction may change the sizes between two measurements.
+    const bytes = Math.min(largest.bytes, await measure(largest.start, middle));
+    pieces.splice(at, 1, { start: largest.start, bytes }, { start: middle, bytes: largest.bytes - bytes });
+  }
+  return pieces;
+}
+
+/** Joins neighbouring pieces into pieces of about `pieceBytes`. The first piece of the result begins at `start`. */
+export function joinPieces(start: Buffer, pieces: readonly Piece[], pieceBytes: number): Piece[] {
+  const wanted = Math.max(pieceBytes, totalBytes(pieces) / PIECES_MAX);
+  let last = { start, bytes: 0 };
+  const joined = [last];
+  for (const piece of pieces) {
+    if (piece.bytes > 0 && last.bytes > 0 && last.bytes + piece.bytes / 2 > wanted)
+      joined.push((last = { start: piece.start, bytes: 0 }));
+    last.bytes += Math.ceil(piece.bytes);
+  }
+  return joined;
+}
+
+export function totalBytes(pieces: readonly Piece[]): number {
+  return pieces.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/** Returns the mean of two keys, read as fractions in base 256. Returns undefined unless the mean lies strictly between the keys. */
+function keyBetween(low: Buffer, high: Buffer): Buffer | undefined {
+  const digits = 2 * (Math.max(low.length, high.length) + 1);
+  const numberOf = (key: Buffer): bigint => BigInt(`0x${key.toString('hex').padEnd(digits, '0')}`);
+  const padded = Buffer.from(((numberOf(low) + numberOf(high)) / 2n).toString(16).padStart(digits, '0'), 'hex');
+  const middle = padded.at(-1) === 0 ? padded.subarray(0, -1) : padded;
+  return middle.length <= BOUND_BYTES_MAX && low.compare(middle) < 0 && middle.compare(high) < 0 ? middle : undefined;
+}
