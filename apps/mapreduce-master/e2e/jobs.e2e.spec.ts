@@ -1,24 +1,25 @@
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { bundleProgram, type JobProgress, type JobRequest, MapReduceClient } from '@synod/client';
-import { builtProgram, eventually, isAlive, LoggedProcess, seen, type Seen } from '@synod/harness';
+import { prepareProgram } from '@synod/engine';
+import { builtProgram, eventually, freePorts, isAlive, LoggedProcess, seen } from '@synod/harness';
+import { type mapreduceV1, required, serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
 
 let folder: string;
 let master: LoggedProcess;
 let address: string;
-let client: MapReduceClient;
+const { SubmitJob, GetJob, CancelJob, GetJobLogs } = serviceDefinition('synod.mapreduce.v1.MapReduce');
+const CALL = { deadlineMs: 30_000 };
 const channels = new GrpcChannels();
 const workers = new Map<string, LoggedProcess>();
 
 beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'synod-jobs-'));
   writeInput();
-  master = started('mapreduce-master', 'm1');
-  const listening = JSON.parse(await master.logged('"message":"listening"')) as { clients: string };
-  address = listening.clients;
-  client = new MapReduceClient(channels, () => [address]);
+  address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  master = started('mapreduce-master', 'm1', address);
   await Promise.all(['w1', 'w2', 'w3'].map(startWorker));
 });
 
@@ -28,8 +29,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-function started(app: string, name: string, flags: readonly string[] = []): LoggedProcess {
-  const listen = ['--listen', '127.0.0.1:0', '--http-listen', '127.0.0.1:0'];
+function started(app: string, name: string, clients: string, flags: readonly string[] = []): LoggedProcess {
+  const listen = ['--listen', clients, '--http-listen', '127.0.0.1:0'];
   const own = ['--node-id', name, '--data-dir', path.join(folder, name), ...listen];
   return new LoggedProcess(name, { program: builtProgram(app), flags: [...own, ...flags] });
 }
@@ -37,7 +38,7 @@ function started(app: string, name: string, flags: readonly string[] = []): Logg
 /** Starts or restarts the worker with the given name. */
 async function startWorker(name: string): Promise<void> {
   await workers.get(name)?.end('SIGKILL');
-  const worker = started('mapreduce-worker', name, ['--masters', address, '--slots', '1']);
+  const worker = started('mapreduce-worker', name, '127.0.0.1:0', ['--masters', address, '--slots', '1']);
   workers.set(name, worker);
   await worker.logged('a session with a master began');
 }
@@ -86,175 +87,192 @@ function outputOf(output: string): string[] {
   });
 }
 
-function request(output: string, change: Partial<JobRequest> = {}): JobRequest {
-  const input = path.join(folder, 'in', '**');
-  return { program: 'wordcount', input, output: path.join(folder, output), reducers: 3, splitBytes: 16_384, ...change };
+type Job = mapreduceV1.Job__Output;
+
+/** Submits a job whose output folder has the given name, and returns the job's id. */
+async function submit(name: string, change: mapreduceV1.JobSpec): Promise<string> {
+  const spec = { files: { glob: pathOf('in/**') }, output: pathOf(name), reducers: 3, splitBytes: 16_384, ...change };
+  return (await channels.callUnary(address, SubmitJob, { requestId: randomUUID(), spec }, CALL)).jobId;
 }
 
-function programFile(name: string, source: string): string {
-  const file = path.join(folder, name);
-  writeFileSync(file, source);
-  return file;
+function until(jobId: string, holds: (job: Job) => boolean): Promise<Job> {
+  return eventually(`${jobId} to fulfil ${String(holds)}`, async () => {
+    // The call fails while the master restarts.
+    const answer = await channels.callUnary(address, GetJob, { jobId }, CALL).catch(() => undefined);
+    const job = answer && required(answer.job, 'job');
+    return job !== undefined && holds(job) && job;
+  });
+}
+
+/** Waits until a job has ended and has left no staging folder and no file on a running worker. */
+async function ended(jobId: string): Promise<Job> {
+  const job = await until(jobId, ({ state }) => /SUCCEEDED|FAILED|CANCELLED/.test(state));
+  const scratches = [...workers].flatMap(([name, { runs }]) => (runs ? pathOf(`${name}/scratch/${jobId}`) : []));
+  await eventually(
+    'nothing left of the job',
+    () => !scratches.some(existsSync) && !readdirSync(folder).some((name) => name.includes(jobId)),
+  );
+  return job;
+}
+
+const pathOf = (name: string): string => path.join(folder, name);
+const linesOf = (name: string): string[] =>
+  existsSync(pathOf(name)) ? readFileSync(pathOf(name), 'utf8').split('\n').slice(0, -1) : [];
+const DIGITS = ['0', '1', '2', '3', '4', '5'];
+
+/**
+ * Submits a job that counts the `DIGITS`, with one map task for each digit. Each call of `map` adds a line to the file `<name>.calls`.
+ * @param code statements on line 2 of the program, inside `map`. `await gate()` waits until the test calls `openGate`.
+ */
+async function submitDigits(name: string, code: string, options = ''): Promise<string> {
+  writeFileSync(pathOf('digits'), DIGITS.map((digit) => `${digit.padEnd(1_023)}\n`).join(''));
+  writeFileSync(
+    pathOf('tools.ts'),
+    `import { appendFileSync, existsSync } from 'node:fs';
+     const base: string = ${JSON.stringify(pathOf(name))};
+     export const note = (kind: string, line: unknown) => appendFileSync(base + '.' + kind, line + '\\n');
+     export async function gate() { while (!existsSync(base + '.gate')) await new Promise((go) => setTimeout(go, 10)); }`,
+  );
+  writeFileSync(
+    pathOf(`${name}.ts`),
+    `import { defineJob } from 'synod/jobs'; import { gate, note } from './tools';
+     async function map({ value, emit, count }) { const n = Number(value); note('calls', n); emit(String(n), 1); count('seen'); ${code} }
+     export default defineJob({ map, reduce: 'sum', ${options} });`,
+  );
+  const { bundle, settings } = await prepareProgram(pathOf(`${name}.ts`));
+  return submit(name, {
+    user: { name, bundle },
+    settings: JSON.stringify(settings),
+    files: { glob: pathOf('digits') },
+    splitBytes: 1_024,
+  });
+}
+
+/** Submits a job, and waits until three maps are finished and a further map is held at the gate. */
+async function halfWay(name: string): Promise<Job> {
+  const jobId = await submitDigits(name, 'if (n >= 3) { note("pids", process.pid); await gate(); }');
+  return until(jobId, ({ maps }) => maps?.completed === 3 && linesOf(`${name}.pids`).length > 0);
+}
+
+const openGate = (name: string): void => writeFileSync(pathOf(`${name}.gate`), '');
+const holderOf = (job: Job): string => job.workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId ?? '';
+
+/** Checks that a job of `submitDigits` ends with the exact output and counter, and without any error of user code. */
+async function unharmed({ jobId, output }: Job): Promise<Job> {
+  const job = await ended(jobId);
+  expect(job).toMatchObject({ reason: '', counters: { seen: '6' }, maps: { failures: 0 }, reduces: { failures: 0 } });
+  expect(outputOf(output).sort()).toEqual(DIGITS.map((digit) => `${digit}\t1`));
+  return job;
 }
 
 describe('a job on three workers', () => {
-  it.each(['wordcount', 'index'] as const)('%s gives what a sequential program gives', async (program) => {
-    const job = await client.run(request(program, { program }));
-    expect(outputOf(path.join(folder, program)).sort()).toEqual(sequential(program));
-    expect(job.mapsRerun).toBe(0);
-    expect(job.counters['map-input-bytes']).toBe(job.inputBytes);
+  it.each([
+    ['wordcount', 'BUILT_IN_PROGRAM_WORDCOUNT'],
+    ['index', 'BUILT_IN_PROGRAM_INDEX'],
+  ] as const)('%s gives what a sequential program gives', async (program, builtIn) => {
+    const job = await ended(await submit(program, { builtIn, settings: '{"words":"whitespace"}' }));
+    expect(outputOf(pathOf(program)).sort()).toEqual(sequential(program));
+    expect(job).toMatchObject({ mapsRerun: 0, counters: { 'map-input-bytes': job.inputBytes } });
   });
 
-  it('runs a TypeScript program with imports', async () => {
-    programFile('helper.ts', 'export const first = (word: string): string => word.slice(0, 2);');
-    const file = programFile(
-      'prefixes.ts',
-      `import { first } from './helper';
-       interface Line { readonly line: string }
-       type Emit = (key: string, value: number) => void;
-       const sum = (key: string, values: Iterable<string>, emit: Emit): void => {
-         let total = 0;
-         for (const value of values) total += Number(value);
-         emit(key, total);
-       };
-       export default {
-         map: ({ line }: Line, emit: Emit): void => {
-           for (const word of line.split(/ +/)) if (word !== '') emit(first(word), 1);
-         },
-         combine: sum,
-         reduce: sum,
-       };`,
-    );
-    await client.run(
-      request('prefixes', { program: await bundleProgram(file), input: path.join(folder, 'in', 'sub*', '*') }),
-    );
-    const counts = new Map<string, number>();
-    for (const line of sequential('wordcount')) {
-      const [word = '', count] = line.split('\t');
-      if (!word.startsWith('w')) continue; // The file of raw bytes is not in this input.
-      counts.set(word.slice(0, 2), (counts.get(word.slice(0, 2)) ?? 0) + Number(count));
-    }
-    expect(outputOf(path.join(folder, 'prefixes')).sort()).toEqual(
-      [...counts].map(([key, count]) => `${key}\t${count}`).sort(),
-    );
+  it('survives kill -9 of the master, and repeats no call', async () => {
+    const job = await halfWay('master');
+    await master.end('SIGKILL');
+    openGate('master');
+    master = started('mapreduce-master', 'm1', address);
+    await unharmed(job);
+    expect(linesOf('master.calls').sort()).toEqual(DIGITS);
   });
 
-  it('survives kill -9 of a worker that holds finished output and runs a task', async () => {
-    let killed: string | undefined;
-    const onProgress = (job: JobProgress): void => {
-      if (killed !== undefined || job.maps.completed < job.maps.total * 0.3) return;
-      killed = job.workers.find((worker) => worker.runningMaps > 0 && worker.unfetchedMapOutputs > 0)?.nodeId;
-      if (killed !== undefined) void workers.get(killed)?.end('SIGKILL');
-    };
-    const job = await client.run(request('killed', { splitBytes: 4_096 }), { onProgress });
-    expect(killed).toBeDefined();
-    expect(job.mapsRerun).toBeGreaterThan(0);
-    expect(job.counters['map-input-bytes']).toBe(job.inputBytes); // Nothing counts twice.
-    expect(outputOf(path.join(folder, 'killed')).sort()).toEqual(sequential('wordcount'));
-    await startWorker(killed ?? '');
+  it('survives kill -9 of an executor, and shows the cause', async () => {
+    const job = await halfWay('executor');
+    process.kill(Number(linesOf('executor.pids')[0]), 'SIGKILL');
+    openGate('executor');
+    expect((await unharmed(job)).lastFault).toContain('killed by SIGKILL');
   });
 
-  it('keeps the words of a zombie out of the output: a worker stopped for longer than its session', async () => {
-    const zombie = workers.get('w2');
-    let paused = false;
-    const onProgress = (job: JobProgress): void => {
-      if (paused || job.maps.completed === 0) return;
-      paused = true;
-      zombie?.signal('SIGSTOP');
-    };
-    const job = await client.run(request('zombie', { splitBytes: 4_096 }), { onProgress });
-    zombie?.signal('SIGCONT');
-    expect(job.maps.completed).toBe(job.maps.total);
-    expect(outputOf(path.join(folder, 'zombie')).sort()).toEqual(sequential('wordcount'));
-    await startWorker('w2');
+  it('survives kill -9 of a worker that holds finished output', async () => {
+    const job = await halfWay('worker');
+    await workers.get(holderOf(job))?.end('SIGKILL');
+    openGate('worker');
+    expect((await unharmed(job)).mapsRerun).toBeGreaterThan(0);
+    await startWorker(holderOf(job));
+  });
+
+  it('survives a worker that is paused beyond its session and then returns', async () => {
+    const job = await halfWay('zombie');
+    const zombie = workers.get(holderOf(job));
+    zombie?.signal('SIGSTOP');
+    await master.logged('it was silent').finally(() => zombie?.signal('SIGCONT'));
+    openGate('zombie');
+    await unharmed(job);
+  });
+
+  it("survives the loss of a worker's map outputs and program", async () => {
+    const job = await halfWay('deleted');
+    rmSync(pathOf(`${holderOf(job)}/scratch/${job.jobId}`), { recursive: true });
+    openGate('deleted');
+    expect((await unharmed(job)).mapsRerun).toBeGreaterThan(0);
   });
 });
 
 describe('a program that misbehaves', () => {
-  async function failure(name: string, source: string): Promise<unknown> {
-    const program = await bundleProgram(programFile(name, source));
-    return client.run(request('bad', { program, splitBytes: 1e9 })).catch((error: unknown) => error);
-  }
-
-  it.each([
-    [
-      'throws',
-      'export default { map() { throw new Error("oh no"); }, reduce() {} }',
-      /map failed on the line at byte 0 of bytes: Error: oh no/,
-    ],
-    [
-      'ends its process',
-      'export default { map() { process.exit(7); }, reduce() {} }',
-      /the executor exited with code 7/,
-    ],
-    [
-      'lacks a function',
-      'export default { map() {} }',
-      /must export default \{map, reduce, combine\?\}; reduce is not a function/,
-    ],
-    ['does not load', 'throw new Error("at load"); export default {}', /the program does not load: Error: at load/],
-  ])('%s fails its job with the reason', async (name, source, message) => {
-    const error = await failure(`${name.replaceAll(' ', '-')}.ts`, source);
-    expect(error).toMatchObject({ kind: 'failed-precondition', message: expect.stringMatching(message) as string });
-    // A failed job removes its staging folder.
-    await eventually('nothing left of the job', () => !readdirSync(folder).some((entry) => entry.includes('bad')));
-  });
-
-  it('that does not compile is refused before it is sent, naming file and line', async () => {
-    const file = programFile('broken.ts', 'export default {\n  map(\n');
-    await expect(bundleProgram(file)).rejects.toMatchObject({
-      kind: 'invalid-argument',
-      message: expect.stringMatching(/broken\.ts:3:1: /) as string,
+  it('fails after one repeat, with the record, the line and its console output', async () => {
+    const jobId = await submitDigits('throws', 'if (n === 4) { console.log("at", n); throw new Error("oh no"); }');
+    expect(await ended(jobId)).toMatchObject({
+      reason: expect.stringMatching(/failed 2 times: .* Error: oh no \(.*throws\.ts:2:/) as string,
+      badRecord: { document: 'digits', offset: '4096' },
     });
+    const texts: string[] = [];
+    for await (const { log } of channels.callServerStream(address, GetJobLogs, { jobId }, CALL))
+      texts.push(log?.text ?? '');
+    expect(texts).toEqual(['at 4\n', 'at 4\n']);
   });
 
-  it('in an endless loop is stopped by a cancellation, and its executor dies with a killed daemon', async () => {
-    const loops = path.join(folder, 'loops');
-    mkdirSync(loops);
-    // A worker runs user code in a separate process, the executor. The executor writes its process id to a file. The file name is the
-    // worker's process id.
-    const source = `import { writeFileSync } from 'node:fs';
-      export default {
-        map() { writeFileSync(${JSON.stringify(loops)} + '/' + process.ppid, String(process.pid)); for (;;); },
-        reduce() {},
-      };`;
-    const program = await bundleProgram(programFile('loop.ts', source));
-    const { jobId } = await client.submit(request('loop', { program }));
-    const inLoop = (worker: string): Promise<Seen> =>
-      eventually(`an executor of ${worker} to be in its loop`, () => {
-        const told = path.join(loops, String(workers.get(worker)?.pid));
-        const pid = existsSync(told) ? Number(readFileSync(told, 'utf8')) : 0;
-        return pid > 0 && seen(pid);
+  it('goes on without the records that hang or exit, if the job skips errors', async () => {
+    const code = 'if (n === 0) for (;;); if (n === 1) process.exit(1);';
+    const job = await ended(await submitDigits('skips', code, 'onError: "skip", limits: { recordSeconds: 0.2 }'));
+    expect(job).toMatchObject({ reason: '', skipped: 2, counters: { seen: '4' } });
+    expect(outputOf(job.output).sort()).toEqual(DIGITS.slice(2).map((digit) => `${digit}\t1`));
+  });
+
+  it('ends with its children, even in an endless loop, when its worker is killed or its job is cancelled', async () => {
+    const child = 'require("node:child_process").spawn("sleep", ["600"], { detached: true }).pid';
+    const jobId = await submitDigits(
+      'loop',
+      `for (const pid of [process.pid, ${child}]) note(process.ppid, pid); for (;;);`,
+    );
+    const familyOn = (worker: string) =>
+      eventually(`an executor of ${worker} to loop`, () => {
+        const family = linesOf(`loop.${workers.get(worker)?.pid}`).flatMap((pid) => seen(Number(pid)) ?? []);
+        return family.length === 2 && family;
       });
-    const [survivor, orphan] = await Promise.all([inLoop('w1'), inLoop('w3')]);
+    const [cancelled, orphans] = await Promise.all([familyOn('w1'), familyOn('w3')]);
     await workers.get('w3')?.end('SIGKILL');
-    await eventually('the orphan to end', () => !isAlive(orphan));
-    await client.cancel(address, jobId);
-    await eventually('the executor of what was cancelled to end', () => !isAlive(survivor)); // And replaced.
-    await startWorker('w3');
-    await client.run(request('after'));
-    expect(outputOf(path.join(folder, 'after')).sort()).toEqual(sequential('wordcount'));
+    await eventually('the orphans to end', () => !orphans.some(isAlive));
+    await channels.callUnary(address, CancelJob, { jobId }, CALL);
+    await eventually('the cancelled processes to end', () => !cancelled.some(isAlive));
+    await ended(jobId);
   });
 });
 
-describe('a request that cannot be served', () => {
+describe('the master refuses', () => {
   it.each([
     [
       'an output that exists',
-      { output: () => path.join(folder, 'in') },
+      () => ({ output: pathOf('in') }),
       'already-exists',
-      /the output .*in exists; remove it or choose another/,
+      /in exists; remove it or choose another/,
     ],
     [
-      'an input folder that is missing',
-      { input: () => path.join(folder, 'nowhere/*') },
+      'a missing input',
+      () => ({ files: { glob: pathOf('nowhere/*') } }),
       'not-found',
       /there is no folder .*nowhere\//,
     ],
-    ['input from a store that is not there', { input: () => 'store:x' }, 'failed-precondition', /without --consensus/],
-  ])('%s: %#', async (_, change, kind, message) => {
-    const fields = Object.fromEntries(Object.entries(change).map(([name, value]) => [name, value()]));
-    await expect(client.run({ ...request('refused'), ...fields })).rejects.toMatchObject({
+    ['store input without a cluster', () => ({ files: null, store: {} }), 'failed-precondition', /without --consensus/],
+  ])('%s', async (_, change, kind, message) => {
+    await expect(submit('refused', { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', ...change() })).rejects.toMatchObject({
       kind,
       message: expect.stringMatching(message) as string,
     });

@@ -1,3 +1,4 @@
+import type { LocalFile, PartitionRange } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 
 /** Output of a finished map attempt, in a file on this worker. */
@@ -23,6 +24,14 @@ export class MapOutputs {
 
   find(attempt: AttemptId): MapOutput | undefined {
     return this.held.get(attempt);
+  }
+
+  /** Returns the location of some partitions of an output, or undefined if this worker does not hold the partitions. */
+  locate(attempt: AttemptId, partitions: PartitionRange): LocalFile | undefined {
+    const output = this.held.get(attempt);
+    if (output === undefined) return undefined;
+    const [start, end] = [output.offsets[partitions.start], output.offsets[partitions.end]];
+    return start === undefined || end === undefined ? undefined : { path: output.path, start, end };
   }
 
   /** Removes an output from the list, so that reducers can no longer request it. The caller must delete the file. */

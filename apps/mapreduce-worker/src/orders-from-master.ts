@@ -1,15 +1,17 @@
 import { type BuiltInName, type OutputOrder, parseSettings, type ProgramOrder, type SplitOrder } from '@synod/engine';
 import { type mapreduceV1, required } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
+import type { MapOutputs } from './map-outputs';
 import type { TaskOrder } from './pool/assignment';
 
 export type Task = mapreduceV1.RunMap__Output | mapreduceV1.RunReduce__Output;
 
-/** Paths of an attempt's files on this worker. */
+/** Files on this worker that an attempt reads and writes. */
 interface TaskFiles {
   /** User program. Undefined for a built-in program. */
   readonly bundle: string | undefined;
   readonly runFile: string;
+  readonly outputs: MapOutputs;
 }
 
 const BUILT_IN_NAMES: Partial<Record<mapreduceV1.BuiltInProgram__Output, BuiltInName>> = {
@@ -20,7 +22,7 @@ const BUILT_IN_NAMES: Partial<Record<mapreduceV1.BuiltInProgram__Output, BuiltIn
 };
 
 /** Converts a task from the master into an order for an executor. */
-export function orderOf(task: Task, { bundle, runFile }: TaskFiles): TaskOrder {
+export function orderOf(task: Task, { bundle, runFile, outputs }: TaskFiles): TaskOrder {
   const program = required(task.program, 'program');
   const common = {
     attempt: task.attempt,
@@ -31,7 +33,11 @@ export function orderOf(task: Task, { bundle, runFile }: TaskFiles): TaskOrder {
   };
   if ('sources' in task) {
     const partitions = { start: task.partition, end: task.partitionEnd };
-    return { ...common, kind: 'reduce', partitions, sources: task.sources, output: resultsOrder(task, program) };
+    const sources = task.sources.map((source) => ({
+      ...source,
+      files: source.attempts.map((attempt) => outputs.locate(attempt, partitions)),
+    }));
+    return { ...common, kind: 'reduce', partitions, sources, output: resultsOrder(task, program) };
   }
   const partitions = task.boundaries.length > 0 ? task.boundaries : program.partitions;
   const output = partitions === 0 ? resultsOrder(task, program) : ({ kind: 'shuffle', partitions, runFile } as const);

@@ -1,7 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { resolve } from 'node:path';
 import type { mapreduceV1 } from '@synod/messages';
 import { isJobToken } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
@@ -38,12 +37,15 @@ export function shuffleService(
         const output = outputs.find(source.attempt);
         const allowed = refusals === undefined || isSameSecret(token, output?.token);
         if (!allowed && output !== undefined) refusals.note('permission-denied', { method, peer });
-        const [start, end] = [output?.offsets[partition], output?.offsets[partition + Math.max(partitionCount, 1)]];
-        if (!allowed || output === undefined || start === undefined || end === undefined) {
+        const whole = outputs.locate(source.attempt, {
+          start: partition,
+          end: partition + Math.max(partitionCount, 1),
+        });
+        if (!allowed || whole === undefined) {
           yield { ...MISSING, sourceIndex };
           continue;
         }
-        const file = { path: resolve(output.path), start: start + Number(source.offset), end };
+        const file = { ...whole, start: whole.start + Number(source.offset) };
         if (isLocal) {
           yield { file, last: true, sourceIndex };
           continue;

@@ -46,7 +46,8 @@ let streams: Map<string, Stream>;
 let started: Map<string, Assignment & { end: (end: AttemptEnd) => void }>;
 const fetchBundle = jest.fn(async () => Buffer.from('code'));
 const pool = {
-  run: (assignment: Assignment) => new Promise<AttemptEnd>((end) => started.set(assignment.order.attempt, { ...assignment, end })),
+  run: (assignment: Assignment) =>
+    new Promise<AttemptEnd>((end) => started.set(assignment.order.attempt, { ...assignment, end })),
   progress: () => [...started.keys()].map((attempt) => ({ attempt, records: 1, fraction: 0.5 })),
   stop: jest.fn(),
   release: jest.fn(),
@@ -69,7 +70,10 @@ beforeEach(async () => {
     connect(_, master, handler) {
       const opened = new Stream(handler as ConnectionHandler<unknown>);
       streams.set(master, opened);
-      return { send: (message) => !opened.full && opened.received.push(message as WorkerMessage) > 0, close: () => undefined };
+      return {
+        send: (message) => !opened.full && opened.received.push(message as WorkerMessage) > 0,
+        close: () => undefined,
+      };
     },
   };
   const ports = { timers: time, log: silentLog, random: systemRandom, transport };
@@ -141,7 +145,11 @@ describe('a worker', () => {
     await finish(C);
     await stream().send({ stop: { attempt: B } }, { stop: { attempt: C } });
     await finish(B);
-    expect(stream().reports).toMatchObject([{ attempt: A, stopped: true }, { attempt: C, finished: {} }, { attempt: B, stopped: true }]);
+    expect(stream().reports).toMatchObject([
+      { attempt: A, stopped: true },
+      { attempt: C, finished: {} },
+      { attempt: B, stopped: true },
+    ]);
     expect([...started.keys()]).toEqual([B, C]);
     expect(pool.stop).toHaveBeenCalledWith(B);
     expect(outputs.size).toBe(1);
@@ -158,8 +166,21 @@ describe('a worker', () => {
     await stream().send(runMap(B));
     rmSync(partial);
     await stream().send(runMap(C));
-    expect(stream().reports.map(({ machineFault }) => machineFault?.reason)).toEqual([expect.stringContaining('no leader'), expect.stringContaining(code)]);
+    expect(stream().reports.map(({ machineFault }) => machineFault?.reason)).toEqual([
+      expect.stringContaining('no leader'),
+      expect.stringContaining(code),
+    ]);
     expect([...started.keys()]).toEqual([C]);
+  });
+
+  it('tells a reduce attempt where the local map outputs are', async () => {
+    await stream().send(runMap(A));
+    await finish(A);
+    const [attempt, sources] = ['j-r00000.1.4', [{ attempts: [A] }, { attempts: [B] }]];
+    await stream().send({ runReduce: { ...runMap(attempt).runMap, partition: 1, partitionEnd: 2, sources } });
+    expect(started.get(attempt)?.order).toMatchObject({
+      sources: [{ files: [{ start: 1, end: 3 }] }, { files: [undefined] }],
+    });
   });
 
   it('keeps only the logs of an ended job', async () => {
@@ -169,7 +190,9 @@ describe('a worker', () => {
     await stream().send({ discard: { attempt: A } });
     await removal(`j/${A}.run`);
     await stream().send({ forgetJob: { jobId: 'j' } }, { readLogs: { request: 7, jobId: 'j' } });
-    expect(stream().received.at(-1)).toMatchObject({ logs: { request: 7, logs: [{ attempt: A, nodeId: 'w1', text: 'hello\n' }] } });
+    expect(stream().received.at(-1)).toMatchObject({
+      logs: { request: 7, logs: [{ attempt: A, nodeId: 'w1', text: 'hello\n' }] },
+    });
     await removal('j');
     expect([outputs.size, readdirSync(folder), pool.release.mock.calls]).toEqual([0, [], [['j']]]);
     expect(await stream('m2').lead(2)).toMatchObject({ jobs: [], outputs: [], reports: [] });

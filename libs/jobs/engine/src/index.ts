@@ -14,7 +14,7 @@ export { describeThrown, userSource } from './user/errors';
 export { PROGRESS_MS } from './tasks/progress';
 export { readPlace } from './tasks/place-file';
 // Port to the map outputs of other workers.
-export type { FetchedPiece, ShuffleClient } from './shuffle/shuffle-client';
+export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './shuffle/shuffle-client';
 // Ports to the store.
 export type { RowPage, StorePort } from './tasks/store-port';
 export type { Checkpoint, ResultSink } from './output/result-sink';

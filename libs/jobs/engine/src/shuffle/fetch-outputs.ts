@@ -86,6 +86,7 @@ class WorkerFetch {
   }
 
   async run(): Promise<void> {
+    this.readKnownFiles();
     while (this.wanted.length > 0) {
       try {
         await this.request(this.wanted.slice(0, SOURCES_PER_REQUEST));
@@ -133,12 +134,30 @@ class WorkerFetch {
       if (!last) continue;
       decoder.end();
       decoder = undefined;
-      this.wanted.shift();
-      this.totals.complete++;
-      this.offset = this.failures = 0;
+      this.completeFirst();
     }
     if (this.wanted[0] === attempts[0])
       throw new SynodError('unavailable', 'the stream ended before anything was complete');
+  }
+
+  /** Reads the outputs whose locations came with the order. Stops at the first problem, and leaves the rest to requests. */
+  private readKnownFiles(): void {
+    try {
+      for (const file of this.source.files ?? []) {
+        if (file === undefined) return;
+        this.add(localBlocks(file));
+        this.completeFirst();
+        this.options.progress(this.totals.complete / this.totals.outputs);
+      }
+    } catch (error) {
+      if (!(error instanceof UnreadableFileError)) throw error;
+    }
+  }
+
+  private completeFirst(): void {
+    this.wanted.shift();
+    this.totals.complete++;
+    this.offset = this.failures = 0;
   }
 
   private add(blocks: Iterable<Buffer>): void {

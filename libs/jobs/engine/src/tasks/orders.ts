@@ -1,5 +1,6 @@
 import type { AttemptId, Counters } from '@synod/mapreduce';
 import type { JobSettings } from '../settings/settings';
+import type { LocalFile } from '../shuffle/shuffle-client';
 import type { BadRecord, Failure } from './failure';
 
 export type BuiltInName = 'wordcount' | 'index' | 'grep' | 'sort';
@@ -36,6 +37,8 @@ export type SplitOrder =
 export interface SourceOrder {
   readonly address: string;
   readonly attempts: readonly AttemptId[];
+  /** Location of the wanted partitions for each attempt that the reducer's own worker holds. Such outputs need no request. */
+  readonly files?: readonly (LocalFile | undefined)[];
 }
 
 /** Destination of a job's results. */
