@@ -196,6 +196,7 @@ describe('a job on three workers', () => {
     await workers.get(holderOf(job))?.end('SIGKILL');
     openGate('worker');
     expect((await unharmed(job)).mapsRerun).toBeGreaterThan(0);
+    expect(master.log).not.toContain('it was silent');
     await startWorker(holderOf(job));
   });
 

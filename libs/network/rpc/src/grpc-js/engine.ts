@@ -38,6 +38,8 @@ export class GrpcJsEngine implements ServerEngine {
   }
 
   serve(socket: Socket): void {
+    // Node's HTTP/2 session ends only when its socket closes. A half-open socket would hide a dead client until a ping fails.
+    socket.allowHalfOpen = false;
     this.connections.injectConnection(socket);
   }
 

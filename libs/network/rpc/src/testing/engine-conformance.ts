@@ -1,10 +1,11 @@
 import { connect, type Settings } from 'node:http2';
+import { connect as connectTcp } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { Client, credentials, Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { serviceDefinition } from '@synod/messages';
 import { invariant } from '@synod/invariant';
 import { type ErrorKind, SynodError } from '@synod/runtime';
-import { formatAddress } from '../address';
+import { formatAddress, parseAddress } from '../address';
 import { StatusError, statusOf } from '../error-table';
 import type { ServiceHandlers } from '../handlers';
 import type { GrpcServer } from '../grpc-server';
@@ -370,6 +371,17 @@ export function describeEngine(engine: GrpcEngine): void {
   });
 
   describe('GrpcServer: streams', () => {
+    it('closes the connection of a client that has hung up, without waiting for a ping', async () => {
+      await withServer({ keepaliveTimeMs: 3_600_000 }, kv({}), async ({ address }) => {
+        const socket = connectTcp(parseAddress(address));
+        const emptySettings = '\0\0\0\x04\0\0\0\0\0';
+        socket.write(`PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${emptySettings}`);
+        socket.once('data', () => socket.end());
+        const hadError = await new Promise((resolve) => socket.on('close', resolve));
+        expect(hadError).toBe(false);
+      });
+    });
+
     it('serves a stream of responses at the pace of its reader', async () => {
       let made = 0;
       const prepare = (server: GrpcServer): void =>
