@@ -3,7 +3,7 @@ import path from 'node:path';
 import { CertsFolder, DAY_MS } from '@synod/certificates';
 import { connect } from '@synod/client';
 import { descendantsOf, eventually, succeeds } from '@synod/harness';
-import {
+import { jobRowKey,
   fileDescriptors,
   type MessageShape,
   type MethodDefinition,
@@ -235,6 +235,16 @@ describe('a secure cluster', () => {
     expect(await endOf(fixtures.jobId)).toMatchObject({ state: 'JOB_STATE_SUCCEEDED', owner: 'ann' });
     expect(readFileSync(path.join(fixtures.output, 'part-00000'), 'utf8')).toBe('word\t1\n');
     await eventually('the end of the token', async () => !(await read()));
+  });
+
+  it('lets a job write below the prefix of its owner, and removes the rows of the job', async () => {
+    const [store, storeOutput] = [{ prefix: Buffer.from('ann/1') }, { prefix: Buffer.from('ann/counts/') }];
+    const spec = { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', store, storeOutput } as const;
+    const { jobId } = await cluster.ask('ann', 'mapreduce-master', JOBS.SubmitJob, { spec });
+    expect(await endOf(jobId)).toMatchObject({ state: 'JOB_STATE_SUCCEEDED' });
+    const scan = (prefix: Buffer) => cluster.ask('root', 'storage-shard', STORAGE.Scan, { prefix });
+    expect(await scan(storeOutput.prefix)).toMatchObject({ rows: [{ key: Buffer.from('ann/counts/word') }] });
+    expect(await scan(jobRowKey(jobId))).toMatchObject({ rows: [] });
   });
 
   it('logs and counts refusals, and keeps secrets out of logs, metrics, process lists and errors', async () => {

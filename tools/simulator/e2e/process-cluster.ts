@@ -5,6 +5,7 @@ import { eventually, freePorts, WORKSPACE } from '@synod/harness';
 import {
   addressesOf,
   type ClusterPlan,
+  type ClusterShape,
   DEFAULT_SHAPE,
   listedPorts,
   planCluster,
@@ -45,7 +46,7 @@ export class ProcessCluster {
     this.endpoints = addressesOf(plan, 'consensus');
   }
 
-  static async plan(counts: Partial<Record<Role, number>> = {}): Promise<ProcessCluster> {
+  static async plan(counts: Partial<ClusterShape> = {}): Promise<ProcessCluster> {
     const shape = { ...SHAPE, ...counts };
     return new ProcessCluster(planCluster(shape, listedPorts(await freePorts(portCount(shape)))));
   }
@@ -61,8 +62,17 @@ export class ProcessCluster {
     await this.channels.callUnary(this.endpoints[0] ?? '', CHANGE_SETTINGS, { retentionMs }, CALL);
   }
 
-  all(role: Role): RunningProcess[] {
-    return this.supervisor.running().filter(({ service }) => service === role);
+  /** Stops and starts one process after another, as an operator would. */
+  async rollingRestart(): Promise<void> {
+    for (const { id } of this.all()) {
+      await this.supervisor.restart([id]);
+      await this.supervisor.ready(READY_MS, [id]);
+    }
+  }
+
+  /** Returns the running processes of one service; by default, of all services. */
+  all(wanted?: RunningProcess['service']): RunningProcess[] {
+    return this.supervisor.running().filter(({ service }) => service === (wanted ?? service));
   }
 
   /**

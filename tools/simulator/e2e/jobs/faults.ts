@@ -1,0 +1,66 @@
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { descendantsOf, type Seen } from '@synod/harness';
+import type { RunningProcess } from '@synod/launcher';
+import type { ProcessCluster } from '../process-cluster';
+
+/** Processes on which a job depends. A test chooses the processes ahead, so that a fault can hit a short phase. */
+export interface Targets {
+  readonly processes: ProcessCluster;
+  readonly master: RunningProcess;
+  readonly worker: RunningProcess;
+  readonly consensusLeader: RunningProcess;
+  readonly shardLeader: RunningProcess;
+}
+
+/** Faults of processes. A killed or frozen process stays so until the job has ended, unless the job cannot end without the process. */
+export const FAULTS: Readonly<Record<string, (targets: Targets) => Promise<void> | void>> = {
+  'killed executors': ({ worker }) => signalAll(descendantsOf(worker.pid), 'SIGKILL'),
+  'a killed worker': ({ processes, worker }) => processes.signal([worker], 'SIGKILL'),
+  'a killed master': ({ processes, master }) => processes.signal([master], 'SIGKILL'),
+  'a killed consensus leader': ({ processes, consensusLeader }) => processes.signal([consensusLeader], 'SIGKILL'),
+  'a killed shard leader': ({ processes, shardLeader }) => processes.signal([shardLeader], 'SIGKILL'),
+  'a frozen worker': ({ worker }) => signalAll([worker, ...descendantsOf(worker.pid)], 'SIGSTOP'),
+  'a frozen master': ({ master }) => signalAll([master], 'SIGSTOP'),
+  'a crash of all workers': ({ processes }) => crash(processes, 'mapreduce-worker'),
+  'a crash of all coordinators': ({ processes }) => crash(processes, 'txn-coordinator'),
+  async 'a crash of the standby during its takeover'({ processes, master }) {
+    await processes.signal([master], 'SIGKILL');
+    await crash(processes, 'mapreduce-master');
+  },
+  'a crash of the whole cluster': ({ processes }) => crash(processes),
+  'a rolling restart': ({ processes }) => processes.rollingRestart(),
+};
+
+/** Kinds of damage to the file of a map output. */
+export const DAMAGES: Readonly<Record<string, (file: string) => void>> = {
+  deleted: (file) => rmSync(file),
+  truncated: (file) => writeFileSync(file, readFileSync(file).subarray(0, -1)),
+  'changed in one bit': (file) =>
+    writeFileSync(
+      file,
+      readFileSync(file).map((byte, at, { length }) => (at === length >> 1 ? byte ^ 1 : byte)),
+    ),
+};
+
+export function runFilesIn(folder: string): string[] {
+  return readdirSync(folder)
+    .filter((name) => name.endsWith('.run'))
+    .map((name) => path.join(folder, name));
+}
+
+/** Sends a signal to processes. Ignores a process that has ended. */
+export function signalAll(processes: readonly Pick<Seen, 'pid'>[], signal: NodeJS.Signals): void {
+  for (const { pid } of processes) {
+    try {
+      process.kill(pid, signal);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    }
+  }
+}
+
+async function crash(processes: ProcessCluster, service?: RunningProcess['service']): Promise<void> {
+  await processes.signal(processes.all(service), 'SIGKILL');
+  await processes.heal();
+}

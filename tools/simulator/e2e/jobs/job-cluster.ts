@@ -1,0 +1,196 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { connect, type SynodClient } from '@synod/client';
+import { type PreparedProgram, prepareProgram } from '@synod/engine';
+import { eventually } from '@synod/harness';
+import { jobRowKey, type mapreduceV1, serviceDefinition } from '@synod/messages';
+import { GrpcChannels } from '@synod/rpc';
+import { type CalledMethod, mayResend, SynodError } from '@synod/runtime';
+import { ProcessCluster } from '../process-cluster';
+import { FANOUT, type PROGRAMS, RECORDS } from './programs';
+
+export type ProgramName = keyof typeof PROGRAMS;
+export type Output = 'folder' | 'store';
+type Job = mapreduceV1.Job__Output;
+
+const JOBS = serviceDefinition('synod.mapreduce.v1.MapReduce');
+const NUMBERS = Array.from({ length: RECORDS }, (_, number) => String(number));
+const INPUT_BYTES = NUMBERS.reduce((sum, number) => sum + `in/${number}`.length + number.length, 0);
+/** Output of a sequential run of any of the `PROGRAMS`, without the random ends of the keys. */
+const EXPECTED = NUMBERS.flatMap((number) =>
+  Array.from({ length: FANOUT }, (_, index) => `${number}.${index}\t1`),
+).sort();
+
+/** Whole cluster of real processes that runs one job at a time over a fixed input in the store. */
+export class JobCluster {
+  private readonly folder = mkdtempSync(path.join(tmpdir(), 'synod-jobs-'));
+  /** Folder for the files through which a job and its test talk. */
+  readonly signals = path.join(this.folder, 'signals');
+  private readonly outputs = path.join(this.folder, 'outputs');
+  private readonly channels = new GrpcChannels();
+  private readonly programs = new Map<ProgramName, PreparedProgram>();
+  /** Number of failed calls. The next call after a failure goes to the other master. */
+  private failures = 0;
+
+  private constructor(
+    readonly processes: ProcessCluster,
+    readonly client: SynodClient,
+  ) {}
+
+  static async start(): Promise<JobCluster> {
+    const processes = await ProcessCluster.plan({ 'mapreduce-master': 2, 'mapreduce-worker': 2 });
+    await processes.heal();
+    const client = await connect({ endpoints: processes.endpoints });
+    await Promise.all(NUMBERS.map((number) => client.kv.put(`in/${number}`, number)));
+    return new JobCluster(processes, client);
+  }
+
+  /** Removes the traces of the previous test. */
+  async reset(): Promise<void> {
+    await this.processes.heal();
+    for (const { jobId, state } of (await this.ask(JOBS.ListJobs, {})).jobs)
+      if (!hasEnded({ state })) await this.cancel(jobId);
+    for (const folder of [this.signals, this.outputs]) {
+      rmSync(folder, { recursive: true, force: true });
+      mkdirSync(folder);
+    }
+  }
+
+  /** Submits a job, and returns its id. */
+  async submit(
+    program: ProgramName | 'WORDCOUNT' | 'INDEX',
+    output: Output,
+    { maps = 8, reducers = 2 }: { maps?: number | undefined; reducers?: number } = {},
+  ): Promise<string> {
+    const requestId = randomUUID();
+    const spec: mapreduceV1.JobSpec = {
+      ...(program === 'WORDCOUNT' || program === 'INDEX'
+        ? { builtIn: `BUILT_IN_PROGRAM_${program}` as const }
+        : await this.bundled(program)),
+      ...(output === 'store'
+        ? { storeOutput: { prefix: Buffer.from(`${requestId}/`) } }
+        : { output: path.join(this.outputs, 'out') }),
+      store: { prefix: Buffer.from('in/') },
+      splitBytes: Math.ceil(INPUT_BYTES / maps),
+      reducers,
+    };
+    return (await this.ask(JOBS.SubmitJob, { requestId, spec })).jobId;
+  }
+
+  async cancel(jobId: string): Promise<void> {
+    await this.ask(JOBS.CancelJob, { jobId });
+  }
+
+  /** Waits until the state of a job meets a condition, and returns the state. */
+  until(jobId: string, holds: (job: Job) => boolean = hasEnded): Promise<Job> {
+    return eventually(`a state of job ${jobId}`, async () => {
+      const { job } = await this.ask(JOBS.GetJob, { jobId });
+      return job !== null && holds(job) && job;
+    });
+  }
+
+  /** Waits until an executor stands at the gate. Returns the process ids of the executor and its worker. */
+  async atGate(): Promise<{ executor: number; worker: number }> {
+    const [, executor, worker] = (await eventually('a call at the gate', () => readdirSync(this.signals)[0])).split(
+      '.',
+    );
+    return { executor: Number(executor), worker: Number(worker) };
+  }
+
+  openGate(): void {
+    writeFileSync(path.join(this.signals, 'open'), '');
+  }
+
+  /** Returns the results of a job as sorted lines, without the random ends of the keys. */
+  async results({ output }: Job): Promise<string[]> {
+    let text = '';
+    if (path.isAbsolute(output)) {
+      for (const name of readdirSync(output))
+        if (name.startsWith('part')) text += readFileSync(path.join(output, name), 'utf8');
+    } else {
+      const prefix = output.slice('store:'.length);
+      for await (const { key, value } of this.client.kv.rows({ prefix }))
+        text += `${key.toString('utf8', prefix.length)}\t${value.toString()}\n`;
+    }
+    return text.replace(/#.*\t/g, '\t').split('\n').slice(0, -1).sort();
+  }
+
+  /** Checks that one of the `PROGRAMS` has the output and the counters of a sequential run. */
+  async expectExact(job: Job): Promise<void> {
+    expect(job).toMatchObject({
+      state: 'JOB_STATE_SUCCEEDED',
+      reason: '',
+      maps: { failures: 0 },
+      reduces: { failures: 0 },
+    });
+    expect(job.counters).toMatchObject({
+      'map-input-records': `${RECORDS}`,
+      fanned: `${RECORDS}`,
+      'output-lines': `${EXPECTED.length}`,
+    });
+    const results = await this.results(job);
+    expect(results.length).toBe(EXPECTED.length);
+    expect(results.find((line, at) => line !== EXPECTED[at])).toBeUndefined();
+  }
+
+  /** Checks that an ended job has left no temporary files or rows, and that no node has crashed. */
+  async expectClean(jobId: string): Promise<void> {
+    await eventually('the workers to remove their files', () => this.jobFolders(jobId).length === 0);
+    expect((await this.client.kv.scan({ prefix: jobRowKey(jobId) })).rows).toEqual([]);
+    expect(readdirSync(this.outputs).filter((name) => name !== 'out')).toEqual([]);
+    expect(this.processes.crashes.splice(0)).toEqual([]);
+  }
+
+  /** Returns the folders in which workers keep the program and the map outputs of a job. */
+  jobFolders(jobId: string): string[] {
+    return this.processes
+      .all('mapreduce-worker')
+      .map(({ dataDir }) => path.join(dataDir, 'scratch', jobId))
+      .filter((folder) => existsSync(folder));
+  }
+
+  async remove(): Promise<void> {
+    this.client.close();
+    this.channels.close();
+    await this.processes.remove();
+    rmSync(this.folder, { recursive: true });
+  }
+
+  private async bundled(name: ProgramName): Promise<mapreduceV1.JobSpec> {
+    const file = path.join(this.folder, `${name}.ts`);
+    writeFileSync(
+      file,
+      `import { defineJob } from 'synod/jobs';
+       import { PROGRAMS } from ${JSON.stringify(path.join(__dirname, 'programs'))};
+       export default defineJob(PROGRAMS.${name}(${JSON.stringify(this.signals)}));`,
+    );
+    const program = this.programs.get(name) ?? (await prepareProgram(file));
+    this.programs.set(name, program);
+    return { user: { name, bundle: program.bundle }, settings: JSON.stringify(program.settings) };
+  }
+
+  /** Calls the masters in turn until a master answers. */
+  private ask<Request, Response extends object>(
+    method: CalledMethod<Request, Response>,
+    request: NoInfer<Request>,
+  ): Promise<Response> {
+    return eventually('the answer of a master', async () => {
+      const masters = this.processes.all('mapreduce-master');
+      try {
+        return await this.channels.callUnary(masters[this.failures % masters.length]!.address, method, request, {
+          deadlineMs: 3_000,
+        });
+      } catch (error) {
+        if (!(error instanceof SynodError) || !mayResend(error, { idempotent: true })) throw error;
+        this.failures++;
+        return undefined;
+      }
+    });
+  }
+}
+
+function hasEnded({ state }: Pick<Job, 'state'>): boolean {
+  return /SUCCEEDED|FAILED|CANCELLED/.test(state);
+}

@@ -1,0 +1,99 @@
+import { randomUUID } from 'node:crypto';
+import { appendFileSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import type { JobDefinition, JobRecord } from '@synod/engine';
+
+// Jobs that run in executors. Each job talks to its test through the files of a folder.
+
+/** Number of input records. The records are the numbers from 0. */
+export const RECORDS = 200;
+/** Number of results for each record. */
+export const FANOUT = 40;
+/** Number of the call that waits at the gate. By then, a task has written one batch into the store and collected a part of the next. */
+const GATED_CALL = 90;
+
+const limits = { recordSeconds: 600 };
+const copy = ({ value, emit }: JobRecord): void => emit(value, 1);
+let calls = 0;
+
+export const PROGRAMS = {
+  /** Waits at the gate in one map call. */
+  gatedMap: (folder) => ({
+    map(record) {
+      if (record.value === '150') waitAtGate(folder);
+      copy(record);
+    },
+    reduce: (key, values, emit, count) => fanOut(key, [...values].length, { emit, count }),
+    limits,
+  }),
+  gatedReduce: (folder) => ({
+    map: copy,
+    reduce(key, values, emit, count) {
+      if (++calls === GATED_CALL) waitAtGate(folder);
+      fanOut(key, [...values].length, { emit, count });
+    },
+    limits,
+  }),
+  gatedBackfill: (folder) => ({
+    map(record) {
+      if (++calls === GATED_CALL) waitAtGate(folder);
+      fanOut(record.value, 1, record);
+    },
+    limits,
+  }),
+  /** Ends only if two maps run at the same time, and then two reduces. */
+  parallel: (folder) => ({
+    map(record) {
+      meet(folder, 'map');
+      copy(record);
+    },
+    reduce(key, values, emit, count) {
+      meet(folder, 'reduce');
+      fanOut(key, [...values].length, { emit, count });
+    },
+  }),
+  /** Logs each map call. An asynchronous map gets no backup attempts. */
+  counted: (folder) => ({
+    async map(record) {
+      appendFileSync(path.join(folder, 'calls'), '.');
+      fanOut(record.value, 1, record);
+    },
+  }),
+  /** Kills or delays its executor at random. */
+  crashing: () => ({
+    map(record) {
+      misbehave();
+      copy(record);
+    },
+    reduce(key, values, emit, count) {
+      misbehave();
+      fanOut(key, [...values].length, { emit, count });
+    },
+  }),
+} satisfies Record<string, (folder: string) => JobDefinition>;
+
+/** Emits the results of a record. Each key ends with a random text, so that a repeated write shows as a second key. */
+function fanOut(record: string, value: number, { emit, count }: Pick<JobRecord, 'emit' | 'count'>): void {
+  for (let index = 0; index < FANOUT; index++) emit(`${record}.${index}#${randomUUID()}`, value);
+  count('fanned');
+}
+
+function waitAtGate(folder: string): void {
+  writeFileSync(path.join(folder, `waiting.${process.pid}.${process.ppid}`), '');
+  while (!existsSync(path.join(folder, 'open'))) sleep(10);
+}
+
+function meet(folder: string, stage: string): void {
+  writeFileSync(path.join(folder, `${stage}.${process.pid}`), '');
+  while (readdirSync(folder).filter((name) => name.startsWith(stage)).length < 2) sleep(10);
+}
+
+/** Ends about a third of the attempts with 25 calls, and delays another third. */
+function misbehave(): void {
+  if (Math.random() < 1 / 60) process.kill(process.pid, 'SIGKILL');
+  if (Math.random() < 1 / 60) sleep(Math.random() * 2_000);
+}
+
+function sleep(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
