@@ -82,7 +82,9 @@ export class LevelEngine implements Engine {
 
   get(key: Uint8Array, snapshot?: Snapshot): Buffer | undefined {
     try {
-      const row = snapshot === undefined ? this.db.getSync(key) : this.db.getSync(key, { snapshot });
+      // Without the encodings, classic-level would copy the options at every call.
+      const options = snapshot && { snapshot, keyEncoding: 'buffer', valueEncoding: 'buffer' };
+      const row = options === undefined ? this.db.getSync(key) : this.db.getSync(key, options);
       return row && this.verifiedValue(key, row);
     } catch (error) {
       throw this.explain(error);
