@@ -101,7 +101,8 @@ export class ShardReads {
   async survey({ start, end, limit, pieceBytes }: Request<'survey'>): Promise<StorageResponse> {
     this.leadership.current();
     const pieces = await this.state.rows.survey({ start, end: end.length === 0 ? undefined : end, limit, pieceBytes });
-    return { kind: 'surveyed', pieces };
+    // The scan of a piece that starts among the rows of jobs would return those rows.
+    return { kind: 'surveyed', pieces: pieces.filter((piece, at) => at === 0 || !isJobRowKey(piece.start)) };
   }
 
   private async page(start: Buffer, end: Buffer | undefined, limit: number, readTs: Timestamp): Promise<ScanPage> {

@@ -234,6 +234,13 @@ describe('a scan', () => {
     expect(await bench.ask(scanOf(0, job, '', bench.now(), 1))).toMatchObject({ rows: [{ key: Buffer.from(job) }] });
   });
 
+  it('of a surveyed piece never starts among the rows of jobs', async () => {
+    const bench = await filled();
+    await bench.ask(onePhaseOf(0, { txn: 'j', writes: { '\0synod/jobs/{a}/': 'open', '\0synod/jobs/{b}/': 'open' } }));
+    const survey = await bench.ask({ ...scanOf(0, '', '0/c', 0n, 10), kind: 'survey', pieceBytes: 1 });
+    expect(survey).toMatchObject({ pieces: ['', '0/a', '0/b'].map((key) => ({ start: Buffer.from(key) })) });
+  });
+
   it('waits for an intent in its range, also on a key that does not exist yet', async () => {
     const bench = await filled();
     const txn = handleOf('t', 1);
