@@ -3,7 +3,8 @@ import path from 'node:path';
 import { CertsFolder, DAY_MS } from '@synod/certificates';
 import { connect } from '@synod/client';
 import { descendantsOf, eventually, succeeds } from '@synod/harness';
-import { jobRowKey,
+import {
+  jobRowKey,
   fileDescriptors,
   type MessageShape,
   type MethodDefinition,
@@ -223,9 +224,9 @@ describe('a secure cluster', () => {
       files: { glob: glob() },
       output: cluster.file(name),
     } as const;
-    await expect(cluster.ask('ann', 'mapreduce-master', JOBS.SubmitJob, { spec })).rejects.toMatchObject({
-      kind: 'permission-denied',
-    });
+    await expect(cluster.ask('ann', 'mapreduce-master', JOBS.SubmitJob, { spec })).rejects.toThrow(
+      'user ann may not use',
+    );
   });
 
   it('accepts the token of a job only until the job ends', async () => {

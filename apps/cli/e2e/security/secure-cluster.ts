@@ -225,6 +225,7 @@ export class SecureCluster {
     const bundle = Buffer.from(`
       const fs = require('node:fs');
       process.on('message', ({ token }) => fs.writeFileSync(${JSON.stringify(tokenFile)}, token));
+      console.log('a line for GetJobLogs');
       exports.map = ({ line }, emit) => emit(line, 1);
       exports.reduce = (word, counts, emit) => {
         while (!fs.existsSync(${JSON.stringify(this.file('release'))})) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
