@@ -7,7 +7,7 @@ import { backupCommand } from './commands/backup';
 import { completionCommand } from './commands/completion';
 import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
-import { mrCommand } from './commands/mr';
+import { mrCommand } from './jobs/mr';
 import { serveCommand } from './commands/serve';
 import { snapshotCommand } from './commands/snapshot';
 import { txnCommand } from './commands/txn';

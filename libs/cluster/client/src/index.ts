@@ -29,15 +29,6 @@ export { checkRangeTags, checkScanBounds, rangeOf, type ScanRange } from './scan
 export { readTimestamp } from './read-timestamp';
 
 // Client for MapReduce jobs.
-export {
-  lastOf,
-  MapReduceClient,
-  type JobProgress,
-  type JobRequest,
-  type JobState,
-  type JobWorker,
-  type RunOptions,
-  type TaskCounts,
-  type TaskStatus,
-} from './mapreduce';
-export { bundleProgram, type ProgramBundle } from './mapreduce-bundle';
+export { lastOf, MapReduceClient } from './jobs/mapreduce';
+export { type JobRequest, loadProgram } from './jobs/job-request';
+export type { JobProgress, JobState, JobWorker, TaskCounts, TaskStatus } from './jobs/job-progress';

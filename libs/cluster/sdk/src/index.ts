@@ -25,4 +25,4 @@ export type {
   PutOptions,
   WatchOptions,
 } from './api/coordination';
-export type { Job, JobOptions, JobProgress, Jobs, JobState, ListedJob } from './api/jobs';
+export type { BadRecord, Job, JobLog, JobOptions, JobProgress, Jobs, JobState, ListedJob } from './api/jobs';

@@ -1,16 +1,14 @@
-import path from 'node:path';
 import {
-  bundleProgram,
   type JobProgress as ClientProgress,
-  type JobRequest,
   lastOf,
+  loadProgram,
   MapReduceClient,
   type SynodClient,
 } from '@synod/client';
 import type { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, type TlsFiles, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
-import type { Job, JobOptions, JobProgress, Jobs, JobState, ListedJob } from './api/jobs';
+import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from './api/jobs';
 import type { CallOptions } from './api/options';
 import { bounded } from './bounded';
 
@@ -29,32 +27,27 @@ export class ClusterJobs implements Jobs {
     this.client = new MapReduceClient(this.channels, () => this.masters(), this.material && synod.coordination);
   }
 
-  async run(program: string, { input, output, reducers, ...options }: JobOptions): Promise<Job> {
-    const builtIn = program === 'wordcount' || program === 'index';
-    const request: JobRequest = {
-      program: builtIn ? program : await bundleProgram(program),
-      input: input.startsWith('store:') ? input : path.resolve(input),
-      output: path.resolve(output),
-      ...(reducers === undefined ? {} : { reducers }),
-    };
+  async run(name: string, options: JobOptions = {}): Promise<Job> {
+    const { input, output, reducers, splitBytes, pattern, words } = options;
+    const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
+    const program = await loadProgram(name);
     return bounded(options, 'outcome-unknown', async () => {
       await this.synod.routing.ready();
-      const { master, jobId } = await this.client.submit(request);
-      return this.job(master, jobId);
+      return this.job(await this.client.submit({ program, input, output, reducers, splitBytes, settings }));
+    });
+  }
+
+  get(id: string, options: CallOptions = {}): Promise<ListedJob> {
+    return bounded(options, 'unavailable', async () => {
+      await this.synod.routing.ready();
+      return this.listed(await this.client.job(id));
     });
   }
 
   list(options: CallOptions = {}): Promise<readonly ListedJob[]> {
     return bounded(options, 'unavailable', async () => {
       await this.synod.routing.ready();
-      const jobsOf = async (master: string): Promise<ListedJob[]> =>
-        (await this.client.list(master)).map((state) => ({
-          ...this.job(master, state.jobId),
-          program: state.program,
-          output: state.output,
-          latest: progressOf(state),
-        }));
-      return (await Promise.all(this.masters().map(jobsOf))).flat();
+      return (await this.client.list()).map((state) => this.listed(state));
     });
   }
 
@@ -67,10 +60,14 @@ export class ClusterJobs implements Jobs {
     return this.synod.routing.nodes('mapreduce-master').map(({ address }) => address);
   }
 
-  private job(master: string, id: string): Job {
+  private listed(state: ClientProgress): ListedJob {
+    return { ...this.job(state.jobId), program: state.program, output: state.output, latest: progressOf(state) };
+  }
+
+  private job(id: string): Job {
     const { client } = this;
     async function* progress({ signal }: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<JobProgress> {
-      for await (const state of client.watch(master, id, signal)) yield progressOf(state);
+      for await (const state of client.watch(id, signal)) yield progressOf(state);
     }
     return {
       id,
@@ -84,24 +81,17 @@ export class ClusterJobs implements Jobs {
         }
       },
       cancel: (options = {}) =>
-        bounded(options, 'outcome-unknown', async () => (await client.cancel(master, id)).state === 'cancelled'),
+        bounded(options, 'outcome-unknown', async () => (await client.cancel(id)).state === 'cancelled'),
+      retry: (options = {}) =>
+        bounded(options, 'outcome-unknown', async () => this.job((await client.retry(id)).jobId)),
+      logs: ({ signal } = {}) => client.logs(id, signal),
+      skipped: (options = {}) => bounded(options, 'unavailable', () => client.skipped(id)),
     };
   }
 }
 
-/** Progress of a job at the start of each phase, in percent. */
-const BEGINS: Readonly<Record<JobState, number>> = {
-  planning: 0,
-  mapping: 1,
-  reducing: 50,
-  committing: 99,
-  succeeded: 100,
-  failed: 0,
-  cancelled: 0,
-};
-
-function progressOf({ state, reason, counters, maps, reduces }: ClientProgress): JobProgress {
-  const tasks = state === 'mapping' ? maps : state === 'reducing' ? reduces : undefined;
-  const share = tasks === undefined || tasks.total === 0 ? 0 : tasks.completed / tasks.total;
-  return { state, percent: Math.floor(BEGINS[state] + share * 49), reason, counters };
+function progressOf(job: ClientProgress): JobProgress {
+  const { state, progress, reason, counters, remainingMs, skipped, badRecord, lastFault } = job;
+  const percent = state === 'succeeded' ? 100 : Math.min(99, Math.floor(progress * 100));
+  return { state, percent, reason, counters, remainingMs, skipped, badRecord, lastFault };
 }

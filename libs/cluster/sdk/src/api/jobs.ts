@@ -1,13 +1,19 @@
 import type { CallOptions } from './options';
 
-/** Input and output of a job. */
+/** Input and output of a job. Each option overrides the program's own choice. */
 export interface JobOptions extends CallOptions {
   /** Input: a folder, a glob pattern for files, or `store:PREFIX` for keys of the store. */
-  readonly input: string;
-  /** Output folder of the job. It must not exist yet, and is created when the job succeeds. */
-  readonly output: string;
-  /** Number of output files. By default, the number depends on the size of the input. */
+  readonly input?: string;
+  /** Output: `store:PREFIX`, or a folder. The folder must not exist yet, and is created when the job succeeds. */
+  readonly output?: string;
+  /** Number of reduce tasks and output files. By default, the number depends on the size of the data. */
   readonly reducers?: number;
+  /** Size of the input of one map task. By default, the size depends on the input and the cluster. */
+  readonly splitBytes?: number;
+  /** Regular expression for `grep`. */
+  readonly pattern?: string;
+  /** Definition of a word for `wordcount` and `index`; `unicode` by default. */
+  readonly words?: 'unicode' | 'whitespace';
 }
 
 /** Phase of a job. The last three phases are terminal. */
@@ -22,6 +28,38 @@ export interface JobProgress {
   readonly reason: string;
   /** Counters of the program, summed over all tasks. */
   readonly counters: Readonly<Record<string, number>>;
+  /** Estimate of the time left, if an estimate is possible. */
+  readonly remainingMs: number | undefined;
+  /** Number of records and keys that the job has skipped. */
+  readonly skipped: number;
+  /** Record or key that made the job fail, if known. */
+  readonly badRecord: BadRecord | undefined;
+  /** Cause of the latest fault of a machine, such as a full disk; otherwise empty. Such faults only delay a job. */
+  readonly lastFault: string;
+}
+
+/** Record or key on which the code of a job failed. */
+export interface BadRecord {
+  /** Complete description in one line. */
+  readonly message: string;
+  /** File or store key that holds the record. Empty if `reduce` or `combine` failed. */
+  readonly document: string;
+  /** Position of the record in the document, in bytes. */
+  readonly offset: number;
+  /** First characters of the record or key. */
+  readonly preview: string;
+  /** Position in the job's source code, as `file:line:column`. Empty if unknown. */
+  readonly source: string;
+}
+
+/** Console output of one attempt of a task. */
+export interface JobLog {
+  readonly attempt: string;
+  /** Worker that ran the attempt. */
+  readonly nodeId: string;
+  readonly text: string;
+  /** Number of bytes that the worker dropped because of the log limit. */
+  readonly droppedBytes: number;
 }
 
 /** Handle to a MapReduce job that was submitted to the cluster. */
@@ -37,8 +75,14 @@ export interface Job {
    * @throws {SynodError} if the job fails or is cancelled
    */
   done(options?: CallOptions): Promise<JobProgress>;
-  /** Cancels the job without creating its output folder. Returns false if the job has already ended. */
+  /** Cancels the job. No output folder appears, but results in the store stay. Returns false if it is too late. */
   cancel(options?: CallOptions): Promise<boolean>;
+  /** Starts a failed or cancelled job again. The new job runs the same code over the whole input as it is now. */
+  retry(options?: CallOptions): Promise<Job>;
+  /** Yields the console output that the job has written so far. The logs of a lost worker are missing. */
+  logs(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobLog>;
+  /** Returns the records and keys that the job has skipped under `onError: 'skip'`. */
+  skipped(options?: CallOptions): Promise<readonly BadRecord[]>;
 }
 
 /** Job and its state at the time of the query. */
@@ -63,9 +107,14 @@ export interface ListedJob extends Job {
 export interface Jobs {
   /**
    * Starts a job.
-   * @param program `wordcount`, `index`, or the path of a TypeScript file whose default export has `map` and `reduce`
+   * @param program `wordcount`, `index`, `grep`, `sort`, or the path of a TypeScript file whose default export is a job
    */
-  run(program: string, options: JobOptions): Promise<Job>;
+  run(program: string, options?: JobOptions): Promise<Job>;
+  /**
+   * Returns a running or recently finished job.
+   * @throws {SynodError} `not-found` if there is no such job
+   */
+  get(id: string, options?: CallOptions): Promise<ListedJob>;
   /** Lists the running and recently finished jobs of all clients, oldest first. */
   list(options?: CallOptions): Promise<readonly ListedJob[]>;
 }

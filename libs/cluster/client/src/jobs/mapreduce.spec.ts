@@ -1,10 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers } from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
-import { MapReduceClient, type JobRequest } from './mapreduce';
-import { bundleProgram } from './mapreduce-bundle';
+import type { JobRequest } from './job-request';
+import { MapReduceClient } from './mapreduce';
 
 type Handlers = ServiceHandlers<'synod.mapreduce.v1.MapReduce'>;
 
@@ -92,20 +90,24 @@ describe('running a job', () => {
     await client('127.0.0.1:1', address).run(request);
   });
 
-  it('asks the same master again, under the same request id, if the answer was lost', async () => {
+  it('repeats a submission at the next master under the same request id', async () => {
     const asked: string[] = [];
-    let other = 0;
-    const first = await master({
+    const handlers: Handlers = {
       SubmitJob: ({ requestId }) => {
-        asked.push(requestId);
-        if (asked.length === 1) throw new SynodError('outcome-unknown', 'the answer was lost');
+        if (asked.push(requestId) === 1) throw new SynodError('outcome-unknown', 'the answer was lost');
         return { jobId: 'j' };
       },
-    });
-    const second = await master({ SubmitJob: () => ({ jobId: String(++other) }) });
-    expect(await client(first, second).submit(request)).toEqual({ master: first, jobId: 'j' });
-    expect(new Set(asked).size).toBe(1);
-    expect(other).toBe(0);
+    };
+    expect(await client(await master(handlers), await master(handlers)).submit(request)).toBe('j');
+    expect(asked).toEqual([asked[0], asked[0]]);
+  });
+
+  it('follows the hint of a standby, and remembers the leader', async () => {
+    const hint = await master({ SubmitJob: () => ({ jobId: 'j' }) });
+    const SubmitJob = jest.fn(() => Promise.reject(new SynodError('not-leader', 'standby', { hint })));
+    const jobs = client(await master({ SubmitJob }));
+    expect([await jobs.submit(request), await jobs.submit(request)]).toEqual(['j', 'j']);
+    expect(SubmitJob).toHaveBeenCalledTimes(1);
   });
 
   it('watches on after the stream broke', async () => {
@@ -134,75 +136,39 @@ describe('running a job', () => {
     });
   });
 
-  it('says that the master forgot a job', async () => {
+  it('yields each log once if the stream breaks', async () => {
+    let calls = 0;
     const address = await master({
-      SubmitJob: () => ({ jobId: 'j' }),
-      WatchJob: () => {
-        throw new SynodError('not-found', 'no job');
+      GetJobLogs: async function* () {
+        yield { log: { attempt: 'a' } };
+        if (++calls === 1) throw new SynodError('unavailable', 'deposed');
+        yield { log: { attempt: 'b' } };
       },
     });
-    await expect(client(address).run(request)).rejects.toMatchObject({
-      kind: 'unavailable',
-      message: expect.stringMatching(/gave up job j/) as string,
-    });
+    const attempts = [];
+    for await (const { attempt } of client(address).logs('j')) attempts.push(attempt);
+    expect(attempts).toEqual(['a', 'b']);
   });
 
-  it('cancels the job when it is told to', async () => {
-    const told = new AbortController();
-    let cancelled = (): void => undefined;
-    const cancellation = new Promise<void>((resolve) => (cancelled = resolve));
-    const address = await master({
-      SubmitJob: () => ({ jobId: 'j' }),
-      WatchJob: async function* () {
-        yield running;
-        await cancellation;
-        yield { job: { state: 'JOB_STATE_CANCELLED', reason: 'cancelled by a client' } };
-      },
-      CancelJob: () => {
-        cancelled();
-        return {};
-      },
-    });
-    const run = client(address).run(request, { signal: told.signal, onProgress: () => told.abort() });
-    await expect(run).rejects.toMatchObject({ kind: 'failed-precondition', message: 'cancelled by a client' });
+  it.each([{ input: '' }, { output: undefined }, { reducers: 2 ** 32 }])('refuses %p without a call', async (wrong) => {
+    await expect(client().submit({ ...request, ...wrong })).rejects.toMatchObject({ kind: 'invalid-argument' });
   });
 });
 
-describe('bundleProgram', () => {
-  let folder: string;
-  beforeEach(() => {
-    folder = mkdtempSync(path.join(tmpdir(), 'synod-bundle-'));
+it('a watch leaves silent masters, and finally reports that the job may still run', async () => {
+  jest.useFakeTimers();
+  cleanups.push(() => void jest.useRealTimers());
+  const channels = new GrpcChannels();
+  const calls = jest.spyOn(channels, 'callServerStream').mockImplementation(async function* (...[, , , { signal }]) {
+    yield await new Promise((_, reject) => signal?.addEventListener('abort', reject));
   });
-  afterEach(() => rmSync(folder, { recursive: true }));
-
-  it('puts a program and what it imports into one module', async () => {
-    writeFileSync(path.join(folder, 'other.ts'), 'export const answer: number = 42;');
-    writeFileSync(
-      path.join(folder, 'job.ts'),
-      "import { answer } from './other'; export default { map: () => answer };",
-    );
-    const { name, bundle } = await bundleProgram(path.join(folder, 'job.ts'));
-    expect(name).toBe('job.ts');
-    expect(Buffer.from(bundle).toString()).toContain('answer = 42');
-  });
-
-  it.each([
-    ['export default {', /job\.ts:1:17: Unexpected end of file|job\.ts:1:\d+: /],
-    ["import './missing'; export default {};", /job\.ts:1:8: Could not resolve "\.\/missing"/],
-  ])('refuses %s naming the place', async (source, message) => {
-    writeFileSync(path.join(folder, 'job.ts'), source);
-    await expect(bundleProgram(path.join(folder, 'job.ts'))).rejects.toMatchObject({
-      kind: 'invalid-argument',
-      message: expect.stringMatching(message) as string,
-    });
-  });
-
-  it('names a file that is missing', async () => {
-    await expect(bundleProgram(path.join(folder, 'nope.ts'))).rejects.toMatchObject({
-      kind: 'invalid-argument',
-      message: expect.stringContaining('nope.ts') as string,
-    });
-  });
+  const failure = new MapReduceClient(channels, () => ['m:1', 'm:2'])
+    .watch('j')
+    .next()
+    .catch((error: unknown) => error);
+  await jest.runAllTimersAsync();
+  expect(await failure).toMatchObject({ kind: 'outcome-unknown' });
+  expect(calls.mock.calls.slice(0, 3).map(([address]) => address)).toEqual(['m:1', 'm:2', 'm:1']);
 });
 
 it.each(['unavailable', 'overloaded', 'already-exists'] as const)(

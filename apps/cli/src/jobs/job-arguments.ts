@@ -1,0 +1,52 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type JobRequest, loadProgram } from '@synod/client';
+import { UsageError } from '../failure';
+import { parseSize } from '../units';
+
+/** Flags that describe a job. */
+export interface JobFlags {
+  readonly input?: string;
+  readonly output?: string;
+  readonly reducers?: number;
+  readonly splitSize?: number;
+  readonly pattern?: string;
+  readonly words?: 'unicode' | 'whitespace';
+}
+
+/** Adds the arguments that `run` and `submit` share. */
+export function withJobArguments(command: Command): Command {
+  return command
+    .argument('<program>', 'wordcount, index, grep, sort, or a TypeScript file that default-exports a job')
+    .option('--input <glob>', "files, a folder, or store:PREFIX (default: the job's own)")
+    .option('--output <place>', "a new folder, or store:PREFIX (default: the job's own)")
+    .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)
+    .option('--split-size <size>', 'input for one map task, such as 16MiB (default: by size)', parseSize)
+    .option('--pattern <regex>', 'lines that grep finds')
+    .addOption(
+      new Option('--words <rule>', 'definition of a word, for wordcount and index').choices(['unicode', 'whitespace']),
+    );
+}
+
+/** Checks the arguments, and loads the program. Needs no cluster. */
+export async function requestOf(name: string, flags: JobFlags): Promise<JobRequest> {
+  const { input, output, reducers, splitSize, pattern, words } = flags;
+  const program = await loadProgram(name).catch((error: Error) => {
+    // A name without an extension is a mistyped built-in program.
+    throw name.includes('.') ? error : new UsageError(error.message);
+  });
+  for (const place of ['input', 'output'] as const) {
+    if (flags[place] === undefined && (typeof program === 'string' || program[place] === undefined))
+      throw new UsageError(`${name} names no ${place}; add --${place}`);
+  }
+  if (program === 'grep' && pattern === undefined) throw new UsageError('grep needs --pattern');
+  if (program !== 'grep' && pattern !== undefined) throw new UsageError('--pattern is only for grep');
+  if (program !== 'wordcount' && program !== 'index' && words !== undefined)
+    throw new UsageError('--words is only for wordcount and index');
+  const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
+  return { program, input, output, reducers, splitBytes: splitSize, settings };
+}
+
+function parseCount(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('expected a whole number above 0');
+  return Number(text);
+}

@@ -1,0 +1,67 @@
+import type { JobProgress, JobState } from '@synod/client';
+import { table } from '../format';
+import { colorsOf, SYNOD } from '../terminal';
+import { countText, durationText } from '../units';
+
+/** Formats a value as one line of JSON. */
+export function jsonLine(value: unknown): string {
+  return `${JSON.stringify(value, (_, field: unknown) => (typeof field === 'bigint' ? field.toString() : field))}\n`;
+}
+
+/** Describes a running job in one line, with the time left and the latest fault of a machine. */
+export function statusText({ state, progress, maps, reduces, remainingMs, skipped, lastFault }: JobProgress): string {
+  const parts = [`${Math.floor(progress * 100)}% ${state}: maps ${maps.completed}/${maps.total}`];
+  if (reduces.total > 0) parts.push(`reduces ${reduces.completed}/${reduces.total}`);
+  if (remainingMs !== undefined) parts.push(`${durationText(Math.ceil(remainingMs / 1_000) * 1_000)} left`);
+  if (skipped > 0) parts.push(`${skipped} skipped`);
+  if (lastFault !== '') parts.push(`last fault: ${lastFault}`);
+  return parts.join(', ');
+}
+
+/** Says where the results of a successful job are, and whether records were skipped. */
+export function resultText({ jobId, output, reduces, skipped }: JobProgress): string {
+  const results = output.startsWith('store:') || reduces.total === 0 ? 'results' : countText(reduces.total, 'part');
+  const skips = skipped === 0 ? '' : `${countText(skipped, 'record')} skipped; see "${SYNOD} mr skipped ${jobId}"\n`;
+  return `${results} in ${output}\n${skips}`;
+}
+
+/** Formats the state, the faults and the counters of a job. */
+export function jobDetails(job: JobProgress): string {
+  const ended = job.state === 'succeeded' || job.state === 'failed' || job.state === 'cancelled';
+  const rows = [
+    ['job', job.jobId],
+    ['program', job.program],
+    ['state', ended ? job.state : statusText({ ...job, lastFault: '' })],
+    ['reason', job.reason],
+    ['output', job.output],
+    ['time', durationText(job.elapsedMs)],
+    ['skipped', String(job.skipped)],
+    ['machine faults', String(job.machineFaults)],
+    ['last fault', job.lastFault],
+    ...Object.keys(job.counters)
+      .sort()
+      .map((name) => [name, String(job.counters[name])]),
+  ];
+  return table(rows.filter(([, value]) => value !== ''));
+}
+
+export function jobTable(jobs: readonly JobProgress[]): string {
+  const { bold, green, red, yellow } = colorsOf(process.stdout);
+  const colors: Partial<Record<JobState, (text: string) => string>> = { succeeded: green, failed: red, cancelled: red };
+  // Jobs have owners only in a secure cluster.
+  const ownerHeading = jobs.some(({ owner }) => owner) ? bold('owner') : '';
+  const rows = jobs.map(({ jobId, owner, state, program, maps, reduces, elapsedMs, output }) => [
+    jobId,
+    (colors[state] ?? yellow)(state),
+    program,
+    `${maps.completed}/${maps.total}`,
+    `${reduces.completed}/${reduces.total}`,
+    `${(elapsedMs / 1_000).toFixed(1)} s`,
+    output,
+    owner,
+  ]);
+  return table([
+    [...['job', 'state', 'program', 'maps', 'reduces', 'time', 'output'].map(bold), ownerHeading],
+    ...rows,
+  ]);
+}

@@ -1,0 +1,145 @@
+import { SingleBar } from 'cli-progress';
+import { Command } from 'commander';
+import { lastOf, MapReduceClient } from '@synod/client';
+import { SynodError } from '@synod/runtime';
+import { withChannels, withClient, withEndpoints, type EndpointOptions } from '../session';
+import { colorsOf, SYNOD } from '../terminal';
+import { sizeText } from '../units';
+import { type JobFlags, requestOf, withJobArguments } from './job-arguments';
+import { jobDetails, jobTable, jsonLine, resultText, statusText } from './job-text';
+
+interface Options extends EndpointOptions {
+  readonly json?: boolean;
+}
+
+type JobAction = (client: MapReduceClient, jobId: string, options: Options) => Promise<void>;
+
+const JOB_AS_JSON = ['--json', 'print the job as one JSON object'] as const;
+
+export function mrCommand(): Command {
+  const commands = [
+    withJobArguments(command('run', 'Run a job and wait for its end. Ctrl-C cancels the job.'))
+      .option(...JOB_AS_JSON)
+      .action(run),
+    withJobArguments(command('submit', 'Start a job and print its id.')).action(submit),
+    command('list', 'Show the running jobs and the latest finished ones, oldest first.')
+      .option('--json', 'one JSON object for each job')
+      .action(list),
+    jobCommand('watch', 'Wait for the end of a job. Ctrl-C leaves the job running.', watch).option(...JOB_AS_JSON),
+    jobCommand('show', 'Show the state, the faults and the counters of a job.', show).option(...JOB_AS_JSON),
+    jobCommand('logs', 'Print the console output of the tasks of a job.', logs),
+    jobCommand('skipped', 'List the records that a job has skipped.', skipped).option(
+      '--json',
+      'one JSON object for each record',
+    ),
+    jobCommand('cancel', 'Stop a job. No output folder appears; results in the store stay.', cancel),
+    jobCommand('retry', 'Start a failed or cancelled job again, and print the new id.', retry),
+  ];
+  const mr = new Command('mr').description('Run MapReduce jobs.');
+  for (const each of commands) mr.addCommand(each);
+  return mr;
+}
+
+function command(name: string, description: string): Command {
+  return withEndpoints(new Command(name)).description(description);
+}
+
+/** Returns a command that acts on one existing job. */
+function jobCommand(name: string, description: string, action: JobAction): Command {
+  return command(name, description)
+    .argument('<job>', `id of the job, from "${SYNOD} mr list"`)
+    .action((jobId: string, options: Options) =>
+      withMasters(options, async (client) => {
+        // The action's own `not-found` may mean a missing input instead.
+        await client.job(jobId).catch((error: unknown) => {
+          if (!(error instanceof SynodError) || error.kind !== 'not-found') throw error;
+          throw new SynodError('not-found', `there is no job ${jobId}; "${SYNOD} mr list" shows all jobs`);
+        });
+        await action(client, jobId, options);
+      }),
+    );
+}
+
+async function run(name: string, options: Options & JobFlags): Promise<void> {
+  const request = await requestOf(name, options);
+  await withMasters(options, async (client) => {
+    const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
+    const jobId = await client.submit(request);
+    const stop = new AbortController();
+    interrupted
+      .then(() => client.cancel(jobId))
+      .catch((error: Error) => stop.abort(new Error(`job ${jobId} may still be running; ${error.message}`)));
+    await watch(client, jobId, options, stop.signal);
+  });
+}
+
+async function submit(name: string, options: Options & JobFlags): Promise<void> {
+  const request = await requestOf(name, options);
+  process.stdout.write(`${await withMasters(options, (client) => client.submit(request))}\n`);
+}
+
+async function list(options: Options): Promise<void> {
+  const jobs = await withMasters(options, (client) => client.list());
+  if (options.json === true) process.stdout.write(jobs.map(jsonLine).join(''));
+  else if (jobs.length === 0) process.stderr.write('There are no jobs.\n');
+  else process.stdout.write(jobTable(jobs));
+}
+
+/** Waits for the end of a job. Draws a bar only if stderr is a terminal, because scripts expect only errors there. */
+async function watch(client: MapReduceClient, jobId: string, { json }: Options, signal?: AbortSignal): Promise<void> {
+  const bar = new SingleBar({
+    format: '{bar} {status}',
+    stream: process.stderr,
+    barCompleteChar: '█',
+    barIncompleteChar: '░',
+    barsize: 20,
+    clearOnComplete: true,
+    linewrap: true, // Cuts long lines. The default changes a mode of the terminal, and Ctrl-C would leave that mode set.
+  });
+  bar.start(1, 0, { status: 'starting' });
+  const job = await lastOf(client.watch(jobId, signal), (latest) =>
+    bar.update(latest.progress, { status: statusText(latest) }),
+  ).finally(() => bar.stop());
+  process.stdout.write(json === true ? jsonLine(job) : resultText(job));
+}
+
+async function show(client: MapReduceClient, jobId: string, { json }: Options): Promise<void> {
+  const job = await client.job(jobId);
+  process.stdout.write(json === true ? jsonLine(job) : jobDetails(job));
+}
+
+async function logs(client: MapReduceClient, jobId: string): Promise<void> {
+  const { bold } = colorsOf(process.stdout);
+  for await (const { attempt, nodeId, text, droppedBytes } of client.logs(jobId)) {
+    const dropped = droppedBytes === 0 ? '' : `, ${sizeText(droppedBytes)} dropped`;
+    process.stdout.write(`${bold(`==> ${attempt} on ${nodeId}${dropped} <==`)}\n${text.trimEnd()}\n`);
+  }
+}
+
+async function skipped(client: MapReduceClient, jobId: string, { json }: Options): Promise<void> {
+  for (const record of await client.skipped(jobId))
+    process.stdout.write(json === true ? jsonLine(record) : `${record.message}\n`);
+}
+
+async function cancel(client: MapReduceClient, jobId: string): Promise<void> {
+  const { state } = await client.cancel(jobId);
+  if (state !== 'cancelled')
+    throw new SynodError('failed-precondition', `it is too late to cancel job ${jobId}; its state is ${state}`);
+}
+
+async function retry(client: MapReduceClient, jobId: string): Promise<void> {
+  const next = await client.retry(jobId);
+  process.stderr.write(`${next.repeats}\n`);
+  process.stdout.write(`${next.jobId}\n`);
+}
+
+/** Calls `work` with a client for the cluster's masters. */
+function withMasters<T>(options: EndpointOptions, work: (client: MapReduceClient) => Promise<T>): Promise<T> {
+  return withClient(options, async ({ routing, coordination }, target) => {
+    await routing.ready();
+    const masters = (): string[] => routing.nodes('mapreduce-master').map(({ address }) => address);
+    // Outside a secure cluster, calls to masters are not encrypted and must not carry the token.
+    const tokens = target.certsDir === undefined ? undefined : coordination;
+    return withChannels(target, (channels) => work(new MapReduceClient(channels, masters, tokens)));
+  });
+}

@@ -1,0 +1,80 @@
+import { mayResend, SynodError, type TokenSource } from '@synod/runtime';
+
+/** Pause after all masters have failed. */
+const RETRY_MS = 100;
+
+/** Knowledge about the masters that all calls of one client share. */
+export interface Masters {
+  readonly addresses: () => readonly string[];
+  readonly tokens: TokenSource | undefined;
+  /** Master to ask first: the last master that answered, or the leader that a standby named. */
+  preferred?: string | undefined;
+}
+
+/** Destination and access token for one try of a call. */
+export interface Target {
+  readonly address: string;
+  readonly metadata: { readonly token?: string };
+}
+
+/** Chooses the master for each try of one call. Every call may be repeated at any master, because request ids are in the journal. */
+export class LeaderSearch {
+  /** Masters that have failed since the last pause. */
+  private readonly tried = new Set<string>();
+  private firstFailureMs: number | undefined;
+  private failure = new SynodError('unavailable', 'no master is registered; is one running?');
+  private renewed = false;
+
+  /** @param patienceMs time after the first failure at which the search gives up */
+  constructor(
+    private readonly masters: Masters,
+    private readonly patienceMs: number,
+    private readonly signal?: AbortSignal,
+  ) {}
+
+  /**
+   * Returns the next master to ask.
+   * @throws {SynodError} `unavailable` if no master has answered in time
+   */
+  async next(): Promise<Target> {
+    for (;;) {
+      this.signal?.throwIfAborted();
+      const { preferred, addresses, tokens } = this.masters;
+      const address = [preferred, ...addresses()].find((known) => known !== undefined && !this.tried.has(known));
+      if (address !== undefined)
+        return { address, metadata: tokens?.token === undefined ? {} : { token: tokens.token } };
+      this.firstFailureMs ??= performance.now();
+      if (performance.now() - this.firstFailureMs >= this.patienceMs)
+        throw new SynodError('unavailable', `no MapReduce master answers: ${this.failure.message}`, {
+          cause: this.failure,
+        });
+      this.tried.clear();
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    }
+  }
+
+  /** Records an answer. A later failure of the same stream starts a new search. */
+  answered({ address }: Target): void {
+    this.masters.preferred = address;
+    this.firstFailureMs = undefined;
+    this.renewed = false;
+  }
+
+  /**
+   * Records a failure. Logs in again if the master has rejected the token.
+   * @throws `error` if another try cannot help
+   */
+  async failed({ address, metadata: { token } }: Target, error: unknown): Promise<void> {
+    this.signal?.throwIfAborted();
+    if (!(error instanceof SynodError)) throw error;
+    if (error.kind === 'unauthenticated' && !this.renewed) {
+      this.renewed = true;
+      if ((await this.masters.tokens?.renewToken(token)) !== token) return;
+    }
+    if (!mayResend(error, { idempotent: true })) throw error;
+    this.tried.add(address);
+    this.failure = error;
+    this.firstFailureMs ??= performance.now();
+    this.masters.preferred = error.kind === 'not-leader' ? error.hint : undefined;
+  }
+}
