@@ -1,19 +1,20 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { type JobProgress, MapReduceClient } from '@synod/client';
+import { type JobProgress, type JobRequest, MapReduceClient } from '@synod/client';
 import { readCorpus } from './corpus';
 import type { DemoCluster } from './demo-cluster';
+import { killMaster, killWorker } from './job-faults';
 import { rounded } from './latencies';
 import type { Report } from './report';
 import type { Progress } from './screen';
 import { difference, reference, type Document, type Reference } from './sequential-reference';
 
 const SPLIT_BYTES = 64 << 10;
-/** Minimum number of map tasks. A job with fewer tasks could end before the demo kills a worker. */
-const MAPS_MIN = 60;
+/** Minimum number of map tasks. A job with fewer tasks could end before the demo kills a process. */
+const MAPS_MIN = 200;
 const REDUCERS = 4;
-/** Fraction of the map tasks that must finish before the demo kills a worker. */
-const WORKER_DIES = 0.3;
+/** Word rule of the sequential program. */
+const SETTINGS = { words: 'whitespace' } as const;
 
 /** Runs word count and inverted index over files and over the store, and compares the results with a sequential program. */
 export async function showMapReduce(
@@ -29,22 +30,15 @@ export async function showMapReduce(
   ];
   const bytes = documents.reduce((sum, document) => sum + document.bytes.length, 0);
   const splitBytes = Math.max(1, Math.min(SPLIT_BYTES, Math.ceil(bytes / MAPS_MIN)));
-  let killed = false;
+  const faults = [killWorker, killMaster];
   let seconds = 0;
   let maps = 0;
   for (const { name, input, expected } of sources) {
     for (const program of ['wordcount', 'index'] as const) {
       const output = path.join(cluster.folder, `${program}-${name}`);
-      const startedAt = performance.now();
-      const request = { program, input, output, reducers: REDUCERS, splitBytes };
-      let latest: JobProgress | undefined;
-      const onProgress = (progress: JobProgress): void => void (latest = progress);
-      const running = killed
-        ? runJob(cluster, request, onProgress)
-        : runKillingAWorker(report, cluster, request, onProgress);
-      const job = await report.during(running, () => tasksOf(`${program} over the ${name}`, latest));
-      killed = true;
-      seconds += (performance.now() - startedAt) / 1000;
+      const request = { program, input, output, reducers: REDUCERS, splitBytes, settings: SETTINGS };
+      const job = await runJob(report, cluster, `${program} over the ${name}`, request, faults.shift());
+      seconds += job.elapsedMs / 1000;
       maps += job.maps.total;
       const parts = (await readdir(output)).filter((file) => file.startsWith('part-')).sort();
       const wrong = difference(
@@ -63,54 +57,27 @@ export async function showMapReduce(
   return { jobs: 4, maps, mapsPerSecond: rounded(maps / seconds) };
 }
 
-type Request = Parameters<MapReduceClient['run']>[0];
-
-function runJob(cluster: DemoCluster, request: Request, onProgress: (job: JobProgress) => void): Promise<JobProgress> {
-  const channels = cluster.channels();
-  const client = new MapReduceClient(channels, () => cluster.addresses('mapreduce-master'));
-  return client.run(request, { onProgress }).finally(() => channels.close());
-}
-
-/** Runs a job, and kills a worker whose map outputs are still needed. */
-async function runKillingAWorker(
+/** Runs a job to its end, shows its progress, and injects a fault if one is given. */
+async function runJob(
   report: Report,
   cluster: DemoCluster,
-  request: Request,
-  onProgress: (job: JobProgress) => void,
+  title: string,
+  request: JobRequest,
+  fault: typeof killWorker | undefined,
 ): Promise<JobProgress> {
   const channels = cluster.channels();
-  const client = new MapReduceClient(channels, () => cluster.addresses('mapreduce-master'));
-  const { master, jobId } = await client.submit(request);
-  let victim: { readonly id: string; readonly at: JobProgress; readonly unfetched: number } | undefined;
   try {
-    for (;;) {
-      const { job } = await client.job(master, jobId);
-      onProgress(job);
-      if (victim === undefined && job.state === 'mapping' && job.maps.completed >= job.maps.total * WORKER_DIES) {
-        const worker = job.workers.find((one) => one.runningMaps > 0 && one.unfetchedMapOutputs > 0);
-        if (worker !== undefined) {
-          await cluster.supervisor.kill(worker.nodeId);
-          victim = { id: worker.nodeId, at: job, unfetched: worker.unfetchedMapOutputs };
-          report.killed(victim.id, `after ${job.maps.completed} of ${job.maps.total} map tasks`);
-        }
-      }
-      if (job.state === 'succeeded' || job.state === 'failed' || job.state === 'cancelled') {
-        if (job.state !== 'succeeded') throw new Error(`the job ${job.state}: ${job.reason}`);
-        if (victim !== undefined) report.consequence(victim.id, `${job.mapsRerun} finished map tasks ran again`);
-        report.check(
-          'mapreduce: what a killed worker held was made again',
-          victim !== undefined && job.mapsRerun > 0,
-          victim === undefined
-            ? 'no worker could be killed in time'
-            : `${victim.id} killed at ${victim.at.maps.completed} of ${job.maps.total} maps, holding ${victim.unfetched} outputs; ${job.mapsRerun} finished maps ran again`,
-        );
-        return job;
-      }
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
+    const client = new MapReduceClient(channels, () => cluster.addresses('mapreduce-master'));
+    const jobId = await client.submit(request);
+    let latest: JobProgress | undefined;
+    const watch = async (): Promise<void> => {
+      for await (const progress of client.watch(jobId)) latest = progress;
+    };
+    const running = Promise.all([watch(), fault?.(report, cluster, { client, jobId })]);
+    await report.during(running, () => tasksOf(title, latest));
+    return await client.job(jobId);
   } finally {
     channels.close();
-    if (victim !== undefined) await cluster.supervisor.start([victim.id]);
   }
 }
 

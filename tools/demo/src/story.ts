@@ -55,11 +55,11 @@ any command. A client writes all the time.`,
 };
 
 export const MAP_REDUCE: Chapter = {
-  name: 'MapReduce over files and over a snapshot of the store, while a worker dies',
+  name: 'MapReduce over files and the store, while a worker and the leading master die',
   introduction: `
 Four jobs count words and build an index. A worker dies with finished work
-that others still need. The results must equal those of a simple program
-without any cluster.`,
+that others still need. The leading master dies half-way through the next job.
+The results must equal those of a simple program without any cluster.`,
 };
 
 export const STOPPING = '\nStopping. The processes and files of the demo are removed.';
