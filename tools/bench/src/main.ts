@@ -1,4 +1,5 @@
 import { consensusArea } from './consensus/area';
+import { jobsArea } from './jobs/area';
 import { plannerArea } from './planner/area';
 import { rpcArea } from './rpc/area';
 import { elasticArea } from './store/elastic-area';
@@ -14,6 +15,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows)),
   elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
+  jobs: (say) => jobsArea(say, process.argv.slice(3)),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
 };
 

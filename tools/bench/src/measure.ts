@@ -107,7 +107,7 @@ export function whole(value: number): string {
   return Math.round(value).toLocaleString('en');
 }
 
-function median(values: readonly number[]): number {
+export function median(values: readonly number[]): number {
   return quantile(values, 0.5);
 }
 

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
   addressesOf,
+  type ClusterShape,
   DEFAULT_SHAPE,
   freePorts,
   listedPorts,
@@ -19,24 +20,28 @@ const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 }
 export const READY_MS = 120_000;
 
 export interface SynodCluster extends System {
+  /** Temporary folder that is removed with the cluster. */
+  readonly folder: string;
   readonly supervisor: Supervisor;
   readonly synod: Synod;
   readonly endpoints: readonly string[];
 }
 
-/** Starts the same cluster as `synod up`, without MapReduce, and connects the SDK to it. */
+/** Starts a cluster and connects the SDK to it. The default shape is that of `synod up`, without MapReduce. */
 export async function startSynod(
   say: (text: string) => void,
   mode: 'plain' | 'secure' = 'plain',
+  { shape = SHAPE, environment = {} }: { shape?: ClusterShape; environment?: Record<string, string> } = {},
 ): Promise<SynodCluster> {
   const folder = await mkdtemp(path.join(tmpdir(), 'synod-bench-'));
-  const plain = planCluster(SHAPE, listedPorts(await freePorts(portCount(SHAPE))));
+  const plain = planCluster(shape, listedPorts(await freePorts(portCount(shape))));
   const plan = mode === 'secure' ? await securePlan(plain, folder) : plain;
   const programs = path.resolve(__dirname, '../../apps');
   const supervisor = new Supervisor({
     plan,
     folder,
     programs,
+    environment,
     restart: false,
     report: (event) => say(JSON.stringify(event)),
   });
@@ -46,6 +51,7 @@ export async function startSynod(
   const user = plan.security && (await addBenchUser(endpoints[0] ?? '', plan.security.certsDir));
   const synod = await connect({ endpoints, ...user });
   return {
+    folder,
     supervisor,
     synod,
     endpoints,

@@ -1,0 +1,52 @@
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+import { DEFAULT_SHAPE } from '@synod/launcher';
+import { GrpcChannels } from '@synod/rpc';
+import { table } from '../measure';
+import { startSynod } from '../store/synod-cluster';
+import { Peers } from './peers';
+import { runRace } from './race';
+import { jobRows } from './rows';
+import { SynodJobs } from './synod-jobs';
+
+const CLUSTER = { shape: { ...DEFAULT_SHAPE, 'mapreduce-worker': 4 }, environment: { SYNOD_SLOTS: '1' } };
+
+/** Compares jobs with other systems, and measures the cost of small tasks, of faults and of input from the store. */
+export async function jobsArea(say: (text: string) => void, args: string[]): Promise<string> {
+  const { wanted, bytes, rounds } = parseOptions(args);
+  const cluster = await startSynod(say, 'plain', CLUSTER);
+  const channels = new GrpcChannels();
+  try {
+    const { synod, folder, supervisor } = cluster;
+    const jobs = new SynodJobs(supervisor, channels, say);
+    const rows = jobRows({ synod, jobs, peers: new Peers(say), folder, bytes });
+    const lines = [['', 'seconds', 'against', 'seconds', 'ratio']];
+    for (const [row, prepare] of Object.entries(rows)) {
+      if (!wanted.test(row)) continue;
+      say(row);
+      const [own, ...peers] = await runRace(await prepare(), { rounds, output: path.join(folder, 'output'), say });
+      const ownSeconds = own?.seconds ?? NaN;
+      const start = [row, ownSeconds.toFixed(3)];
+      if (peers.length === 0) lines.push(start);
+      for (const { name, seconds } of peers)
+        lines.push([...start, name, seconds.toFixed(3), (ownSeconds / seconds).toFixed(2)]);
+    }
+    return table(lines);
+  } finally {
+    channels.close();
+    await cluster.remove();
+  }
+}
+
+function parseOptions(args: string[]): { wanted: RegExp; bytes: number; rounds: number } {
+  const { values, positionals } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: { megabytes: { type: 'string', default: '1000' }, rounds: { type: 'string', default: '3' } },
+  });
+  const count = (name: keyof typeof values): number => {
+    if (/^[1-9]\d*$/.test(values[name])) return Number(values[name]);
+    throw new Error(`--${name} must be a positive integer, not ${values[name]}`);
+  };
+  return { wanted: new RegExp(positionals[0] ?? ''), bytes: count('megabytes') * 1e6, rounds: count('rounds') };
+}

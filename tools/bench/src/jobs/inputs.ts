@@ -1,0 +1,79 @@
+import { createCipheriv } from 'node:crypto';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import type { Synod } from '@synod/sdk';
+
+export const FILES = 64;
+const VOCABULARY = 200_000;
+const WORDS_PER_LINE = 12;
+const RECORD_BYTES = 100;
+const NEWLINE = 0x0a;
+const SPACE = 0x20;
+
+/** Writes text whose word frequencies follow Zipf's law. Every run writes the same bytes. */
+export function writeText(folder: string, bytes: number, files = FILES): Promise<void> {
+  const random = seededBytes();
+  const words = Array.from({ length: VOCABULARY }, (_, rank) => random(3 + (rank % 11)).map(toLetter));
+  return writeFiles(folder, files, () => {
+    const text = Buffer.alloc(Math.ceil(bytes / files));
+    // A word takes at least four bytes with its separator, so each position has a 32-bit draw of its own.
+    const draws = random(text.length + 4);
+    for (let at = 0, count = 1; at < text.length; count++) {
+      const rank = Math.floor(VOCABULARY ** (draws.readUInt32LE(at) / 2 ** 32));
+      for (const letter of words[rank] ?? []) text[at++] = letter;
+      text[at++] = count % WORDS_PER_LINE === 0 ? NEWLINE : SPACE;
+    }
+    return text.fill(NEWLINE, text.length - 1);
+  });
+}
+
+/** Writes lines of 100 random bytes, all printable. Every run writes the same bytes. */
+export function writeRecords(folder: string, bytes: number): Promise<void> {
+  const random = seededBytes();
+  const fileBytes = Math.ceil(bytes / FILES / RECORD_BYTES) * RECORD_BYTES;
+  return writeFiles(folder, FILES, () => {
+    const text = Buffer.from(random((fileBytes / 4) * 3).toString('base64'));
+    for (let at = RECORD_BYTES - 1; at < text.length; at += RECORD_BYTES) text[at] = NEWLINE;
+    return text;
+  });
+}
+
+/** Copies the text of a folder into the store. Each value holds whole lines, and about `valueBytes`. */
+export async function storeText(synod: Synod, folder: string, prefix: string, valueBytes: number): Promise<void> {
+  const inflight = Math.min(256, Math.ceil(2 ** 20 / valueBytes));
+  for (const file of await filesOf(folder)) {
+    const text = await readFile(file);
+    let next = 0;
+    const putValues = async (): Promise<void> => {
+      while (next < text.length) {
+        const start = next;
+        next = text.indexOf(NEWLINE, Math.min(start + valueBytes, text.length) - 1) + 1;
+        const key = `${prefix}${path.basename(file)}/${String(start).padStart(10, '0')}`;
+        await synod.kv.put(key, text.subarray(start, next));
+      }
+    };
+    await Promise.all(Array.from({ length: inflight }, putValues));
+  }
+}
+
+/** Returns the paths of a folder's data files, sorted. Leaves out markers such as `_SUCCESS`. */
+export async function filesOf(folder: string): Promise<string[]> {
+  const names = (await readdir(folder)).filter((name) => name.startsWith('part-'));
+  return names.sort().map((name) => path.join(folder, name));
+}
+
+async function writeFiles(folder: string, files: number, nextContent: () => Buffer): Promise<void> {
+  await mkdir(folder);
+  for (let index = 0; index < files; index++)
+    await writeFile(path.join(folder, `part-${index}`), nextContent(), { flush: true });
+}
+
+/** Returns a fast source of repeatable random bytes: the key stream of AES with a fixed key. */
+function seededBytes(): (length: number) => Buffer {
+  const cipher = createCipheriv('aes-128-ctr', Buffer.alloc(16, 1), Buffer.alloc(16));
+  return (length) => cipher.update(Buffer.alloc(length));
+}
+
+function toLetter(byte: number): number {
+  return 0x61 + (byte % 26);
+}

@@ -1,0 +1,98 @@
+import { execFile } from 'node:child_process';
+import { mkdir } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { filesOf } from './inputs';
+import { type Runner, secondsOf } from './race';
+
+export const PROGRAMS = path.resolve(__dirname, '../../../tools/bench/programs');
+/** Debian's Python, which finds the package python3-distributed. */
+const PYTHON = '/usr/bin/python3';
+const execute = promisify(execFile);
+
+/** Queries over the relation `words (word, filename)`. */
+const QUERIES = {
+  wordcount: 'SELECT word, count(*) FROM words GROUP BY word',
+  index: `SELECT word, array_to_string(list_sort(list(parse_filename(filename))), ',')
+          FROM (SELECT DISTINCT word, filename FROM words) GROUP BY word`,
+};
+
+/** Used part of `@duckdb/node-api`. The package is large, so the workspace does not depend on it. */
+interface DuckDb {
+  readonly DuckDBInstance: {
+    create(
+      file: string,
+      options: Record<string, string>,
+    ): Promise<{ connect(): Promise<{ run(sql: string): Promise<unknown>; closeSync(): void }>; closeSync(): void }>;
+  };
+}
+
+/** Other systems that compute the same outputs. Each method returns an empty list if its system is not installed. */
+export class Peers {
+  constructor(private readonly say: (text: string) => void) {}
+
+  plainNode(input: string): Runner[] {
+    const script = path.join(PROGRAMS, 'wordcount-node.mjs');
+    const runner = intoFile('plain Node', (file) => secondsOf(() => execute(process.execPath, [script, input, file])));
+    return [{ ...runner, once: true }];
+  }
+
+  async dask(input: string): Promise<Runner[]> {
+    if ((await outputOf(PYTHON, ['-c', 'import distributed'])) === undefined) return this.missing('Dask');
+    const script = path.join(PROGRAMS, 'wordcount-dask.py');
+    const runner = intoFile('Dask', async (file) => Number((await execute(PYTHON, [script, input, file])).stdout));
+    return [{ ...runner, once: true }];
+  }
+
+  async gnuSort(input: string): Promise<Runner[]> {
+    if ((await outputOf('sort', ['--version']))?.includes('GNU') !== true) return this.missing('GNU sort');
+    const command = ['LC_ALL=C', 'sort', '--parallel=2', '--buffer-size=25%', ...(await filesOf(input))];
+    return [intoFile('GNU sort', (file) => secondsOf(() => execute('env', [...command, '-o', file])))];
+  }
+
+  duckDb(query: keyof typeof QUERIES, input: string): Runner[] {
+    let library: DuckDb;
+    try {
+      library = createRequire(__filename)('@duckdb/node-api') as DuckDb;
+    } catch {
+      return this.missing('DuckDB');
+    }
+    const lines = `read_csv('${input}/*', columns = {line: 'VARCHAR'}, header = false, auto_detect = false, filename = true)`;
+    const words = `FROM (SELECT unnest(string_split(line, ' ')) AS word, filename FROM ${lines}) WHERE word <> ''`;
+    const runner = intoFile('DuckDB', async (file) => {
+      const database = await library.DuckDBInstance.create(':memory:', { threads: '2' });
+      const connection = await database.connect();
+      const sql = `COPY (WITH words AS (${words}) ${QUERIES[query]}) TO '${file}' (DELIMITER '\t', HEADER false)`;
+      const seconds = await secondsOf(() => connection.run(sql));
+      connection.closeSync();
+      database.closeSync();
+      return seconds;
+    });
+    return [runner];
+  }
+
+  private missing(name: string): Runner[] {
+    this.say(`  ${name} is not installed and is left out; see docs/benchmarks.md`);
+    return [];
+  }
+}
+
+/** Returns a runner for a peer that writes a single file. */
+function intoFile(name: string, write: (file: string) => Promise<number>): Runner {
+  return {
+    name,
+    run: async (output) => {
+      await mkdir(output);
+      return write(path.join(output, 'part-0'));
+    },
+  };
+}
+
+/** Returns the standard output of a command; undefined if the command fails. */
+function outputOf(command: string, args: readonly string[]): Promise<string | undefined> {
+  return execute(command, args).then(
+    ({ stdout }) => stdout,
+    () => undefined,
+  );
+}

@@ -1,0 +1,72 @@
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
+import { median } from '../measure';
+import { filesOf } from './inputs';
+
+/** One way to compute the output of a row. */
+export interface Runner {
+  readonly name: string;
+  /** True for a peer that is too slow to repeat. The first run is then the measurement. */
+  readonly once?: boolean;
+  /** Creates the folder `output`, writes files named `part-*` into the folder, and returns the seconds taken. */
+  run(output: string): Promise<number>;
+}
+
+/** Runners that must all produce the same lines. */
+export interface Race {
+  /** Subject of the measurement, followed by its peers. */
+  readonly runners: readonly Runner[];
+  /** True if the order of the lines must be the same too. */
+  readonly ordered?: boolean;
+  /** Number of runs in each round; 1 by default. */
+  readonly repeats?: number;
+}
+
+/**
+ * Runs the runners in turns, and returns their median times. The first round is a warm-up.
+ * @throws if the output of any run differs from the first output
+ */
+export async function runRace(
+  { runners, ordered = false, repeats = 1 }: Race,
+  { rounds, output, say }: { readonly rounds: number; readonly output: string; readonly say: (text: string) => void },
+): Promise<{ name: string; seconds: number }[]> {
+  const results = runners.map((runner) => ({ runner, samples: [] as number[] }));
+  let expected: string | undefined;
+  const checkedRun = async (runner: Runner): Promise<number> => {
+    const seconds = await runner.run(output);
+    const digest = await (ordered ? digestBytes : digestSortedLines)(await filesOf(output));
+    expected ??= digest;
+    if (digest !== expected) throw new Error(`the outputs of ${runner.name} and ${runners[0]?.name} differ`);
+    await rm(output, { recursive: true });
+    return seconds;
+  };
+  for (let round = 0; round <= rounds; round++) {
+    for (const { runner, samples } of results) {
+      if (runner.once === true && round > 0) continue;
+      const times: number[] = [];
+      while (times.length < repeats) times.push(await checkedRun(runner));
+      say(`  ${round === 0 ? 'first run' : `round ${round}`}: ${runner.name} ${median(times).toFixed(3)} s`);
+      if (runner.once === true || round > 0) samples.push(...times);
+    }
+  }
+  return results.map(({ runner, samples }) => ({ name: runner.name, seconds: median(samples) }));
+}
+
+export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+  const startedAt = performance.now();
+  await work();
+  return (performance.now() - startedAt) / 1000;
+}
+
+async function digestBytes(files: readonly string[]): Promise<string> {
+  const hash = createHash('sha256');
+  for (const file of files)
+    for await (const chunk of createReadStream(file, { highWaterMark: 2 ** 20 })) hash.update(chunk as Buffer);
+  return hash.digest('hex');
+}
+
+async function digestSortedLines(files: readonly string[]): Promise<string> {
+  const texts = await Promise.all(files.map((file) => readFile(file, 'latin1')));
+  return createHash('sha256').update(texts.join('').split('\n').sort().join('\n')).digest('hex');
+}

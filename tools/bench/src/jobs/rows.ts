@@ -1,0 +1,74 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import type { JobProgress, JobRequest } from '@synod/client';
+import { prepareProgram } from '@synod/engine';
+import type { Synod } from '@synod/sdk';
+import { FILES, storeText, writeRecords, writeText } from './inputs';
+import { type Peers, PROGRAMS } from './peers';
+import type { Race } from './race';
+import type { SynodJobs } from './synod-jobs';
+
+const TINY_BYTES = 1_000;
+
+interface Setup {
+  readonly synod: Synod;
+  readonly jobs: SynodJobs;
+  readonly peers: Peers;
+  /** Folder for the generated inputs. */
+  readonly folder: string;
+  /** Size of each large input. */
+  readonly bytes: number;
+}
+
+/** Returns the rows of the table by name. Each function generates the input of its row. */
+export function jobRows({ synod, jobs, peers, folder, bytes }: Setup): Record<string, () => Promise<Race>> {
+  const generated = async (name: string, write: (input: string) => Promise<void>): Promise<string> => {
+    const input = path.join(folder, name);
+    if (!existsSync(input)) await write(input);
+    return input;
+  };
+  const text = (): Promise<string> => generated('text', (input) => writeText(input, bytes));
+
+  const againstDuckDb = async (program: 'wordcount' | 'index'): Promise<Race> => {
+    const input = await text();
+    return { runners: [jobs.runner({ ...wordCount(input), program }), ...peers.duckDb(program, input)] };
+  };
+  const tiny = async (tasks: number, repeats: number): Promise<Race> => {
+    const input = await generated(`tiny-${tasks}`, (target) => writeText(target, tasks * TINY_BYTES, tasks));
+    return { runners: [jobs.runner({ ...wordCount(input), splitBytes: TINY_BYTES })], repeats };
+  };
+  const killing = async (chooseVictim: (job: JobProgress) => string | undefined): Promise<Race> => {
+    const request = { ...wordCount(await text()), splitBytes: Math.ceil(bytes / FILES) };
+    return { runners: [jobs.killing(request, chooseVictim), jobs.runner(request, 'no fault')] };
+  };
+  const fromStore = async (valueBytes: number): Promise<Race> => {
+    const [input, prefix] = [await text(), `text-${valueBytes}/`];
+    await storeText(synod, input, prefix, valueBytes);
+    return { runners: [jobs.runner(wordCount(`store:${prefix}`)), jobs.runner(wordCount(input), 'files')] };
+  };
+
+  return {
+    'word count, user function': async () => {
+      const input = await text();
+      const program = await prepareProgram(path.join(PROGRAMS, 'wordcount-job.mjs'));
+      return { runners: [jobs.runner({ program, input }), ...peers.plainNode(input), ...(await peers.dask(input))] };
+    },
+    'word count, built in': () => againstDuckDb('wordcount'),
+    sort: async () => {
+      const input = await generated('records', (target) => writeRecords(target, bytes));
+      return { runners: [jobs.runner({ program: 'sort', input }), ...(await peers.gnuSort(input))], ordered: true };
+    },
+    'inverted index': () => againstDuckDb('index'),
+    'tiny job': () => tiny(1, 20),
+    '1,000 tiny tasks': () => tiny(1_000, 1),
+    'worker killed': () => killing(({ workers }) => workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId),
+    'master killed': () => killing(({ master }) => master),
+    // These rows come last, because the store keeps compacting after a load.
+    'store, 64 KB values': () => fromStore(64_000),
+    'store, 1 KB values': () => fromStore(1_000),
+  };
+}
+
+function wordCount(input: string): JobRequest {
+  return { program: 'wordcount', input, settings: { words: 'whitespace' } };
+}

@@ -1,0 +1,50 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type JobProgress, type JobRequest, MapReduceClient } from '@synod/client';
+import { addressesOf, type Supervisor } from '@synod/launcher';
+import type { GrpcChannels } from '@synod/rpc';
+import { READY_MS } from '../store/synod-cluster';
+import { type Runner, secondsOf } from './race';
+
+/** Pause after a restart, so that the next run does not pay for the start of executors. */
+const SETTLE_MS = 2_000;
+
+/** Creates the runners that submit jobs to Synod. Each time runs from the submission until the client sees the end. */
+export class SynodJobs {
+  private readonly client: MapReduceClient;
+
+  constructor(
+    private readonly supervisor: Supervisor,
+    channels: GrpcChannels,
+    private readonly say: (text: string) => void,
+  ) {
+    this.client = new MapReduceClient(channels, () => addressesOf(supervisor.plan, 'mapreduce-master'));
+  }
+
+  runner(request: JobRequest, name = 'Synod'): Runner {
+    return { name, run: (output) => secondsOf(() => this.client.run({ ...request, output })) };
+  }
+
+  /** Returns a runner that kills a process after half of the maps. The process restarts after the job. */
+  killing(request: JobRequest, chooseVictim: (job: JobProgress) => string | undefined): Runner {
+    const run = async (output: string): Promise<number> => {
+      let victim: string | undefined;
+      let killed: Promise<void> | undefined;
+      const onProgress = (job: JobProgress): void => {
+        if (victim !== undefined || job.state !== 'mapping' || job.maps.completed < job.maps.total / 2) return;
+        victim = chooseVictim(job);
+        if (victim !== undefined) killed = this.supervisor.kill(victim);
+      };
+      const seconds = await secondsOf(async () => {
+        const { mapsRerun, maps } = await this.client.run({ ...request, output }, { onProgress });
+        this.say(`  ${mapsRerun} of ${maps.total} maps ran again`);
+      });
+      if (victim === undefined) throw new Error('the maps ended before a process could be killed; raise --megabytes');
+      await killed;
+      await this.supervisor.start([victim]);
+      await this.supervisor.ready(READY_MS);
+      await sleep(SETTLE_MS);
+      return seconds;
+    };
+    return { name: 'Synod', run };
+  }
+}
