@@ -1,9 +1,16 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
-import { eventually, type Finished, type RunOptions, whereInstalled } from '@synod/harness';
+import {
+  eventually,
+  type Finished,
+  type RunOptions,
+  whereInstalled,
+  finished as runToEnd,
+  WORKSPACE,
+} from '@synod/harness';
 import { GrpcChannels } from '@synod/rpc';
-import { onTerminal, Place, SMALL, type ReadyLine, type Up } from './test-cluster';
+import { onTerminal, Place, SMALL, STARTS, type ReadyLine, type Up } from './test-cluster';
 
 let place: Place;
 let up: Up;
@@ -112,7 +119,7 @@ whereInstalled('script', 'synod on a terminal', () => {
     const output = path.join(place.folder, 'bar');
     const { code, text } = await terminal(['mr', 'run', 'wordcount', '--input', input(), '--output', output]);
     expect(code).toBe(0);
-    expect(text).toContain('█ succeeded: maps 1/1, reduces 1/1');
+    expect(text).toContain('█ 100% succeeded: maps 1/1, reduces 1/1');
     expect(text).toMatch(/1 part in .*bar\n$/);
   });
 });
@@ -160,7 +167,7 @@ describe('synod mr run', () => {
 
   it.concurrent('counts the words of files', async () => {
     const args = ['mr', 'run', 'wordcount', '--input', `${input()}/**/*.txt`, '--output', output('counts')];
-    await printed(args);
+    await printed([...args, '--words', 'whitespace']);
     expect(partsOf('counts')).toBe('\0x\t1\nB\t1\na\t2\nb\t3\n\xff\t1\n');
     expect(await failure(args, 1)).toContain(`the output ${output('counts')} exists`);
     expect(partsOf('counts')).toBe('\0x\t1\nB\t1\na\t2\nb\t3\n\xff\t1\n');
@@ -169,6 +176,7 @@ describe('synod mr run', () => {
   it.concurrent('indexes files by their path below the glob, and tells of the job in JSON', async () => {
     const out = await printed([
       ...['mr', 'run', 'index', '--input', `${input()}/**/*.txt`, '--output', output('index'), '--json'],
+      ...['--words', 'whitespace'],
     ]);
     expect(JSON.parse(out.toString())).toMatchObject({ state: 'succeeded', documents: 2, output: output('index') });
     const other = 'sub/t%09w%2Co%25%0A.txt';
@@ -212,6 +220,22 @@ describe('synod mr run', () => {
     expect(await failure(args, 1)).toMatch(/map task 0 failed .*boo/);
     expect(readdirSync(place.folder)).not.toContain('failed');
   });
+});
+
+it.concurrent('the commands of docs/jobs.md print what their comments say', async () => {
+  const guide = readFileSync(path.join(WORKSPACE, 'docs/jobs.md'), 'utf8');
+  const code = (language: string): string =>
+    [...guide.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}`, 'gms'))].map(([, block]) => block).join('');
+  writeFileSync(path.join(place.folder, 'revenue.ts'), code('ts'));
+  const comment = / +# (.*)$/gm;
+  const script = `npx() { shift; ${STARTS.directly.join(' ')} "$@"; }\n${code('sh').replaceAll(comment, '; echo @@')}`;
+  const { output } = await runToEnd('sh', ['-euc', script], {
+    cwd: place.folder,
+    env: { SYNOD_ENDPOINTS: place.endpoint },
+  });
+  const promised = [...code('sh').matchAll(comment)].map(([, text = '']): unknown => expect.stringContaining(text));
+  expect(promised).not.toEqual([]);
+  expect(output.split('@@\n')).toEqual([...promised, '']);
 });
 
 describe('synod mr list and cancel', () => {

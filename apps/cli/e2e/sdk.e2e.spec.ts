@@ -143,6 +143,30 @@ describe('coordination', () => {
 });
 
 describe('jobs', () => {
+  it('names the bad record of a failed job, and retries the job after a repair', async () => {
+    const program = path.join(folder, 'double.ts');
+    writeFileSync(
+      program,
+      `import { defineJob } from 'synod/jobs';
+      export default defineJob({
+        input: { store: 'single/' },
+        map({ data, emit }) { console.log('saw', data); emit('n', 2 * data); },
+        output: { store: 'double/' },
+      });`,
+    );
+    await synod.kv.put('single/n', 'one');
+    const job = await synod.jobs.run(program);
+    await expect(job.done()).rejects.toThrow('double.ts:4');
+    expect((await synod.jobs.get(job.id)).latest.badRecord).toMatchObject({ document: 'single/n', preview: 'one' });
+
+    await synod.kv.put('single/n', '1');
+    const again = await job.retry();
+    expect(await again.done()).toMatchObject({ percent: 100 });
+    const logs = [];
+    for await (const { text } of again.logs()) logs.push(text);
+    expect(logs).toEqual(['saw 1\n']);
+  });
+
   it('lists a running job, and cancels it', async () => {
     const endless = path.join(folder, 'endless.js');
     writeFileSync(endless, 'export default { map() { for (;;); }, reduce() {} };');

@@ -71,10 +71,17 @@ export class LeaderSearch {
       this.renewed = true;
       if ((await this.masters.tokens?.renewToken(token)) !== token) return;
     }
-    if (!mayResend(error, { idempotent: true })) throw error;
+    if (!mayResend(error, { idempotent: true })) throw this.withoutAddresses(error);
     this.tried.add(address);
     this.failure = error;
     this.firstFailureMs ??= performance.now();
-    this.masters.preferred = error.kind === 'not-leader' ? error.hint : undefined;
+    this.masters.preferred = error.kind === 'not-leader' ? error.details.hint : undefined;
+  }
+
+  /** Removes the addresses of the standby and the leader from a refusal. Every master would give the same answer. */
+  private withoutAddresses(error: SynodError): SynodError {
+    const addresses = this.masters.addresses();
+    const message = error.message.split(': ').filter((part) => !addresses.includes(part));
+    return new SynodError(error.kind, message.join(': '), { cause: error });
   }
 }

@@ -26,8 +26,8 @@ const READ = { deadlineMs: 10_000, idempotent: true };
 const CHANGE = { deadlineMs: 30_000, idempotent: false };
 /** Time for which a call looks for a master. Covers a takeover. */
 const CALL_PATIENCE_MS = 10_000;
-/** Limits of a watch. The patience covers a restart of the cluster. A healthy master sends an update every second. */
-const WATCH = { patienceMs: 120_000, silenceMs: 5_000 };
+/** Limits of a watch. The patience covers a restart of the only master. A healthy master sends an update every second. */
+const WATCH = { patienceMs: 15_000, silenceMs: 5_000 };
 /** Limits for reading logs. The master may have to wait for a slow worker. */
 const LOGS = { patienceMs: CALL_PATIENCE_MS, silenceMs: 60_000 };
 
