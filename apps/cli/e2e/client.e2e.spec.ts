@@ -206,8 +206,8 @@ describe('synod mr run', () => {
   });
 
   it.concurrent.each([
-    ['a missing folder', 'no-folder', ['wordcount', '--input', '/nowhere/*.txt'], /there is no folder \/nowhere\//],
-    ['a missing program', 'no-program', ['nowhere.ts', '--input', '.'], /nowhere\.ts: Could not resolve/],
+    ['a missing folder', 'no-folder', ['wordcount', '--input', 'nowhere/*.txt'], /there is no folder .*\/nowhere\//],
+    ['a missing program', 'no-program', ['nowhere.ts', '--input', '.'], /nowhere\.ts does not exist/],
   ])('names %s, and leaves no output', async (_, name, args, message) => {
     expect(await failure(['mr', 'run', ...args, '--output', output(name)], 1)).toMatch(message);
     expect(readdirSync(place.folder)).not.toContain(name);
