@@ -109,7 +109,7 @@ const UNWANTED = [
 
 export default {
   ignorePatterns: ['**/gen/**', '**/testdata/**', '**/*.{js,cjs,mjs}'],
-  plugins: ['typescript'],
+  plugins: ['typescript', 'import'],
   env: { node: true },
   categories: { correctness: 'error' },
   rules: {
@@ -118,6 +118,8 @@ export default {
     'typescript/switch-exhaustiveness-check': ['error', { considerDefaultExhaustiveForUnions: true }],
     'typescript/consistent-type-imports': ['error', { fixStyle: 'inline-type-imports' }],
     'no-unused-vars': ['error', { argsIgnorePattern: '^_' }],
+    // The Jest transform copies imported values once, when a module loads.
+    'import/no-mutable-exports': 'error',
     eqeqeq: ['error', 'always', { null: 'ignore' }],
   },
   overrides: [

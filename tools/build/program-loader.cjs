@@ -2,7 +2,7 @@
 // Starts a bundled program. The build copies this file to NAME.js, beside NAME.bundle.js.
 // Compiling a bundle takes a large part of a start, so the loader keeps V8's compiled code in a file.
 // See docs/decisions/0046-fast-starts-and-a-short-test-suite.md.
-const { readFileSync, writeFileSync } = require('node:fs');
+const { accessSync, constants, readFileSync, writeFileSync } = require('node:fs');
 const { wrap } = require('node:module');
 const path = require('node:path');
 const { cachedDataVersionTag } = require('node:v8');
@@ -23,7 +23,7 @@ function main() {
   const cachedData = readCache(sourceChecksum);
   const script = new Script(wrap(source.toString()), { filename: BUNDLE, cachedData });
   if (cachedData === undefined || script.cachedDataRejected) {
-    afterWarmUp(() => writeCache(script.createCachedData(), sourceChecksum));
+    afterWarmUp(() => writeCache(script, sourceChecksum));
   }
   if (process.sourceMapsEnabled) mapStackTraces();
   script.runInThisContext()(exports, require, module, __filename, __dirname);
@@ -40,10 +40,12 @@ function readCache(sourceChecksum) {
   }
 }
 
-function writeCache(code, sourceChecksum) {
-  const checksum = Buffer.alloc(CHECKSUM_BYTES);
-  checksum.writeUInt32BE(crc32(code, sourceChecksum));
+function writeCache(script, sourceChecksum) {
   try {
+    accessSync(__dirname, constants.W_OK);
+    const code = script.createCachedData();
+    const checksum = Buffer.alloc(CHECKSUM_BYTES);
+    checksum.writeUInt32BE(crc32(code, sourceChecksum));
     // If several processes write at once, the checksum rejects a mixed file.
     writeFileSync(CACHE, Buffer.concat([checksum, code]), { mode: 0o644 });
   } catch {

@@ -45,7 +45,8 @@ export class Proposals {
    * @throws {EtcdError} if the command is rejected at once; `waiter` is then not called
    */
   submit(command: Command, caller: Caller, waiter: Waiter): void {
-    if (!this.isNamed(caller)) return this.proposer.access.submit(this.encodeAdmitted(command, NOBODY), waiter);
+    const { gatekeeper, access } = this.proposer;
+    if (!gatekeeper.secure && !this.isNamed(caller)) return access.submit(this.encodeAdmitted(command, NOBODY), waiter);
     this.propose(command, caller).then(
       (result) => waiter.resolve(result),
       (error: unknown) => waiter.reject(error),

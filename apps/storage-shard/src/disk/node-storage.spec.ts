@@ -67,6 +67,14 @@ it('a folder of format 1 is migrated with all versions, and the earlier release 
   await expect(openAsFormerRelease()).rejects.toThrow('has format 2');
 });
 
+it('the previous release opens a folder that was created during an upgrade', async () => {
+  rmSync(folder, { recursive: true });
+  await (await open()).close();
+  const data = await DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 3 });
+  expect(data.version.format).toBe(3);
+  await data.release();
+});
+
 it('the previous release opens an upgraded folder until the upgrade is finalized', async () => {
   const stepBack = () => DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 2 });
   await expectMigrated();

@@ -9,6 +9,8 @@ import { migrateStore } from './migration';
 
 /** Format of the data folder. Format 4 may contain the log records and rows of store version 3. */
 const FORMAT = 4;
+/** Format of the previous release. New folders start with this format, so that a node added during an upgrade can be rolled back. */
+const PREVIOUS_FORMAT = 3;
 /** First format that keeps the store in LevelDB. Format 1 used LMDB. */
 const LEVEL_FORMAT = 2;
 const LMDB_FOLDER = 'store';
@@ -35,7 +37,14 @@ export class NodeStorage {
   /** Opens and locks the data folder. Throws like `DataFolder.open`. */
   static async open(options: NodeStorageOptions): Promise<NodeStorage> {
     const { folder, nodeId } = options;
-    const data = await DataFolder.open({ folder, service: 'storage-shard', nodeId, format: FORMAT, oldestFormat: 1 });
+    const data = await DataFolder.open({
+      folder,
+      service: 'storage-shard',
+      nodeId,
+      format: FORMAT,
+      oldestFormat: 1,
+      initialFormat: PREVIOUS_FORMAT,
+    });
     return new NodeStorage(data, options);
   }
 

@@ -184,11 +184,14 @@ it('an id from the far future is refused and leaves no row', async () => {
   expect(await bench.ask(onePhaseOf(0, sketch))).toMatchObject({ record: { state: 'committed' } });
 });
 
-it('a lock that an earlier release took for an id from the future is released', async () => {
+it('a lock that an earlier release took for an id from the future stays until the anchor can log the abort', async () => {
   jest.spyOn(FloorRequests.prototype, 'checkNotFromFuture').mockResolvedValueOnce();
-  await bench.ask(prepareOf(1, { txn: bench.now() + spanOf(3_600_000), writes: { '1/b': 'x' } }));
-  expect(rowKinds(1)).toContain('intents');
+  const txn = bench.now() + spanOf(3_600_000);
+  await bench.ask(prepareOf(1, { txn, writes: { '1/b': 'x' } }));
   await pass(6);
+  await expect(bench.ask(readOf(1, ['1/b'], bench.now()))).rejects.toThrow();
+  expect(rowKinds(1)).toContain('intents');
+  bench.clock = txn;
   await bench.ask(readOf(1, ['1/b'], bench.now()));
   expect(rowKinds(1)).not.toContain('intents');
 });

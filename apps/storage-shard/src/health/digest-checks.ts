@@ -165,6 +165,8 @@ export class DigestChecks implements BackgroundTask {
   }
 
   private isCopy(shard: ShardId, { snapshotThrough }: { readonly snapshotThrough: number }): boolean {
+    // The previous release does not report its snapshots, so any replica may be a copy during an upgrade.
+    if (!this.node.routing.store.finalized) return true;
     return snapshotThrough > this.verifiedThrough(shard);
   }
 

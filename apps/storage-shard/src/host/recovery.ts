@@ -97,13 +97,7 @@ export class Recovery {
   }
 
   private async decide(txn: TxnHandle, proposal: Decision): Promise<Decision> {
-    const record = await this.ask(txn.anchor, { kind: 'decide', shard: txn.anchor, txn, proposal }).catch(
-      (error: unknown) => {
-        // An earlier release has locked keys for an id from the future. The anchor refuses to commit such an id too.
-        if (error instanceof SynodError && error.kind === 'invalid-argument') return proposal;
-        throw error;
-      },
-    );
+    const record = await this.ask(txn.anchor, { kind: 'decide', shard: txn.anchor, txn, proposal });
     if (record.state === 'none') throw unexpected(txn.anchor, 'an empty record after a decision');
     return record;
   }

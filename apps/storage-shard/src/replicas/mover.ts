@@ -78,12 +78,9 @@ export class Mover implements BackgroundTask {
     if (step === undefined) return this.yieldToWanted(shard, group);
     // The report must never lag by more than one change. Otherwise clients could lose track of all members.
     if (this.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
-    const action = nextAction(
-      leaderView(group, this.replicas.replication),
-      group.status(),
-      step,
-      this.lostVoters(group),
-    );
+    // A leader of the previous release could not continue a move that has removed a voter before the promotion.
+    const lost = step.kind === 'promote' && !this.routing.store.finalized ? [] : this.lostVoters(group);
+    const action = nextAction(leaderView(group, this.replicas.replication), group.status(), step, lost);
     this.pollLater();
     switch (action.kind) {
       case 'wait':

@@ -31,6 +31,8 @@ export interface Version {
 interface Owner extends Pick<Version, 'service' | 'nodeId' | 'format'> {
   /** Oldest format that the node can migrate from. By default, only the current format is accepted. */
   readonly oldestFormat?: number;
+  /** Format of a newly created folder. Defaults to `format`. */
+  readonly initialFormat?: number;
 }
 
 const FILE = 'VERSION';
@@ -150,7 +152,7 @@ export class DataFolder {
         `${folder} holds files (${foreignFiles[0]} …) but no VERSION: it is not a data folder; use an empty one`,
       );
     }
-    const { service, nodeId, format } = wanted;
+    const { service, nodeId, initialFormat: format = wanted.format } = wanted;
     const version: Version = { service, nodeId, format, incarnation: drawIncarnation() };
     await writeVersion(folder, version);
     return new DataFolder(folder, lock, version, true);
