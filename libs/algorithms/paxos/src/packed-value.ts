@@ -1,5 +1,3 @@
-import type { Value } from './messages';
-
 /** Number of commands from which a packed value is cheaper than an array. */
 const PACKED_COMMANDS_MIN = 8;
 
@@ -43,7 +41,7 @@ export class PackedValue implements Iterable<Uint8Array> {
 }
 
 /** Returns the value for a list of commands. Copies a long list into one buffer. */
-export function packed(commands: readonly Uint8Array[]): Value {
+export function packed(commands: readonly Uint8Array[]): readonly Uint8Array[] | PackedValue {
   if (commands.length < PACKED_COMMANDS_MIN) return commands;
   const bytes = Buffer.allocUnsafe(commands.reduce((sum, { length }) => sum + length, 0));
   const bounds: number[] = [];
@@ -59,7 +57,7 @@ export function packed(commands: readonly Uint8Array[]): Value {
  * Returns the value for commands that already share a buffer. Copies nothing.
  * @param bounds start and end offset of each command in `bytes`
  */
-export function valueWithin(bytes: Uint8Array, bounds: readonly number[]): Value {
+export function valueWithin(bytes: Uint8Array, bounds: readonly number[]): readonly Uint8Array[] | PackedValue {
   const value = new PackedValue(bytes, bounds);
   return value.length < PACKED_COMMANDS_MIN ? value.slice() : value;
 }
