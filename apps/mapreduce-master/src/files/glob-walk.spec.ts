@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { findFiles } from './glob-walk';
+import { OutputFolder } from './output-folder';
 
 const anyPath = () => Promise.resolve();
 
@@ -40,6 +41,24 @@ describe('findFiles', () => {
   it('follows links to folders only where they are named', async () => {
     expect(await find('folder-link/*.txt')).toEqual(['y.txt']);
     expect(await find('folder-*/*.txt')).toEqual(['folder-link/y.txt']);
+  });
+
+  it('reads each folder once, however many ways lead there', async () => {
+    const check = jest.fn(anyPath);
+    const { files } = await findFiles(path.join(folder, 'a/**/**/*/**/z.md'), check);
+    expect(files).toHaveLength(1);
+    expect(check).toHaveBeenCalledTimes(3); // The prefix, `a` and `a/b`.
+  });
+
+  it('stops at an abort', async () => {
+    await expect(findFiles(folder, anyPath, AbortSignal.abort())).rejects.toMatchObject({ kind: 'unavailable' });
+  });
+
+  it('skips the uncommitted files of a job', async () => {
+    const part = new OutputFolder(path.join(folder, 'a/b/out'), 'wc-09af').partFile('attempt');
+    mkdirSync(path.dirname(part), { recursive: true });
+    writeFileSync(part, 'half');
+    expect(await find('a/b')).toEqual(['z.md']);
   });
 
   it('knows sizes, of link targets too', async () => {

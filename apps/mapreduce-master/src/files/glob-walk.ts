@@ -2,7 +2,9 @@ import { readdir, stat } from 'node:fs/promises';
 import { fileStamp } from '@synod/engine';
 import { everythingBelow, type Glob, type GlobSegment, parseGlob } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
+import { isTransient } from '../waiting';
 import type { PathCheck } from './job-folders';
+import { isStagingFolder } from './output-folder';
 
 /** Input file of a job. */
 export interface InputFile {
@@ -24,20 +26,23 @@ export function totalBytes({ files }: InputFiles): number {
 }
 
 const FILES_MAX = 1_000_000;
+/** Maximum number of folders that one search reads. Symbolic links can lead to one folder on countless paths. */
+const FOLDERS_MAX = 1_000_000;
 /** Maximum number of concurrent `stat` calls. */
 const STATS_AT_ONCE = 32;
 
 /**
- * Returns the regular files that match a glob. Follows symlinked folders, except when expanding `**`.
+ * Returns the regular files that match a glob. Follows symlinked folders, except when expanding `**`. Skips the staging folders of jobs.
  * @param check called for each folder and symbolic link, before the search looks inside
  * @throws {SynodError} `not-found` if nothing matches; `failed-precondition` if a folder cannot be read
  */
-export async function findFiles(pattern: string, check: PathCheck): Promise<InputFiles> {
+export async function findFiles(pattern: string, check: PathCheck, signal?: AbortSignal): Promise<InputFiles> {
   const glob = await globOf(pattern, check);
   const folder = Buffer.from(glob.prefix);
   if (!(await isFolder(folder))) throw new SynodError('not-found', `there is no folder ${glob.prefix}`);
   const found = new Map<string, Buffer>();
-  for (const segments of glob.alternatives) await walk({ folder, check, found }, Buffer.alloc(0), segments);
+  const search = { folder, check, signal, found, foldersRead: 0 };
+  for (const segments of glob.alternatives) await walk(search, Buffer.alloc(0), segments, new Set([0]));
   if (found.size === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
   const documents = [...found.values()].sort((a, b) => a.compare(b));
   const files = await inParallel(documents, async (document) => {
@@ -64,30 +69,37 @@ async function globOf(pattern: string, check: PathCheck): Promise<Glob> {
 interface Search {
   readonly folder: Buffer;
   readonly check: PathCheck;
+  readonly signal: AbortSignal | undefined;
   readonly found: Map<string, Buffer>;
+  foldersRead: number;
 }
 
-async function walk(search: Search, below: Buffer, segments: readonly GlobSegment[]): Promise<void> {
-  const { folder, check, found } = search;
-  const [segment, ...rest] = segments;
-  if (segment === undefined) return;
-  const current = Buffer.concat([folder, below]);
-  await check(current);
-  const entries = await entriesOf(current);
-  for (const entry of entries) {
+/**
+ * Searches a folder and its subfolders. Follows all partial matches together, so that each folder is read only once.
+ * @param positions indexes of the segments that may match the folder's entries
+ */
+async function walk(search: Search, below: Buffer, segments: readonly GlobSegment[], positions: Set<number>): Promise<void> {
+  // `**` also matches no folder at all.
+  for (const at of positions) if (segments[at]?.kind === 'any-depth') positions.add(at + 1);
+  for (const entry of await entriesOf(search, below)) {
     const name = entry.name.toString();
+    if (entry.isDirectory() && isStagingFolder(name)) continue;
     const document = Buffer.concat([below, entry.name]);
-    const inside = Buffer.concat([document, SLASH]);
-    if (segment.kind === 'any-depth') {
-      if (entry.isDirectory() && (segment.hidden || !name.startsWith('.'))) await walk(search, inside, segments);
-    } else if (segment.matches(name)) {
-      const kind = entry.isSymbolicLink() ? await followLink(search, document) : kindOf(entry);
-      if (rest.length === 0 && kind === 'file') found.set(document.toString('latin1'), document);
-      else if (rest.length > 0 && kind === 'folder') await walk(search, inside, rest);
+    const inside = new Set<number>();
+    for (const at of positions) {
+      const segment = segments[at];
+      if (segment?.kind === 'any-depth') {
+        if (entry.isDirectory() && (segment.hidden || !name.startsWith('.'))) inside.add(at);
+      } else if (segment?.matches(name) === true) {
+        const kind = entry.isSymbolicLink() ? await followLink(search, document) : kindOf(entry);
+        const last = at === segments.length - 1;
+        if (last && kind === 'file') search.found.set(document.toString('latin1'), document);
+        else if (!last && kind === 'folder') inside.add(at + 1);
+      }
     }
+    if (inside.size > 0) await walk(search, Buffer.concat([document, SLASH]), segments, inside);
   }
-  if (segment.kind === 'any-depth') await walk(search, below, rest); // No folder at all is a depth too.
-  if (found.size > FILES_MAX) throw new SynodError('invalid-argument', `the glob matches more than ${FILES_MAX} files`);
+  if (search.found.size > FILES_MAX) throw new SynodError('invalid-argument', `the glob matches more than ${FILES_MAX} files`);
 }
 
 async function followLink({ folder, check }: Search, document: Buffer): ReturnType<typeof targetKind> {
@@ -98,10 +110,15 @@ async function followLink({ folder, check }: Search, document: Buffer): ReturnTy
 
 const SLASH = Buffer.from('/');
 
-async function entriesOf(folder: Buffer) {
+async function entriesOf(search: Search, below: Buffer) {
+  if (search.signal?.aborted === true) throw new SynodError('unavailable', 'this master stopped searching for the input');
+  if (++search.foldersRead > FOLDERS_MAX) throw new SynodError('invalid-argument', `the glob searches more than ${FOLDERS_MAX} folders`);
+  const folder = Buffer.concat([search.folder, below]);
+  await search.check(folder);
   try {
     return await readdir(folder, { withFileTypes: true, encoding: 'buffer' });
   } catch (error) {
+    if (isTransient(error)) throw error;
     throw new SynodError('failed-precondition', `cannot read ${folder.toString()}: ${(error as Error).message}`, {
       cause: error,
     });
@@ -116,7 +133,8 @@ function kindOf(entry: { isFile(): boolean; isDirectory(): boolean }): 'file' | 
 async function targetKind(path: Buffer): Promise<'file' | 'folder' | 'other'> {
   try {
     return kindOf(await stat(path));
-  } catch {
+  } catch (error) {
+    if (isTransient(error)) throw error;
     return 'other';
   }
 }

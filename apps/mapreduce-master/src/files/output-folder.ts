@@ -8,6 +8,11 @@ import { syncFolder } from './sync-folder';
 /** Number of characters of the output's name in the name of the staging folder. A file name has at most 255 bytes. */
 const NAME_LENGTH_MAX = 40;
 
+/** Reports whether a folder's name marks the uncommitted files of a job. */
+export function isStagingFolder(name: string): boolean {
+  return /^\..+\.synod-[a-z0-9]+-[0-9a-f]+(\.\w+)?$/s.test(name);
+}
+
 /**
  * Output folder of a job. Attempts write to a staging folder beside the output, and one rename publishes all parts.
  *

@@ -106,7 +106,7 @@ export class Admission {
   private async prepare(id: JobId, { spec, owner, requestId, checkPath }: Submission, slots: number) {
     const { input, output } = spec;
     const readTs = input.kind === 'store' ? String(await this.ports.store.openSnapshot()) : undefined;
-    const files = input.kind === 'files' ? await findFiles(input.glob, checkPath) : undefined;
+    const files = input.kind === 'files' ? await findFiles(input.glob, checkPath, this.termEnded) : undefined;
     const quick = files !== undefined && isQuickToPlan(spec, files, slots) && output.kind === 'folder';
     const plan = quick ? await planFiles(spec, files, slots, this.termEnded) : undefined;
     if (plan !== undefined) this.reserve(id, journalBytes(plan));

@@ -88,7 +88,7 @@ export class JobResources {
   private async divide(slots: number): Promise<Plan> {
     const { job, ports } = this;
     if (job.input.kind === 'store') return planRows(job, job.input.prefix, ports.store, slots);
-    const files = await findFiles(job.input.glob, await ports.folders.checkFor(job.owner));
+    const files = await findFiles(job.input.glob, await ports.folders.checkFor(job.owner), this.planning.signal);
     return planFiles(job, files, slots, this.planning.signal);
   }
 

@@ -48,7 +48,7 @@ export function everythingBelow(folder: string): Glob {
 }
 
 function segmentsOf(path: string): GlobSegment[] {
-  const names = path.split('/').filter((name) => name !== '' && name !== '.');
+  const names = path.split('/').filter((name) => name !== '' && name !== '.').filter((name, at, all) => name !== '**' || all[at - 1] !== '**');
   const segments = names.map((name): GlobSegment =>
     name === '**' ? { kind: 'any-depth', hidden: false } : nameSegment(name),
   );
@@ -57,35 +57,57 @@ function segmentsOf(path: string): GlobSegment[] {
 }
 
 function nameSegment(pattern: string): GlobSegment {
-  const expression = new RegExp(`^${nameExpression(pattern)}$`, 'su');
+  const tokens = (pattern.match(TOKEN) ?? []).map(tokenOf);
   const hidden = pattern.startsWith('.') || pattern.startsWith('\\.');
-  return { kind: 'name', matches: (name) => (hidden || !name.startsWith('.')) && expression.test(name) };
+  return { kind: 'name', matches: (name) => (hidden || !name.startsWith('.')) && matchTokens(tokens, [...name]) };
 }
 
-function nameExpression(pattern: string): string {
-  let expression = '';
-  for (let at = 0; at < pattern.length; at++) {
-    const character = pattern[at] as string;
-    if (character === '*') expression += '.*';
-    else if (character === '?') expression += '.';
-    else if (character === '\\' && at + 1 < pattern.length) expression += literal(pattern[++at] as string);
-    else if (character === '[') {
-      const set = /^\[([!^]?)(\]?[^\]]*)\]/u.exec(pattern.slice(at));
-      if (set === null) expression += literal(character);
-      else {
-        expression += `[${set[1] === '' ? '' : '^'}${(set[2] as string).replace(/[\\\]^[]/gu, '\\$&')}]`;
-        at += set[0].length - 1;
-      }
-    } else expression += literal(character);
+/** A star, or the test for one character. */
+type Token = '*' | ((character: string) => boolean);
+/** Text of a token: a run of stars, a set in brackets, or one character with an optional backslash. */
+const TOKEN = /\*+|\[[!^]?.[^\]]*\]|\\?./gsu;
+
+function tokenOf(text: string): Token {
+  if (text.startsWith('*')) return '*';
+  if (text === '?') return () => true;
+  if (text === '[') throw unbalanced('[', ']');
+  if (text.startsWith('[')) return setOf(text.slice(1, -1));
+  const literal = [...text].at(-1);
+  return (character) => character === literal;
+}
+
+/** Parses the text between brackets, such as `!a-z_`. */
+function setOf(text: string): Token {
+  const negated = /^[!^]./su.test(text);
+  const code = (character: string): number => character.codePointAt(0) ?? 0;
+  const ranges = [...text.slice(Number(negated)).matchAll(/(.)(?:-(.))?/gsu)].map(([range, from = '', to = from]) => {
+    if (code(from) > code(to)) throw new SyntaxError(`the range ${range} runs backwards`);
+    return { first: code(from), last: code(to) };
+  });
+  return (character) => negated !== ranges.some(({ first, last }) => first <= code(character) && code(character) <= last);
+}
+
+/**
+ * Matches a name in at most quadratic time, because a mismatch returns only to the latest star. A regular expression would return to every
+ * star, and take exponential time. Source: Cox, "Glob Matching Can Be Simple And Fast Too", 2017.
+ */
+function matchTokens(tokens: readonly Token[], name: readonly string[]): boolean {
+  let retry: { next: number; at: number } | undefined;
+  for (let next = 0, at = 0; next < tokens.length || at < name.length; ) {
+    const [token, character] = [tokens[next], name[at]];
+    if (token === '*') retry = { next: next++, at: at + 1 };
+    else if (character !== undefined && token?.(character) === true) [next, at] = [next + 1, at + 1];
+    else if (retry !== undefined && retry.at <= name.length) ({ next, at } = retry);
+    else return false;
   }
-  return expression;
+  return true;
 }
 
-function literal(character: string): string {
-  return character.replace(/[\\^$.*+?()[\]{}|/]/u, '\\$&');
+function unbalanced(found: string, missing: string): SyntaxError {
+  return new SyntaxError(`a ${found} has no matching ${missing}; write \\${found} for the character itself`);
 }
 
-/** Expands braces: `a{b,c}d` becomes `abd` and `acd`. Braces may be nested. A `{` without a `}` is an ordinary character. */
+/** Expands braces: `a{b,c}d` becomes `abd` and `acd`. Braces may be nested. */
 function expandBraces(pattern: string): string[] {
   let open = -1;
   let depth = 0;
@@ -96,7 +118,8 @@ function expandBraces(pattern: string): string[] {
     else if (character === '{') {
       if (depth++ === 0) open = at;
     } else if (character === ',' && depth === 1) commas.push(at);
-    else if (character === '}' && depth > 0 && --depth === 0) {
+    else if (character === '}' && depth === 0) throw unbalanced('}', '{');
+    else if (character === '}' && --depth === 0) {
       if (commas.length === 0) continue;
       const cuts = [open, ...commas, at];
       const tails = expandBraces(pattern.slice(at + 1));
@@ -110,5 +133,6 @@ function expandBraces(pattern: string): string[] {
     }
     if (depth === 0) commas = [];
   }
+  if (depth > 0) throw unbalanced('{', '}');
   return [pattern];
 }

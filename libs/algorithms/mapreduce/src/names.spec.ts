@@ -90,7 +90,13 @@ describe('parseGlob', () => {
     ['[a-c]x', 'bx', true],
     ['[!a-c]x', 'bx', false],
     ['[]x]', ']', true],
-    ['[', '[', true],
+    ['\\[', '[', true],
+    ['[a-]', '-', true],
+    ['*ab*c', 'aabbcc', true],
+    ['*a?', 'aaba', false],
+    ['a**', 'a', true],
+    [`${'*'.repeat(25)}Z`, 'orders-2024-01-01.jsonl', false],
+    [`${'*?'.repeat(25)}Z`, 'x'.repeat(60), false],
     ['a.c*', 'abc', false],
     ['{a,b/{c,d}}.md', 'b/d.md', true],
     ['{a,b/{c,d}}.md', 'b/e.md', false],
@@ -106,4 +112,13 @@ describe('parseGlob', () => {
 it('a glob has at most 256 alternatives', () => {
   expect(parseGlob('{a,b}'.repeat(8)).alternatives).toHaveLength(256);
   for (const pairs of [9, 40]) expect(() => parseGlob('{a,b}'.repeat(pairs))).toThrow('more than 256');
+});
+
+it.each([
+  ['in/[ab', 'a [ has no matching ]; write \\[ for the character itself'],
+  ['in/{a,{b,c}', 'a { has no matching }'],
+  ['in/{a,b}}', 'a } has no matching {'],
+  ['in/[z-a]', 'the range z-a runs backwards'],
+])('the glob %s is refused', (pattern, reason) => {
+  expect(() => parseGlob(pattern)).toThrow(reason);
 });
