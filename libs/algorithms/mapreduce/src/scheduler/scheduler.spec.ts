@@ -57,6 +57,12 @@ describe('a job', () => {
     expect(JSON.stringify(master.view()?.counters)).toBe('{"constructor":4}');
   });
 
+  it('fails if its tasks together name too many counters', () => {
+    const master = new TestMaster().register('a').submit(200);
+    for (let task = 0; task <= 128; task++) master.finish({ counters: { [`file${task}`]: 1 } });
+    expect(master.view()?.outcome).toMatchObject({ reason: expect.stringContaining('more than 128 counters, such as "file128"') as string });
+  });
+
   it('estimates the time left from its speed, without the time in the queue', () => {
     const master = new TestMaster().submit(4, { partitions: 0 }).tick(60_000).register('a');
     expect(master.view()).toMatchObject({ progress: 0, remainingMs: undefined });
@@ -119,6 +125,23 @@ describe('a master at scale', () => {
     expect(master.seen('ended')).toHaveLength(HISTORY_JOBS_MAX + 1);
     expect(master.seen('evicted')).toMatchObject([{ job: 'j0' }]);
     expect(master.successor().scheduler.views()).toHaveLength(HISTORY_JOBS_MAX);
+  });
+
+  it('drops only the task lists of other jobs when a huge job ends', () => {
+    const master = new TestMaster();
+    for (const [job, maps] of Object.entries({ before: 1, huge: 70_000, after: 1 })) master.submit(maps, { job }).step({ kind: 'cancel', job, reason: '' });
+    expect(master.scheduler.views().map(({ job }) => master.scheduler.tasks(job).length)).toEqual([0, 0, 1]);
+  });
+
+  it('fails only the job with the largest counters when counters fill the journal', () => {
+    const master = new TestMaster().register('a').submit(99, { job: 'modest' }).submit(99).flush(0);
+    const counters = { ['x'.repeat(2 ** 22)]: 1 };
+    const phasesAfter = (tasks: number): string[] => {
+      for (let task = 0; task < tasks; task++) master.finish(master.next().job === 'j' ? { counters } : {});
+      return master.tick(0).tick(0).scheduler.views().map(({ phase }) => phase);
+    };
+    expect(phasesAfter(62)).toEqual(['mapping', 'mapping']);
+    expect(phasesAfter(2)).toEqual(['mapping', 'releasing']);
   });
 
   it('stops assigning while its journal is far behind', () => {

@@ -4,7 +4,8 @@ import { parseAttemptId } from './attempt-id';
 import { backUpStraggler, fillSlots } from './dispatch';
 import type { Registration, SchedulerEffect, SchedulerEvent } from './events';
 import { History } from './history';
-import { adopt, holdingsByJob, NO_HOLDINGS, rescheduleMissing } from './job/adoption';
+import { adopt, holdingsByJob, NO_HOLDINGS, rescheduleGivenUp, rescheduleMissing } from './job/adoption';
+import { limitCounterBytes } from './job/counter-budget';
 import { type Context, Job } from './job/job';
 import { JobState, type Stage } from './job/job-state';
 import { jobView, skippedRecords, taskViews } from './job/job-view';
@@ -45,8 +46,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     this.context = { epoch, effects: this.effects, roster: this.roster, describeSplit, counter: 0, nowMs };
     for (const entry of inReplayOrder(journal)) this.replay(entry);
     for (const job of this.jobs.values()) {
-      const lost = [...job.state.maps.doneBy.keys()].filter((worker) => !this.roster.has(worker));
-      if (job.running) for (const worker of lost) rescheduleMissing(job, worker, NO_HOLDINGS);
+      if (job.running) rescheduleGivenUp(job);
       job.proceed();
     }
   }
@@ -75,10 +75,10 @@ export class Scheduler<P extends Payloads = Payloads> {
     return [...ended, ...[...this.jobs.values()].map(jobView)].sort((a, b) => a.submittedMs - b.submittedMs);
   }
 
-  /** Returns the maps and then the reduces of a job. Empty if the job ended under an earlier master. */
+  /** Returns the maps and then the reduces of a job. Empty if the job ended under an earlier master, or before many other tasks. */
   tasks(id: JobId): readonly TaskView[] {
     const job = this.jobs.get(id);
-    return job === undefined ? (this.history.jobs.get(id)?.tasks ?? []) : taskViews(job.state);
+    return job === undefined ? (this.history.tasks.get(id) ?? []) : taskViews(job.state);
   }
 
   /** Returns up to `SKIPPED_LISTED_MAX` of the records that a job has skipped. */
@@ -106,7 +106,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     switch (event.kind) {
       case 'tick':
         for (const { worker } of this.roster.overdue(nowMs)) this.lose(worker, 'it did not reconnect');
-        return;
+        return limitCounterBytes(this.jobs.values());
       case 'journaled':
         return this.effects.journaled(event.position);
       case 'submit':
@@ -148,7 +148,7 @@ export class Scheduler<P extends Payloads = Payloads> {
 
   private replay(entry: JournalEntry<P>): void {
     if (entry.kind === 'roster') return this.roster.inherit(entry.workers, this.context.nowMs);
-    if (entry.kind === 'ended') return this.history.remember(entry, []);
+    if (entry.kind === 'ended') return this.history.remember(entry);
     if (entry.kind !== 'submitted') return this.jobs.get(entry.job)?.state.apply(entry);
     // The previous master may have stopped between ending a job and erasing the job's other entries.
     if (this.history.jobs.has(entry.job)) return this.effects.erase(runningPrefix(entry.job));
@@ -226,7 +226,10 @@ export class Scheduler<P extends Payloads = Payloads> {
   private progress(event: SchedulerEvent<P> & { kind: 'progress' }): void {
     const name = parseAttemptId(event.attempt);
     const attempt = name && this.jobs.get(name.job)?.state.table(name.kind).running.get(event.attempt);
-    if (attempt?.worker === event.worker && event.fraction >= 0) attempt.fraction = Math.min(1, event.fraction);
+    if (attempt?.worker === event.worker && event.fraction >= 0) {
+      attempt.fraction = Math.min(1, event.fraction);
+      attempt.firstSeen ??= { fraction: attempt.fraction, atMs: this.context.nowMs };
+    }
   }
 
   private lose(worker: WorkerId, reason: string): void {

@@ -52,6 +52,16 @@ export function rescheduleMissing<P extends Payloads>(job: Job<P>, worker: Worke
   return attempts.length + lost.length;
 }
 
+/** Reschedules the maps whose outputs the previous master had given up. The journal shows such a loss only indirectly. */
+export function rescheduleGivenUp<P extends Payloads>(job: Job<P>): void {
+  const { maps, shuffles } = job.state;
+  for (const map of shuffles ? maps.tasks.filter(({ done }) => done) : []) {
+    const { worker, attempt } = completionOf(map);
+    const failedLater = currentTask(job, attempt) === undefined;
+    if (failedLater || !job.context.roster.has(worker)) maps.loseOutput(map);
+  }
+}
+
 /** Takes over the useful attempts and map outputs of a worker (invariant `finished-work-is-kept`). Stops the worker's other attempts. */
 export function adopt<P extends Payloads>(job: Job<P>, { worker, node }: WorkerName, holdings: Holdings): void {
   const { effects, nowMs } = job.context;

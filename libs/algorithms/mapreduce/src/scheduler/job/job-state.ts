@@ -5,6 +5,9 @@ import type { JobOutcome, JobPlan, Payloads } from '../model';
 import { sizeAt } from '../policies/partition-sizes';
 import { type Task, TaskTable } from './task-table';
 
+/** Typical size of a counter in JSON, without its name. */
+const COUNTER_VALUE_BYTES = 10;
+
 /** Stage in the life of a job. A job never returns to an earlier stage. */
 export type Stage<P extends Payloads> =
   | { readonly kind: 'planning' | 'running' | 'committing' }
@@ -23,6 +26,8 @@ export class JobState<P extends Payloads> {
   partitionBytes: number[] = [];
   /** Sums over the latest completion of each task (invariant `counters-are-exact`; Dean & Ghemawat, §4.9). */
   readonly counters = new Map<string, number>();
+  /** Approximate size of the counters in the job's journal entries. */
+  counterBytes = 0;
   skippedCount = 0;
   /** Number of skipped records that the completions describe. */
   skippedListed = 0;
@@ -82,8 +87,10 @@ export class JobState<P extends Payloads> {
   }
 
   private addToSums({ counters, sizes, skipped, skippedCount }: Completion<P>, sign: 1 | -1): void {
-    for (const [name, value] of Object.entries(counters))
+    for (const [name, value] of Object.entries(counters)) {
       this.counters.set(name, (this.counters.get(name) ?? 0) + sign * value);
+      this.counterBytes += sign * (name.length + COUNTER_VALUE_BYTES);
+    }
     for (let partition = 0; partition < sizes.length; partition++) {
       this.partitionBytes[partition] = (this.partitionBytes[partition] ?? 0) + sign * sizeAt(sizes, partition);
     }

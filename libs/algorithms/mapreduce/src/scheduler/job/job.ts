@@ -23,6 +23,8 @@ export interface Context<P extends Payloads> {
 
 /** Number of recent machine faults that the view of a job shows. */
 const FAULTS_KEPT = 8;
+/** Maximum number of counters in a job, built-in counters included. An executor can limit only the names in its own task. */
+const COUNTERS_MAX = 128;
 
 /**
  * A job that has not ended. Moves the job through its stages. The host's work for a stage begins only after the stage is durable.
@@ -121,11 +123,15 @@ export class Job<P extends Payloads> {
   }
 
   private endPhaseIfDone(): void {
-    const { id: job, shuffles, maps, reduces, skippedCount, plan } = this.state;
+    const { id: job, shuffles, maps, reduces, skippedCount, counters, plan } = this.state;
     if (plan === undefined) return;
     if (skippedCount > plan.skipsMax) {
       const reason = `user code failed on ${skippedCount} records, but the job may skip at most ${plan.skipsMax}`;
       this.decide({ kind: 'failed', cause: 'too-many-skips', reason });
+    } else if (counters.size > COUNTERS_MAX) {
+      const example = JSON.stringify([...counters.keys()].at(-1));
+      const reason = `the job has more than ${COUNTERS_MAX} counters, such as ${example}; to count by a value of the data, emit the value as a key`;
+      this.decide({ kind: 'failed', cause: 'user', reason });
     } else if (shuffles && reduces.tasks.length === 0) {
       if (maps.allDone) this.planReduces(plan);
     } else if ((shuffles ? reduces : maps).allDone) {

@@ -1,6 +1,6 @@
 import type { Payloads } from '../model';
 import type { JobState } from './job-state';
-import type { TaskTable } from './task-table';
+import type { Attempt, TaskTable } from './task-table';
 
 /**
  * Estimates how far a job is. The unit of work is one byte read by a task. While the maps run, the input of the reduces is extrapolated
@@ -16,7 +16,10 @@ export function estimateProgress<P extends Payloads>(
   const reduceBytes = reduces.total > 0 ? reduces.total : (shuffledBytes * maps.total) / Math.max(1, maps.done);
   const total = maps.total + reduceBytes;
   const processed = maps.done + maps.partial + reduces.done + reduces.partial;
-  const bytesPerMs = maps.bytesPerMs + reduces.bytesPerMs;
+  // Right after a takeover, only the average speed since the submission is known.
+  const tookOver = [...state.maps.running.values(), ...state.reduces.running.values()].some(({ adopted }) => adopted);
+  const fallback = tookOver ? processed / Math.max(1, nowMs - state.submitted.atMs) : 0;
+  const bytesPerMs = maps.bytesPerMs + reduces.bytesPerMs || fallback;
   return {
     progress: total === 0 ? 0 : processed / total,
     remainingMs: bytesPerMs > 0 ? Math.round((total - processed) / bytesPerMs) : undefined,
@@ -33,10 +36,15 @@ function workOf<P extends Payloads>(
     work.total += bytes;
     if (done) work.done += bytes;
     if (running.length === 0) continue;
-    const { fraction, startedMs, adopted } = running.reduce((a, b) => (b.fraction > a.fraction ? b : a));
-    const durationMs = fraction > 0 && !adopted ? (nowMs - startedMs) / fraction : pace.expectedMs(bytes);
-    work.partial += fraction * bytes;
-    work.bytesPerMs += bytes / Math.max(1, durationMs);
+    const foremost = running.reduce((a, b) => (b.fraction > a.fraction ? b : a));
+    work.partial += foremost.fraction * bytes;
+    work.bytesPerMs += bytes / Math.max(1, projectedMs(foremost, nowMs) ?? pace.expectedMs(bytes));
   }
   return work;
+}
+
+/** Returns the whole duration of an attempt at its speed so far. Returns undefined until this master has seen the attempt advance. */
+function projectedMs({ fraction, startedMs, adopted, firstSeen }: Attempt, nowMs: number): number | undefined {
+  const since = adopted ? firstSeen : { fraction: 0, atMs: startedMs };
+  return since !== undefined && fraction > since.fraction ? (nowMs - since.atMs) / (fraction - since.fraction) : undefined;
 }

@@ -70,6 +70,14 @@ describe('a machine fault', () => {
     expect(master.view()?.faults.at(-1)).toMatchObject({ node: 'a', reason: 'no space left' });
   });
 
+  it('in a fetch moves the map away from the unreachable worker, until the other worker has a fault too', () => {
+    const master = new TestMaster().register('b').register('unreachable').submit(2).finish();
+    const sources = [master.next().attempt];
+    master.finish().report({ kind: 'fetch-failed', reason: 'no route', sources }, master.next('b')).tick(100);
+    expect(master.next()).toMatchObject({ kind: 'assign-map', worker: 'b' });
+    expect(master.report(FULL_DISK).next().worker).toBe('unreachable');
+  });
+
   it('between two workers that cannot reach each other moves the job to one of them', () => {
     const master = new TestMaster()
       .register('a')

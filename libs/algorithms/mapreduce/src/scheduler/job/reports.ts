@@ -31,7 +31,7 @@ export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, r
       job.penalties.faulted(from.worker, nowMs);
       return job.noteFault(from.node, report.reason);
     case 'fetch-failed':
-      job.penalties.faulted(from.worker, nowMs);
+      job.penalties.fetchFailed(from.worker, nowMs);
       for (const source of report.sources) loseSource(job, source);
       return job.noteFault(from.node, report.reason);
     case 'stopped':

@@ -13,6 +13,8 @@ export interface Attempt<P extends Payloads = Payloads> extends WorkerName {
   readonly adopted: boolean;
   /** Processed share of the input, from 0 to 1. */
   fraction: number;
+  /** First progress that this master has received. */
+  firstSeen?: { readonly fraction: number; readonly atMs: number };
 }
 
 /** A map or reduce task: "idle, in-progress, or completed" (Dean & Ghemawat, §3.2). */

@@ -13,11 +13,17 @@ interface Penalty {
 /** Keeps the tasks of one job away from faulty workers. A worker with a full disk fails fast, and would otherwise attract every task. */
 export class Penalties {
   private readonly paused = new Map<WorkerId, Penalty>();
+  /** Workers that could not fetch a map output. These workers pause too, but are probably healthy. */
+  private readonly waiting = new Map<WorkerId, Penalty>();
   /** Workers whose map outputs could not be fetched. A success does not clear this penalty, because their maps do succeed. */
   private readonly avoided = new Map<WorkerId, Penalty>();
 
   faulted(worker: WorkerId, nowMs: number): void {
     this.paused.set(worker, escalate(this.paused.get(worker), BACK_OFF, nowMs));
+  }
+
+  fetchFailed(worker: WorkerId, nowMs: number): void {
+    this.waiting.set(worker, escalate(this.waiting.get(worker), BACK_OFF, nowMs));
   }
 
   unreachable(worker: WorkerId, nowMs: number): void {
@@ -26,15 +32,18 @@ export class Penalties {
 
   succeeded(worker: WorkerId): void {
     this.paused.delete(worker);
+    this.waiting.delete(worker);
   }
 
-  /** Returns the workers that may get a task now. If the job avoids all workers, uses the worker whose penalty ends first. */
+  /** Returns the workers that may get a task now. If the job avoids all healthy workers, uses the worker whose penalty ends first. */
   eligible<W extends { readonly worker: WorkerId }>(workers: readonly W[], nowMs: number): readonly W[] {
-    if (this.paused.size + this.avoided.size === 0) return workers;
-    const awake = workers.filter(({ worker }) => (this.paused.get(worker)?.untilMs ?? 0) <= nowMs);
-    const avoidedUntil = ({ worker }: W): number => this.avoided.get(worker)?.untilMs ?? 0;
-    const limitMs = Math.max(nowMs, Math.min(...awake.map(avoidedUntil)));
-    return awake.filter((worker) => avoidedUntil(worker) <= limitMs);
+    const { paused, waiting, avoided } = this;
+    if (paused.size + waiting.size + avoided.size === 0) return workers;
+    const endOf = (penalties: typeof paused, { worker }: W): number => penalties.get(worker)?.untilMs ?? 0;
+    // Waiting workers count as healthy. Otherwise, lost maps would return at once to the worker that nobody can reach.
+    const healthy = workers.filter((worker) => endOf(paused, worker) <= nowMs);
+    const limitMs = Math.max(nowMs, Math.min(...healthy.map((worker) => endOf(avoided, worker))));
+    return healthy.filter((worker) => endOf(avoided, worker) <= limitMs && endOf(waiting, worker) <= nowMs);
   }
 }
 

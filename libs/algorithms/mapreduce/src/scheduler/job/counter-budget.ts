@@ -1,0 +1,14 @@
+import type { Payloads } from '../model';
+import type { Job } from './job';
+
+/** Room in the journal for the counters of all running jobs. Each finished task stores its own counters, with their names. */
+const COUNTER_BYTES_MAX = 128 * 2 ** 20;
+
+/** Fails the job with the largest counters if the counters of all running jobs exceed their room. */
+export function limitCounterBytes<P extends Payloads>(jobs: Iterable<Job<P>>): void {
+  const running = [...jobs].filter((job) => job.running);
+  if (running.reduce((sum, { state }) => sum + state.counterBytes, 0) <= COUNTER_BYTES_MAX) return;
+  const largest = running.reduce((a, b) => (b.state.counterBytes > a.state.counterBytes ? b : a));
+  const reason = `counters fill ${COUNTER_BYTES_MAX / 2 ** 20} MiB of the journal; use fewer counters, shorter names or a larger split size`;
+  largest.decide({ kind: 'failed', cause: 'user', reason });
+}
