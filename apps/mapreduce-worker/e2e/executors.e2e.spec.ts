@@ -150,6 +150,13 @@ describe('the pool of executors', () => {
     expect((await Promise.all(ends)).map(({ kind }) => kind)).toEqual(['stopped', 'stopped', 'finished']);
   });
 
+  it('gives back a waiting attempt, but not a running one', async () => {
+    const attempts = ['running', 'waiting'];
+    const ends = attempts.map((attempt) => run(['fine'], { attempt }));
+    for (const attempt of attempts) pool.recall(attempt);
+    expect((await Promise.all(ends)).map(({ kind }) => kind)).toEqual(['finished', 'stopped']);
+  });
+
   it('assigns all console output to the right attempt, up to the last line before an exit', async () => {
     const ends = await Promise.all([run(['chatter']), run(['fine']), run(['exit'])]);
     expect(ends.map(({ log }) => log)).toEqual([`${'é'.repeat(499)}\n`.repeat(2_000), '', 'goodbye\n']);

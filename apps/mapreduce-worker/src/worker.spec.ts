@@ -50,6 +50,7 @@ const pool = {
     new Promise<AttemptEnd>((end) => started.set(assignment.order.attempt, { ...assignment, end })),
   progress: () => [...started.keys()].map((attempt) => ({ attempt, records: 1, fraction: 0.5 })),
   stop: jest.fn(),
+  recall: (attempt: string) => started.get(attempt)?.end({ kind: 'stopped' }),
   release: jest.fn(),
 };
 const stream = (master = 'm1'): Stream => streams.get(master) as Stream;
@@ -138,6 +139,13 @@ describe('a worker', () => {
     last.handler.closed('reset');
     await time.advance(REDIAL_US);
     expect(stream()).toBe(last);
+  });
+
+  it('reports an attempt that the pool gives back after a recall', async () => {
+    await stream().send(runMap(A));
+    await stream().send({ recall: { attempt: A } });
+    expect(stream().reports).toMatchObject([{ attempt: A, stopped: true }]);
+    expect(pool.stop).not.toHaveBeenCalled();
   });
 
   it('ends each attempt with one report, whenever the order to stop arrives', async () => {

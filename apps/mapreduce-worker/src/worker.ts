@@ -14,7 +14,7 @@ import type { ExecutorPool } from './pool/executor-pool';
 export interface WorkerParts {
   readonly timers: Timers;
   readonly log: Log;
-  readonly pool: Pick<ExecutorPool, 'run' | 'stop' | 'release' | 'progress'>;
+  readonly pool: Pick<ExecutorPool, 'run' | 'stop' | 'recall' | 'release' | 'progress'>;
   readonly outputs: MapOutputs;
   readonly files: JobFiles;
   readonly fetchBundle: (master: string, sha256: Buffer) => Promise<Buffer>;
@@ -46,13 +46,14 @@ export class Worker {
   }
 
   receive(session: Session, message: MasterMessage): void {
-    const { welcome, runMap, runReduce, stop, acknowledge, discard, forgetJob, readLogs } = message;
+    const { welcome, runMap, runReduce, stop, recall, acknowledge, discard, forgetJob, readLogs } = message;
     if (welcome) return this.register(session, welcome);
     // Invariant `workers-obey-the-newest-master`.
     if (session !== this.ledger.session) return;
     if (runMap) this.accept(runMap, session);
     else if (runReduce) this.accept(runReduce, session);
     else if (stop) this.halt(stop.attempt);
+    else if (recall) this.parts.pool.recall(recall.attempt);
     else if (acknowledge) this.ledger.acknowledged(acknowledge.attempt);
     else if (discard) this.discard(discard.attempt);
     else if (forgetJob) this.forget(forgetJob.jobId);

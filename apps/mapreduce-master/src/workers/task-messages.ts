@@ -23,6 +23,7 @@ export function messageOf(effect: WorkerEffect<JobPayloads>, jobs: Jobs): Master
       return { runReduce: { ...common, partition, partitionEnd, sources, outputFile } };
     }
     case 'stop':
+    case 'recall':
     case 'acknowledge':
     case 'discard':
       return { [effect.kind]: { attempt: effect.attempt } };

@@ -52,9 +52,14 @@ export class ExecutorPool {
     });
   }
 
+  /** Stops an attempt only if the attempt is still waiting. */
+  recall(attempt: AttemptId): void {
+    this.dequeue(({ order }) => order.attempt === attempt);
+  }
+
   /** Stops an attempt immediately, if the attempt is waiting or running. */
   stop(attempt: AttemptId): void {
-    this.dequeue(({ order }) => order.attempt === attempt);
+    this.recall(attempt);
     for (const executor of this.executors) if (executor.progress?.attempt === attempt) executor.kill();
   }
 

@@ -14,6 +14,7 @@ export const JOBS_STATES: readonly string[] = [
   'job-failed-nondeterministic',
   'crashing-record-skipped',
   'backup-started',
+  'attempt-recalled',
   'map-output-lost',
   'fetch-failed',
   'registered-with-attempts',

@@ -2,6 +2,8 @@ import type { AttemptId, FenceRow, JobOutcome, JobPlan, JobView, TaskKind } from
 import { type JobWorld, promise } from './job-world';
 
 const SPLIT_RECORDS = 3;
+/** Split whose map can get stuck. Earlier maps have set the pace by then, so later maps queue behind this one. */
+const STUCK_SPLIT = 2;
 
 /** Progress of a task. */
 export interface Checkpoint {
@@ -23,6 +25,8 @@ export class SimJob {
   readonly target: 'files' | 'store';
   /** Whether each map attempt partitions its records differently. Reduces that mix two attempts would lose or repeat records. */
   readonly nondeterministic: boolean;
+  /** Longest time for one record on a healthy worker. */
+  readonly recordMsMax: number;
   bug: Bug | undefined;
   /** Files in the staging folder. */
   readonly staged = new Map<AttemptId, readonly number[]>();
@@ -45,6 +49,7 @@ export class SimJob {
     const harsh = climate === 'harsh';
     const splits = random.between(0, 6);
     const partitions = random.pick([0, 2, 4]);
+    this.recordMsMax = random.pick([2, 100, 100]);
     this.target = random.pick(['files', 'store']);
     this.nondeterministic = harsh && partitions > 0 && random.chance(1, 5);
     if (harsh && splits > 0 && random.chance(1, 2)) {
@@ -74,6 +79,13 @@ export class SimJob {
 
   taskStarted(): void {
     this.executions++;
+  }
+
+  /** Reports whether a map must wait until all other maps have started. The job then hangs unless `no-task-waits-behind-a-stuck-one` holds. */
+  isStuck(split: number): boolean {
+    const { splitBytes, mapsRunningMax } = this.plan;
+    const chosen = this.climate === 'gentle' && this.id === 'j0' && mapsRunningMax === undefined;
+    return chosen && split === STUCK_SPLIT && this.executions < splitBytes.length;
   }
 
   /** Makes results visible to the user. */

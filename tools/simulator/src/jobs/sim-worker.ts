@@ -23,6 +23,7 @@ export class SimWorker {
   ailment: 'full-disk' | 'slow' | 'unreachable' | 'cut-off' | 'none' = 'none';
   private readonly ledger = new WorkerLedger<SimSession, AttemptReport>();
   private readonly running = new Set<AttemptId>();
+  private readonly queue = new Map<AttemptId, Order>();
   private readonly slots: number;
   private obeyedEpoch = 0;
 
@@ -44,7 +45,7 @@ export class SimWorker {
   }
 
   get clean(): boolean {
-    return this.running.size + this.outputs.size === 0;
+    return this.queue.size + this.running.size + this.outputs.size === 0;
   }
 
   welcome(session: SimSession): void {
@@ -70,7 +71,13 @@ export class SimWorker {
     switch (order.kind) {
       case 'assign-map':
       case 'assign-reduce':
-        return this.start(order);
+        this.ledger.assigned(order.job, order.attempt);
+        this.queue.set(order.attempt, order);
+        return this.fillSlots();
+      case 'recall':
+        if (!this.queue.has(order.attempt)) return;
+        this.site.world.probes.sometimes('attempt-recalled');
+        return this.end({ kind: 'stopped', attempt: order.attempt });
       case 'stop':
         return this.end({ kind: 'stopped', attempt: order.attempt });
       case 'acknowledge':
@@ -80,25 +87,34 @@ export class SimWorker {
         return this.ledger.discarded(order.attempt);
       case 'forget-job': {
         const { running, outputs } = this.ledger.forget(order.job);
-        for (const attempt of running) this.running.delete(attempt);
+        for (const attempt of running) this.remove(attempt);
         for (const attempt of outputs) this.outputs.delete(attempt);
-        return;
+        return this.fillSlots();
       }
       default:
         return unreachable(order);
     }
   }
 
+  private fillSlots(): void {
+    for (const order of this.queue.values()) if (this.running.size < this.slots) this.start(order);
+  }
+
+  private remove(attempt: AttemptId): void {
+    this.queue.delete(attempt);
+    this.running.delete(attempt);
+  }
+
   private start(order: Order): void {
     const { attempt } = order;
     const job = this.site.job(order.job);
     job.taskStarted();
-    this.ledger.assigned(order.job, attempt);
+    this.queue.delete(attempt);
     this.running.add(attempt);
     const input = order.kind === 'assign-map' ? job.split(order.index) : this.fetch(order);
     if (input === undefined) return;
     new SimAttempt(this.site.world, job, order, input, {
-      work: (fraction, next) => this.work(attempt, fraction, next),
+      work: (fraction, next) => this.work(order, fraction, next),
       end: (report, output) => this.end(report, output),
     }).start();
   }
@@ -122,22 +138,26 @@ export class SimWorker {
     return undefined;
   }
 
-  private work(attempt: AttemptId, fraction: number, next: () => void): void {
-    const { world } = this.site;
+  private work(order: Order, fraction: number, next: () => void): void {
+    const { world, workers } = this.site;
+    const { attempt } = order;
+    const job = this.site.job(order.job);
     const resume = (): void => {
       if (!this.running.has(attempt)) return;
       if (this.suffers('full-disk')) return this.end({ kind: 'machine-fault', attempt, reason: 'no space left' });
       if (this.suffers('slow')) this.ledger.session?.toMaster({ kind: 'progress', worker: this.id, attempt, fraction });
+      if (workers.size > 1 && job.isStuck(order.index)) return world.later(100, resume, this.process);
       next();
     };
-    world.later(world.random.between(1, this.suffers('slow') ? 3_000 : 100), resume, this.process);
+    world.later(world.random.between(1, this.suffers('slow') ? 3_000 : job.recordMsMax), resume, this.process);
   }
 
   private end(report: AttemptReport, output?: Partitions): void {
-    this.running.delete(report.attempt);
+    this.remove(report.attempt);
     if (!this.ledger.ended(report.attempt, report, output === undefined ? 'nothing' : 'map-output')) return;
     if (output !== undefined) this.outputs.set(report.attempt, output);
     this.ledger.session?.toMaster({ kind: 'report', worker: this.id, report });
+    this.fillSlots();
   }
 
   private suffers(ailment: SimWorker['ailment']): boolean {

@@ -108,6 +108,8 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     seed: 76,
   },
   {
+ name: 'queued-task-not-recalled', area: 'jobs', breaks: 'A task that waits behind a stuck attempt moves to a free slot.', file: 'libs/algorithms/mapreduce/src/scheduler/scheduler.ts', find: 'recallQueued(job);', replace: '', killedBy: ['jobs-end'], seed: 1 },
+  {
     name: 'worker-obeys-deposed-master',
     area: 'jobs',
     breaks: 'A worker rejects a master with a lower epoch.',

@@ -86,6 +86,8 @@ export type WorkerEffect<P extends Payloads = Payloads> =
     } & Assignment<P>)
   /** Stops an attempt. The slot is free when the attempt's report arrives. */
   | { readonly kind: 'stop'; readonly worker: WorkerId; readonly attempt: AttemptId }
+  /** Stops an attempt only if the attempt still waits for a slot. */
+  | { readonly kind: 'recall'; readonly worker: WorkerId; readonly attempt: AttemptId }
   /** Allows the worker to forget a report. */
   | { readonly kind: 'acknowledge'; readonly worker: WorkerId; readonly attempt: AttemptId }
   /** Deletes a map output. */

@@ -100,6 +100,15 @@ describe('the fair queue', () => {
     expect(turns(master.submit(1, { job: 'k' }).report(instantly).report(instantly))).toMatch(/^jjjk/);
   });
 
+  it('moves a tiny task from behind a stuck attempt as soon as another worker is free', () => {
+    const master = new TestMaster().register('a').submit(3).report({ kind: 'finished', result: aResult() });
+    const [, queued] = master.open.values();
+    master.step({ ...master.next(), kind: 'progress', fraction: 0 });
+    expect(master.tick(1_000).seen('recall')).toEqual([]);
+    expect(master.register('b').tick(100).seen('recall')).toMatchObject([{ attempt: queued?.attempt }]);
+    expect(master.report({ kind: 'stopped' }, queued).next('b').index).toBe(queued?.index);
+  });
+
   it('runs no more maps at once than a rate-limited job allows', () => {
     const master = new TestMaster().register('a', { slots: 8 }).submit(9, { mapsRunningMax: 2 });
     expect([master.open.size, master.finish().open.size]).toEqual([2, 2]);

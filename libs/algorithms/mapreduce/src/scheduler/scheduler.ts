@@ -13,10 +13,11 @@ import { applyReport, discardIfUnused } from './job/reports';
 import { inReplayOrder, type JournalEntry, runningPrefix } from './journal';
 import type { AttemptReport, JobPlan, Payloads } from './model';
 import { EffectQueue } from './effect-queue';
+import { recallQueued } from './recall';
 import { Roster, type Worker } from './roster';
 import type { JobView, TaskView } from './views';
 
-/** Interval between `tick` events. Ticks drive only timeouts, back-offs and backups; a job without faults needs none. */
+/** Interval between `tick` events. Ticks drive only timeouts, back-offs, recalls and backups; a job without faults needs none. */
 export const TICK_MS = 100;
 
 export interface SchedulerOptions<P extends Payloads> {
@@ -59,7 +60,11 @@ export class Scheduler<P extends Payloads = Payloads> {
     this.context.nowMs = nowMs;
     this.handle(event);
     if (event.kind !== 'progress') fillSlots(this.jobs, this.context);
-    if (event.kind === 'tick') for (const job of this.jobs.values()) backUpStraggler(job);
+    if (event.kind === 'tick') {
+for (const job of this.jobs.values()) {
+recallQueued(job);
+backUpStraggler(job);
+}}
     return this.effects.take();
   }
 
