@@ -28,7 +28,7 @@ export class Master implements Candidate {
   /** Returns the reason why a job submitted here would not start, or undefined if there is none. */
   obstacle(): string | undefined {
     if (this.known === undefined) return 'no master leads';
-    return this.parts.sessions.size === 0 ? 'no worker is connected' : undefined;
+    return this.parts.sessions.size === 0 ? 'no worker is connected' : this.leader?.term.writer?.obstacle;
   }
 
   lead(term: Term, entries: ReadonlyMap<string, string>): void {
@@ -36,7 +36,7 @@ export class Master implements Candidate {
     log.info('this master leads', { epoch: term.epoch });
     this.change(new Leader(this.parts, term, entries));
     term.ended.addEventListener('abort', () => {
-      log.info('this master no longer leads', { epoch: term.epoch });
+      log.info('this master no longer leads', { epoch: term.epoch, error: term.writer?.obstacle });
       this.change(undefined);
     });
   }

@@ -5,12 +5,18 @@ import { SynodError, type Timers } from '@synod/runtime';
 export const RETRY_US = 200_000;
 
 const TRANSIENT_KINDS = ['unavailable', 'outcome-unknown', 'overloaded', 'conflict', 'no-space'];
-const TRANSIENT_CODES = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'];
+const DISK_FAULT_CODES = ['EIO', 'ESTALE'];
+const TRANSIENT_CODES = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', ...DISK_FAULT_CODES];
 
 /** Reports whether an idempotent action may succeed later, although it has failed with `error`. */
 export function isTransient(error: unknown): error is Error {
   if (error instanceof SynodError) return TRANSIENT_KINDS.includes(error.kind);
   return isSystemError(error) && TRANSIENT_CODES.includes(error.code ?? '');
+}
+
+/** Reports whether a disk or a network file system has failed. */
+export function isDiskFault(error: unknown): boolean {
+  return isSystemError(error) && DISK_FAULT_CODES.includes(error.code ?? '');
 }
 
 export function isSystemError(error: unknown): error is NodeJS.ErrnoException {

@@ -74,7 +74,11 @@ async function run(records: Act[], options: Options = {}): Promise<AttemptEnd & 
     attempt: name,
     program: { kind: 'user', path: file('acts.cjs') },
     settings: { ...DEFAULT_SETTINGS, asynchronous: true, limits },
-    split: { kind: 'files', folder: Buffer.from(`${folder}/`), ranges: [{ document: Buffer.from(name), start: 0, end: text.length }] },
+    split: {
+      kind: 'files',
+      folder: Buffer.from(`${folder}/`),
+      ranges: [{ document: Buffer.from(name), start: 0, end: text.length }],
+    },
     output: { kind: 'shuffle', partitions: 1, runFile },
     ...change,
   };
@@ -128,7 +132,9 @@ describe('a fault of the machine', () => {
 
 describe('the pool of executors', () => {
   it('gives each job its own process, and reuses the process while jobs take turns', async () => {
-    const [a, b, ...later] = await Promise.all(['a', 'b', 'a', 'b'].map(async (job) => (await run(['pid'], { job })).log));
+    const [a, b, ...later] = await Promise.all(
+      ['a', 'b', 'a', 'b'].map(async (job) => (await run(['pid'], { job })).log),
+    );
     expect(a).not.toBe(b);
     expect(later).toEqual([a, b]);
   });
@@ -163,18 +169,26 @@ describe('the pool of executors', () => {
   });
 
   it("keeps a job's token out of logs and failures", async () => {
-    expect(await run(['secret'], { token: 'job:secret' })).toMatchObject({ log: '[token]\n', failure: { message: containing('got [token]') } });
+    expect(await run(['secret'], { token: 'job:secret' })).toMatchObject({
+      log: '[token]\n',
+      failure: { message: containing('got [token]') },
+    });
   });
 
   it('limits and removes the temporary files of user code', async () => {
-    expect(await run(['disk'], { limits: { diskMb: 1 } })).toMatchObject({ failure: { kind: 'user', message: containing('limits.diskMb') } });
+    expect(await run(['disk'], { limits: { diskMb: 1 } })).toMatchObject({
+      failure: { kind: 'user', message: containing('limits.diskMb') },
+    });
     await eventually('an empty scratch folder', () => readdirSync(file('scratch')).length === 0);
   });
 
   it('kills the executor, detached children and daemons at the end of their job', async () => {
     const acts: Act[] = existsSync('/proc') ? ['pid', 'detach', 'daemon'] : ['pid', 'detach'];
     const { log } = await run(acts);
-    const processes = log.trim().split('\n').flatMap((pid) => seen(Number(pid)) ?? []);
+    const processes = log
+      .trim()
+      .split('\n')
+      .flatMap((pid) => seen(Number(pid)) ?? []);
     expect(processes.filter(isAlive)).toHaveLength(acts.length);
     pool.release('a');
     await eventually('all processes of the job to end', () => !processes.some(isAlive));

@@ -124,3 +124,10 @@ it('the token of a job survives an outage of all masters, and ends with the job'
   expect(worker.orders.map(({ program }) => program?.token)).toEqual([token, token, token]);
   expect(holderOf(token)).toBeUndefined();
 });
+
+it('the next leader revokes a token whose job never reached the journal', async () => {
+  bench.coordination.put(jobTokenKey('job:orphan'), jobTokenCodec.encode({ user: 'ann', job: 'lost' }));
+  await leader.kill();
+  await bench.addMaster('master1');
+  expect(holderOf('job:orphan')).toBeUndefined();
+});

@@ -19,7 +19,7 @@ const PATH_LENGTH_MAX = 4_096;
 export function jobSpecOf(spec: mapreduceV1.JobSpec__Output | null): JobSpec {
   if (spec === null) throw invalid('spec is missing');
   const splitBytes = Number(spec.splitBytes);
-  if (splitBytes > 2 ** 40) throw invalid(`split_bytes ${splitBytes} is not from 1 to 2^40`);
+  if (splitBytes > 2 ** 40) throw invalid(`the split size of ${splitBytes} bytes is above 1 TiB`);
   if (spec.reducers > PARTITIONS_MAX) throw invalid(`reducers ${spec.reducers} is above ${PARTITIONS_MAX}`);
   const program = programOf(spec);
   return {

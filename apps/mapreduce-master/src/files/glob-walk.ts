@@ -78,7 +78,12 @@ interface Search {
  * Searches a folder and its subfolders. Follows all partial matches together, so that each folder is read only once.
  * @param positions indexes of the segments that may match the folder's entries
  */
-async function walk(search: Search, below: Buffer, segments: readonly GlobSegment[], positions: Set<number>): Promise<void> {
+async function walk(
+  search: Search,
+  below: Buffer,
+  segments: readonly GlobSegment[],
+  positions: Set<number>,
+): Promise<void> {
   // `**` also matches no folder at all.
   for (const at of positions) if (segments[at]?.kind === 'any-depth') positions.add(at + 1);
   for (const entry of await entriesOf(search, below)) {
@@ -99,7 +104,8 @@ async function walk(search: Search, below: Buffer, segments: readonly GlobSegmen
     }
     if (inside.size > 0) await walk(search, Buffer.concat([document, SLASH]), segments, inside);
   }
-  if (search.found.size > FILES_MAX) throw new SynodError('invalid-argument', `the glob matches more than ${FILES_MAX} files`);
+  if (search.found.size > FILES_MAX)
+    throw new SynodError('invalid-argument', `the glob matches more than ${FILES_MAX} files`);
 }
 
 async function followLink({ folder, check }: Search, document: Buffer): ReturnType<typeof targetKind> {
@@ -111,8 +117,10 @@ async function followLink({ folder, check }: Search, document: Buffer): ReturnTy
 const SLASH = Buffer.from('/');
 
 async function entriesOf(search: Search, below: Buffer) {
-  if (search.signal?.aborted === true) throw new SynodError('unavailable', 'this master stopped searching for the input');
-  if (++search.foldersRead > FOLDERS_MAX) throw new SynodError('invalid-argument', `the glob searches more than ${FOLDERS_MAX} folders`);
+  if (search.signal?.aborted === true)
+    throw new SynodError('unavailable', 'this master stopped searching for the input');
+  if (++search.foldersRead > FOLDERS_MAX)
+    throw new SynodError('invalid-argument', `the glob searches more than ${FOLDERS_MAX} folders`);
   const folder = Buffer.concat([search.folder, below]);
   await search.check(folder);
   try {

@@ -1,4 +1,4 @@
-import { lstat, mkdir, rename, rm } from 'node:fs/promises';
+import { lstat, mkdir, mkdtemp, rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { type AttemptId, type JobId, partName } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
@@ -41,14 +41,16 @@ export class OutputFolder {
   }
 
   /**
-   * Creates the staging folder.
+   * Checks that the output can be created, and leaves nothing behind.
    * @throws {SynodError} `already-exists` if the output exists; `failed-precondition` if the output cannot be created
    */
-  async prepare(): Promise<void> {
+  async probe(): Promise<void> {
     try {
       await this.refuseExisting();
-      await makeFolder(this.staging);
-      await Promise.all([makeFolder(this.attempts), makeFolder(this.result)]);
+      let above = this.parent;
+      while (!(await exists(above))) above = path.dirname(above);
+      // Permissions do not tell enough: even root cannot create a folder below /proc.
+      await rmdir(await mkdtemp(path.join(above, `${path.basename(this.staging)}.`)));
     } catch (cause) {
       if (!isSystemError(cause)) throw cause;
       const [reason] = cause.message.split(',');
@@ -58,6 +60,13 @@ export class OutputFolder {
         { cause },
       );
     }
+  }
+
+  /** Creates the staging folder if it is missing. @throws {SynodError} `already-exists` if the output exists */
+  async prepare(): Promise<void> {
+    await this.refuseExisting();
+    await makeFolder(this.staging);
+    await Promise.all([makeFolder(this.attempts), makeFolder(this.result)]);
   }
 
   /** Returns the output path of an attempt. The attempt itself creates the parent folder. */
@@ -91,7 +100,8 @@ export class OutputFolder {
     await rm(removed, { recursive: true, force: true, maxRetries: 3 });
   }
 
-  private async published(): Promise<boolean> {
+  /** Reports whether this job's output is visible. Valid until `release`. */
+  async published(): Promise<boolean> {
     return !(await exists(this.result)) && (await exists(this.attempts)) && exists(this.folder);
   }
 

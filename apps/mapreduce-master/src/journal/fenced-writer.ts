@@ -6,6 +6,8 @@ import { GroupCommit } from './group-commit';
 
 /** Maximum number of operations in a transaction. With values of 16 KiB, a transaction stays below the default limits of etcd. */
 const OPERATIONS_MAX = 64;
+/** Time for which a leader repeats a failed transaction. The leader then ends its term, because another master may be able to write. */
+const PATIENCE_US = 5_000_000;
 
 /** Returns the condition that holds until another master takes over. */
 export function epochIs(epoch: number): Compare {
@@ -22,6 +24,8 @@ export function deposed(): SynodError {
  * once, and never after the next epoch has begun.
  */
 export class FencedWriter {
+  /** Reason why the latest transaction has failed, until a repeat succeeds. */
+  obstacle: string | undefined;
   private readonly batches: GroupCommit<Operation>;
 
   /**
@@ -29,7 +33,7 @@ export class FencedWriter {
    * @param term aborted at the end of the epoch, possibly by this writer
    */
   constructor(
-    private readonly ports: Pick<Ports, 'timers' | 'log'> & { readonly coordination: Coordination },
+    private readonly ports: Pick<Ports, 'clock' | 'timers' | 'log'> & { readonly coordination: Coordination },
     readonly epoch: number,
     private sequence: bigint,
     private readonly term: AbortController,
@@ -49,6 +53,7 @@ export class FencedWriter {
   }
 
   private async commit(operations: readonly Operation[]): Promise<void> {
+    const { clock, log } = this.ports;
     const { signal } = this.term;
     // A transaction with an unknown outcome is sent again. The sequence number stops a late copy from overwriting newer entries.
     const request = {
@@ -56,15 +61,21 @@ export class FencedWriter {
       success: [...operations, { kind: 'put', key: jobKeys.sequence, value: Buffer.alloc(0) }],
       failure: [{ kind: 'range', key: jobKeys.epoch }],
     } as const;
-    for (let tries = 1; !signal.aborted; tries++) {
+    let deadlineUs: number | undefined;
+    while (!signal.aborted) {
       try {
         const { succeeded, ranges } = await this.ports.coordination.transaction(request);
+        this.obstacle = undefined;
         // Within the epoch, only an earlier copy of this transaction can have changed the sequence number.
         if (succeeded || ranges[0]?.[0]?.version === BigInt(this.epoch)) return;
         this.term.abort();
       } catch (error) {
         if (!(error instanceof SynodError)) throw error;
-        if (tries === 1) this.ports.log.warn('the journal cannot be written; trying again', { error: error.message });
+        if (this.obstacle === undefined)
+          log.warn('the journal cannot be written; trying again', { error: error.message });
+        this.obstacle = `the journal cannot be written: ${error.message}`;
+        deadlineUs ??= clock.monotonicUs() + PATIENCE_US;
+        if (clock.monotonicUs() >= deadlineUs) this.term.abort();
         await pause(this.ports.timers, RETRY_US, signal);
       }
     }

@@ -16,7 +16,7 @@ describe('the journal in the coordination store', () => {
   function takeOver(): ConsensusJournal {
     coordination.put(jobKeys.epoch, Buffer.alloc(0));
     const [epoch, sequence = 0n] = [jobKeys.epoch, jobKeys.sequence].map((key) => coordination.get(key)?.version);
-    const ports = { coordination, timers: time, log: silentLog };
+    const ports = { coordination, clock: time, timers: time, log: silentLog };
     return new ConsensusJournal(coordination, new FencedWriter(ports, Number(epoch), sequence, new AbortController()));
   }
   const storedKeys = async () =>

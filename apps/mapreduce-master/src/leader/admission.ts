@@ -8,8 +8,8 @@ import type { PathCheck } from '../files/job-folders';
 import { OutputFolder } from '../files/output-folder';
 import type { AcceptedJob, JobSpec } from '../job';
 import { isQuickToPlan, journalBytes, type Plan, planFiles } from '../planning/job-plan';
-import { isSystemError } from '../waiting';
 import type { Bundles } from './bundles';
+import { jobError } from './job-error';
 import type { ResourcePorts } from './job-resources';
 
 /** Limits on all jobs that have not ended. They bound the memory of a master and the duration of a takeover. */
@@ -26,7 +26,7 @@ export interface Submission {
   readonly checkPath: PathCheck;
 }
 
-/** Returns the id of a submitted job. A repeated request gets the same id at every master, and so reuses the staging folder. */
+/** Returns the id of a submitted job. A repeated request gets the same id at every master. */
 export function jobIdOf({ spec, owner, requestId }: Submission): JobId {
   const name = spec.program.name
     .toLowerCase()
@@ -72,9 +72,7 @@ export class Admission {
       return await this.prepare(id, submission, slots);
     } catch (cause) {
       this.release(id);
-      throw isSystemError(cause)
-        ? new SynodError('failed-precondition', `cannot read the input: ${cause.message}`, { cause })
-        : cause;
+      throw jobError(this.ports.log, id, 'read the input', cause);
     }
   }
 
@@ -107,11 +105,10 @@ export class Admission {
     const { input, output } = spec;
     const readTs = input.kind === 'store' ? String(await this.ports.store.openSnapshot()) : undefined;
     const files = input.kind === 'files' ? await findFiles(input.glob, checkPath, this.termEnded) : undefined;
-    const quick = files !== undefined && isQuickToPlan(spec, files, slots) && output.kind === 'folder';
+    const quick = files !== undefined && isQuickToPlan(spec, files, slots);
     const plan = quick ? await planFiles(spec, files, slots, this.termEnded) : undefined;
     if (plan !== undefined) this.reserve(id, journalBytes(plan));
-    // Last, so that a refused job leaves nothing behind.
-    if (output.kind === 'folder') await new OutputFolder(output.path, id).prepare();
+    if (output.kind === 'folder') await new OutputFolder(output.path, id).probe();
     const token = owner === '' ? undefined : createJobToken(this.ports.random);
     return { job: { ...spec, owner, requestId, token, readTs, documents: files?.files.length ?? 0 }, plan };
   }

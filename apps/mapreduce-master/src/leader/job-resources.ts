@@ -9,7 +9,8 @@ import type { Term } from '../leadership/term';
 import { type Plan, planFiles, planRows } from '../planning/job-plan';
 import type { Ports } from '../ports';
 import type { JobStore } from '../store/job-store';
-import { isSystemError, isTransient, pause, RETRY_US } from '../waiting';
+import { isDiskFault, isTransient, pause, RETRY_US, sharedController } from '../waiting';
+import { jobError } from './job-error';
 import type { JobTokens } from './job-tokens';
 
 type Answer = Promise<SchedulerEvent<JobPayloads>>;
@@ -19,10 +20,12 @@ export interface ResourcePorts extends Ports {
   readonly folders: JobFolders;
 }
 
-/** Input, output, snapshot and token of a running job. Carries out the scheduler's effects `plan`, `commit` and `release`. */
+/** Input, output, snapshot and token of a running job. Carries out the scheduler's effects `plan`, `open`, `commit` and `release`. */
 export class JobResources {
   /** Error that keeps the master from going on with this job, until the next try succeeds. */
   obstacle: string | undefined;
+  /** Controller that aborts when the job has a plan or must wait. No quick refusal of the input can follow. */
+  readonly underway = sharedController();
   private readonly hold: { release(): void } | undefined;
   private readonly planning = new AbortController();
   private opening: Promise<unknown> | undefined;
@@ -36,29 +39,45 @@ export class JobResources {
     this.hold = job.readTs === undefined ? undefined : ports.store.hold(BigInt(job.readTs));
   }
 
-  /** Divides the input and opens the output. @param reserve throws if the journal has no room for the plan */
+  /** Divides the input. @param reserve throws if the journal has no room for the plan */
   async plan(slots: number, reserve: (plan: Plan) => void): Answer {
-    const { id, job, ports } = this;
     const { signal } = this.planning;
     try {
       const plan = await this.persist(signal, () => this.divide(slots));
       await this.persist(signal, () => reserve(plan));
-      if (job.output.kind === 'store')
-        await (this.opening = this.persist(signal, () => ports.store.openOutput(id, job, () => this.term.confirm())));
-      return { kind: 'planned', job: id, plan };
+      this.underway.abort();
+      return { kind: 'planned', job: this.id, plan };
     } catch (error) {
-      return { kind: 'plan-failed', job: id, ...failureOf(error) };
+      return { kind: 'plan-failed', ...this.failure('read the input', error) };
+    }
+  }
+
+  async open(): Answer {
+    const { id, job, ports, term } = this;
+    try {
+      await (this.opening = this.persist(
+        this.planning.signal,
+        () => this.folder()?.prepare() ?? ports.store.openOutput(id, job, () => term.confirm()),
+      ));
+      return { kind: 'opened', job: id };
+    } catch (error) {
+      return { kind: 'open-failed', ...this.failure('create the output', error) };
     }
   }
 
   async commit(parts: readonly AttemptId[]): Answer {
-    const { id, job } = this;
+    const { id, job, ports, term } = this;
+    const folder = this.folder();
     try {
-      await this.persist(this.term.ended, () => this.folder()?.commit(parts, partExtension(job.settings)));
-      return { kind: 'committed', job: id };
+      await this.persist(term.ended, () => folder?.commit(parts, partExtension(job.settings)));
     } catch (error) {
-      return { kind: 'commit-failed', job: id, ...failureOf(error) };
+      const failure = this.failure('commit the output', error);
+      // Invariant `only-success-has-files`.
+      const published = await this.persist(term.ended, () => folder?.published()).catch(() => false);
+      if (published !== true) return { kind: 'commit-failed', ...failure };
+      ports.log.warn('the output of a job is visible, but could not be synced', failure);
     }
+    return { kind: 'committed', job: id };
   }
 
   async release(tokens: JobTokens): Answer {
@@ -66,15 +85,17 @@ export class JobResources {
     this.abandon();
     await Promise.allSettled([this.opening]); // An output that opened after its closing would stay open.
     try {
-      await this.persist(this.term.ended, () => this.folder()?.release() ?? ports.store.closeOutput(id, job));
+      // A job on a broken disk must still be able to end.
+      const passing = (error: unknown): error is Error => isTransient(error) && !isDiskFault(error);
+      await this.persist(this.term.ended, () => this.folder()?.release() ?? ports.store.closeOutput(id, job), passing);
     } catch (error) {
-      ports.log.warn('the output of a job could not be cleaned up', { job: id, error: failureOf(error).reason });
+      ports.log.warn('the output of a job could not be cleaned up', this.failure('close the output', error));
     }
     await tokens.revoke(id, job);
     return { kind: 'released', job: id };
   }
 
-  /** Stops planning and renewing the snapshot. Leaves everything in place for the next leader. */
+  /** Stops planning, opening the output, and renewing the snapshot. Leaves everything in place for the next leader. */
   abandon(): void {
     this.planning.abort(new SynodError('failed-precondition', 'the planning was stopped'));
     this.hold?.release();
@@ -93,27 +114,26 @@ export class JobResources {
   }
 
   /** Repeats an action after transient errors, because a fault of a machine must not fail a job. */
-  private async persist<T>(signal: AbortSignal, action: () => T | Promise<T>): Promise<T> {
+  private async persist<T>(signal: AbortSignal, action: () => T | Promise<T>, passing = isTransient): Promise<T> {
     while (!signal.aborted) {
       try {
         const result = await action();
         this.obstacle = undefined;
         return result;
       } catch (error) {
-        if (!isTransient(error)) throw error;
+        if (!passing(error)) throw error;
         if (this.obstacle === undefined)
           this.ports.log.warn('a job has to wait', { job: this.id, error: error.message });
         this.obstacle = error.message;
+        this.underway.abort();
         await pause(this.ports.timers, RETRY_US, signal);
       }
     }
     throw new SynodError('unavailable', 'this master no longer works on the job');
   }
-}
 
-/** Describes an expected error. Throws any other error again. */
-function failureOf(error: unknown): { cause: string; reason: string } {
-  if (error instanceof SynodError) return { cause: error.kind, reason: error.message };
-  if (isSystemError(error)) return { cause: 'failed-precondition', reason: error.message };
-  throw error;
+  private failure(action: string, error: unknown): { job: JobId; cause: string; reason: string } {
+    const { kind, message } = jobError(this.ports.log, this.id, action, error);
+    return { job: this.id, cause: kind, reason: message };
+  }
 }

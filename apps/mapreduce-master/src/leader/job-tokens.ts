@@ -44,6 +44,14 @@ export class JobTokens {
     await this.term.writer?.flush();
   }
 
+  /** Revokes the inherited tokens that no watched job has. An earlier leader may have stopped between writing a token and its job. */
+  async revokeOrphans(): Promise<void> {
+    const { writer, tokenKeys = [] } = this.term;
+    const owned = new Set([...this.watched.values()].map(({ token }) => token && jobTokenKey(token).toString()));
+    for (const key of tokenKeys) if (!owned.has(key.toString())) writer?.write({ kind: 'delete', key });
+    await writer?.flush();
+  }
+
   private async checkUntilTermEnds(): Promise<void> {
     for (;;) {
       await pause(this.ports.timers, CHECK_US, this.term.ended);

@@ -1,4 +1,5 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import files from 'node:fs/promises';
 import { SynodError } from '@synod/runtime';
 import { type BenchMaster, callerNamed, MasterBench, SECOND_US } from '../testing/master-bench';
 
@@ -12,7 +13,10 @@ beforeEach(async () => {
   bench = new MasterBench();
   first = await bench.addMaster('master1');
 });
-afterEach(() => bench.close());
+afterEach(() => {
+  jest.restoreAllMocks();
+  return bench.close();
+});
 
 describe('a job', () => {
   it('runs without any timer, and leaves only its output and one journal entry', async () => {
@@ -88,6 +92,38 @@ describe('a job', () => {
     expect(worker.orders).toMatchObject([{ store: { readTs: '42' } }]);
   });
 
+  it.each([
+    ['EIO', 'before'],
+    ['ESTALE', 'after'],
+    ['EACCES', 'after'],
+  ])('succeeds despite %s in the sync %s the publication', async (code, when) => {
+    const worker = await bench.addWorker('w1');
+    const id = await first.submit();
+    const { open } = files;
+    const faults = [Object.assign(new Error(code), { code, syscall: 'open' })];
+    jest.spyOn(files, 'open').mockImplementation((file, flags) => {
+      const due = when === 'before' ? String(file).endsWith('/result') : bench.list().includes('out');
+      const fault = due ? faults.pop() : undefined;
+      return fault === undefined ? open(file, flags) : Promise.reject(fault);
+    });
+    const { leader } = first.master;
+    await bench.until(() => {
+      worker.finish();
+      return (leader?.obstacleOf(id) ?? leader?.state.view(id)?.outcome) !== undefined;
+    });
+    await bench.time.advance(SECOND_US);
+    await first.runToEnd(id);
+    expect([await first.job(id), faults, bench.list('out').length]).toMatchObject([SUCCEEDED, [], 2]);
+  });
+
+  it.each(['openSnapshot', 'split', 'openOutput'] as const)('fails alone if %s has a bug', async (method) => {
+    jest.spyOn(bench.store, method).mockRejectedValueOnce(new TypeError('oops'));
+    const reason = await first
+      .submit({ store: {}, storeOutput: {} })
+      .then(async (id) => (await first.job(id))?.reason, String);
+    expect(reason).toContain('TypeError: oops; this is a bug');
+  });
+
   it('does not end before its output in the store is closed', async () => {
     const worker = await bench.addWorker('w1');
     jest.spyOn(bench.store, 'closeOutput').mockRejectedValueOnce(new SynodError('unavailable', 'no leader'));
@@ -160,6 +196,13 @@ describe('a submission', () => {
   it('is the same job when it is repeated', async () => {
     const [one, two] = await Promise.all([first.submit({}, 'r'), first.submit({}, 'r')]);
     expect([two, await first.submit({}, 'r')]).toEqual([one, one]);
+  });
+
+  it('is refused if no key has its prefix, also when it is repeated', async () => {
+    const empty = new SynodError('not-found', 'no key of the store begins with "p/"');
+    jest.spyOn(bench.store, 'split').mockRejectedValueOnce(empty);
+    for (let tries = 0; tries < 2; tries++) await expect(first.submit({ store: {} }, 'r')).rejects.toEqual(empty);
+    expect([bench.list(), bench.holds.size]).toEqual([['in'], 0]);
   });
 
   it('is refused if another job is writing the output or a folder above it', async () => {

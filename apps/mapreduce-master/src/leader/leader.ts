@@ -24,6 +24,8 @@ import { JobTokens } from './job-tokens';
 
 /** Prefix of the scheduler's entries in the journal. */
 const SCHEDULER = 'scheduler/';
+/** Maximum time for which a submission waits to learn whether its prefix has any keys. */
+const SURVEY_US = 2_000_000;
 
 export interface LeaderParts extends ResourcePorts {
   readonly guard: Guard;
@@ -93,8 +95,10 @@ export class Leader {
     }
     await this.submitting.get(id);
     const job = this.scheduler.spec(id);
-    if (job?.owner === submission.owner && job.requestId === submission.requestId) return id;
-    throw new SynodError('conflict', `another job has the id ${id}; submit the job with a new request_id`);
+    if (job?.owner !== submission.owner || job.requestId !== submission.requestId)
+      throw new SynodError('conflict', `another job has the id ${id}; submit the job with a new request_id`);
+    if (job.input.kind === 'store') await this.refuseEmptyInput(id);
+    return id;
   }
 
   cancel(job: JobId, reason: string): void {
@@ -108,9 +112,10 @@ export class Leader {
     if (this.term.ended.aborted) throw deposed();
   }
 
-  /** Returns the error that keeps this master from planning, committing or releasing a job. */
+  /** Returns the error that keeps this master from going on with a job. */
   obstacleOf(id: JobId): string | undefined {
-    return this.running.get(id)?.resources.obstacle;
+    const running = this.running.get(id);
+    return running && (this.term.writer?.obstacle ?? running.resources.obstacle);
   }
 
   private get nowMs(): number {
@@ -130,6 +135,7 @@ export class Leader {
       } else if (outcome.kind !== 'succeeded') this.retryable.set(id, job.program);
     }
     this.collectBundles();
+    this.tokens.revokeOrphans().catch((error: unknown) => this.fail(error));
   }
 
   private async start(id: JobId, submission: Submission): Promise<void> {
@@ -146,6 +152,15 @@ export class Leader {
     await accepted.promise;
     this.tokens.watch(id, job);
     this.parts.log.info('a job was submitted', { job: id, user: owner });
+  }
+
+  /** Waits briefly for the plan of a job over the store. Admission cannot look for keys, because only a durable job has a valid token. */
+  private async refuseEmptyInput(id: JobId): Promise<void> {
+    const running = this.running.get(id);
+    if (running !== undefined && this.scheduler.plan(id) === undefined)
+      await pause(this.parts.timers, SURVEY_US, running.resources.underway.signal, running.over.signal);
+    const outcome = this.scheduler.view(id)?.outcome;
+    if (outcome?.kind === 'failed' && outcome.cause === 'not-found') throw new SynodError('not-found', outcome.reason);
   }
 
   private track(id: JobId, job: AcceptedJob): RunningJob {
@@ -178,6 +193,8 @@ export class Leader {
         return this.answer(
           this.job(id).resources.plan(this.slots, (plan) => this.admission.reserve(id, journalBytes(plan))),
         );
+      case 'open':
+        return this.answer(this.job(id).resources.open());
       case 'commit':
         return this.answer(this.job(id).resources.commit(effect.parts));
       case 'release':
@@ -191,11 +208,12 @@ export class Leader {
 
   /** Passes the result of slow work to the scheduler. */
   private answer(work: Promise<SchedulerEvent<JobPayloads>>): void {
-    work
-      .then((event) => this.step(event))
-      .catch((error: unknown) => {
-        if (!(this.term.ended.aborted && error instanceof SynodError)) this.parts.fault(error);
-      });
+    work.then((event) => this.step(event)).catch((error: unknown) => this.fail(error));
+  }
+
+  /** Stops the process, unless the error only follows from the end of the term. */
+  private fail(error: unknown): void {
+    if (!(this.term.ended.aborted && error instanceof SynodError)) this.parts.fault(error);
   }
 
   private write(write: JournalWrite<JobPayloads>, position: number): void {
@@ -241,7 +259,8 @@ export class Leader {
   private stop(): void {
     this.cancelTick();
     this.parts.sessions.close();
-    const unknown = new SynodError('outcome-unknown', 'this master stopped leading; send the same request again');
+    const cause = this.term.writer?.obstacle ?? 'this master stopped leading';
+    const unknown = new SynodError('outcome-unknown', `${cause}; send the same request again`);
     for (const { resources, accepted, over } of this.running.values()) {
       resources.abandon();
       accepted.reject(unknown);

@@ -1,4 +1,12 @@
-import { type Coordination, jobKeys, leaderCodec, type LeaderRecord, prefixRange, RangeMirror } from '@synod/metadata';
+import {
+  type Coordination,
+  jobKeys,
+  jobTokensPrefix,
+  leaderCodec,
+  type LeaderRecord,
+  prefixRange,
+  RangeMirror,
+} from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import { ConsensusJournal } from '../journal/consensus-journal';
 import { deposed, epochIs, FencedWriter } from '../journal/fenced-writer';
@@ -131,8 +139,15 @@ export class Election {
     };
     const journal = new ConsensusJournal(coordination, writer);
     // If a later leader has written between two pages, neither the entries nor a sign of corruption can be trusted.
-    const entries = await journal.load().finally(confirm);
-    if (!ended.aborted) this.candidate.lead({ epoch, journal, writer, ended, confirm }, entries);
+    const [entries, tokenKeys] = await Promise.all([journal.load(), this.readTokenKeys()]).finally(confirm);
+    if (!ended.aborted) this.candidate.lead({ epoch, journal, writer, tokenKeys, ended, confirm }, entries);
+  }
+
+  private async readTokenKeys(): Promise<Buffer[]> {
+    const { key, rangeEnd } = prefixRange(jobTokensPrefix());
+    const { entries } = await this.ports.coordination.range(key, rangeEnd);
+    // A token with a lease belongs to a master of an earlier release, and ends with that master.
+    return entries.filter(({ lease }) => lease === 0n).map((entry) => entry.key);
   }
 
   /** Renews the lease until the term ends. @throws {SynodError} if the coordination store is out of reach; clients must then look elsewhere */

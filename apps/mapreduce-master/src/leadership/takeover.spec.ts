@@ -1,4 +1,5 @@
 import { jobKeys } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
 import { type BenchMaster, MasterBench, SECOND_US } from '../testing/master-bench';
 
 let bench: MasterBench;
@@ -56,6 +57,25 @@ describe('a leader', () => {
     expect(await first.job(id)).toMatchObject({ epoch: 2, state: 'JOB_STATE_MAPPING' });
   });
 
+  it('shows why it cannot write the journal, and then makes way for the standby', async () => {
+    const standby = await bench.addMaster('master2');
+    await bench.addWorker('w1');
+    const id = await first.submit();
+    const transaction = bench.coordination.transaction.bind(bench.coordination);
+    jest
+      .spyOn(bench.coordination, 'transaction')
+      .mockImplementation((request) =>
+        first.epoch === undefined
+          ? transaction(request)
+          : Promise.reject(new SynodError('permission-denied', 'no right')),
+      );
+    const cause = 'the journal cannot be written: no right';
+    await bench.addWorker('w2');
+    expect([first.master.obstacle(), (await first.job(id))?.lastFault]).toEqual([cause, `master1: ${cause}`]);
+    await bench.time.advance(6 * SECOND_US);
+    expect([first.epoch, standby.epoch]).toEqual([undefined, 2]);
+  });
+
   it('can neither deny nor cancel a job after a takeover that it has not noticed', async () => {
     const older = await first.submit();
     const next = await bench.addMaster('master2');
@@ -63,6 +83,7 @@ describe('a leader', () => {
     expireLease();
     await bench.until(() => next.epoch === 2);
     const newer = await next.submit({ output: bench.at('newer') });
+    await bench.until(() => bench.list().length === 3); // The input and two staging folders.
     const before = [bench.list(), await bench.journalKeys()];
     await expect(first.job(newer)).rejects.toMatchObject({ kind: 'unavailable' });
     await expect(first.cancel(older)).rejects.toMatchObject({ kind: 'unavailable' });
@@ -98,6 +119,15 @@ describe('the next leader', () => {
       ['part-00000', 'part-00001'],
     ]);
     expect(await bench.journalKeys()).toEqual([`scheduler/ended/${id}/view`, 'scheduler/roster']);
+  });
+
+  it('finds no folder of a submission that never reached the journal', async () => {
+    bench.coordination.fate = () => {
+      void first.kill();
+      return 'lost-request';
+    };
+    await expect(first.submit({ output: bench.at('new/out') })).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    expect(bench.list()).toEqual(['in']);
   });
 
   it('holds the snapshot and reserves the output of an inherited job until its end', async () => {

@@ -11,6 +11,8 @@ export interface Term {
   readonly journal: Journal;
   /** Writer behind the journal; absent without a cluster. */
   readonly writer?: FencedWriter;
+  /** Keys of the job tokens that earlier leaders have left; absent without a cluster. */
+  readonly tokenKeys?: readonly Buffer[];
   /** Signal that aborts when this master stops leading. The next term may begin before the signal aborts. */
   readonly ended: AbortSignal;
   /** Checks that no later term had begun before this call. @throws {SynodError} `unavailable` */

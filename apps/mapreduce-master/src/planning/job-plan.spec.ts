@@ -73,7 +73,7 @@ describe('the plan of a job', () => {
   });
 
   it.each([
-    [100_001, 1, 'more than 100000 map tasks'],
+    [100_001, 1, 'more than 100000 map tasks; choose a larger split size'],
     [30_000, 4_096, 'more than 128 MiB of journal'],
   ])('is refused with %d maps and %d reducers', async (maps, reducers, limit) => {
     await expect(plan('text', 'x'.repeat(maps), { splitBytes: 1, reducers })).rejects.toThrow(limit);

@@ -32,7 +32,10 @@ export function partitionsFor({ reducers, settings }: JobSpec, inputBytes: numbe
 /** @throws {SynodError} `invalid-argument` if a job cannot have so many map tasks */
 export function checkSplitCount(count: number): void {
   if (count <= SPLITS_MAX) return;
-  throw new SynodError('invalid-argument', `the input needs more than ${SPLITS_MAX} map tasks; raise split_bytes`);
+  throw new SynodError(
+    'invalid-argument',
+    `the input needs more than ${SPLITS_MAX} map tasks; choose a larger split size`,
+  );
 }
 
 function clamp(value: number, min: number, max: number): number {

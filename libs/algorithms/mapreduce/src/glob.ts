@@ -48,7 +48,10 @@ export function everythingBelow(folder: string): Glob {
 }
 
 function segmentsOf(path: string): GlobSegment[] {
-  const names = path.split('/').filter((name) => name !== '' && name !== '.').filter((name, at, all) => name !== '**' || all[at - 1] !== '**');
+  const names = path
+    .split('/')
+    .filter((name) => name !== '' && name !== '.')
+    .filter((name, at, all) => name !== '**' || all[at - 1] !== '**');
   const segments = names.map((name): GlobSegment =>
     name === '**' ? { kind: 'any-depth', hidden: false } : nameSegment(name),
   );
@@ -84,7 +87,8 @@ function setOf(text: string): Token {
     if (code(from) > code(to)) throw new SyntaxError(`the range ${range} runs backwards`);
     return { first: code(from), last: code(to) };
   });
-  return (character) => negated !== ranges.some(({ first, last }) => first <= code(character) && code(character) <= last);
+  return (character) =>
+    negated !== ranges.some(({ first, last }) => first <= code(character) && code(character) <= last);
 }
 
 /**
@@ -93,7 +97,7 @@ function setOf(text: string): Token {
  */
 function matchTokens(tokens: readonly Token[], name: readonly string[]): boolean {
   let retry: { next: number; at: number } | undefined;
-  for (let next = 0, at = 0; next < tokens.length || at < name.length; ) {
+  for (let next = 0, at = 0; next < tokens.length || at < name.length;) {
     const [token, character] = [tokens[next], name[at]];
     if (token === '*') retry = { next: next++, at: at + 1 };
     else if (character !== undefined && token?.(character) === true) [next, at] = [next + 1, at + 1];

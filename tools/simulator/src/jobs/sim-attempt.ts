@@ -11,7 +11,7 @@ import {
   taskName,
   type WorkerEffect,
 } from '@synod/mapreduce';
-import type { JobWorld } from './job-world';
+import { type JobWorld, promise } from './job-world';
 import type { Checkpoint, SimJob } from './sim-job';
 
 /** Size that each record reports, large enough for the scheduler to plan several reduce tasks. */
@@ -51,6 +51,7 @@ export class SimAttempt {
   }
 
   start(): void {
+    promise(this.feedsReduces || this.job.prepared, 'output-opens-before-use', this.order.attempt);
     if (this.job.target === 'files' || this.feedsReduces) return this.nextRecord();
     this.transact([], (fence) => claimFence(fence, this.name));
   }
@@ -60,8 +61,7 @@ export class SimAttempt {
     const record = this.input[this.at.cursor];
     if (record === undefined) return this.finish();
     const listed = order.skip.includes(record);
-    const bug = !listed && job.bug?.record === record && job.bug.task === this.name.kind ? job.bug.kind : undefined;
-    if (bug === 'hiccup') job.bug = undefined;
+    const bug = listed ? undefined : job.meetBug(this.name.kind, record);
     if (bug === 'crash' || (bug !== undefined && job.plan.skipsMax === 0)) {
       const named = bug !== 'crash' || order.careful;
       return this.executor.end({

@@ -31,6 +31,8 @@ export class SimJob {
   /** Files in the staging folder. */
   readonly staged = new Map<AttemptId, readonly number[]>();
   readonly fences = new Map<string, FenceRow<Checkpoint>>();
+  /** Whether a master has prepared the output. */
+  prepared = false;
   open = true;
   accepted = false;
   cancelled = false;
@@ -77,6 +79,17 @@ export class SimJob {
     return Array.from({ length: SPLIT_RECORDS }, (_, offset) => index * SPLIT_RECORDS + offset);
   }
 
+  /** Returns the bug that strikes at a record, if any. A hiccup may spare the first attempts, and strike in the repeat of a finished map. */
+  meetBug(task: TaskKind, record: number): Bug['kind'] | undefined {
+    const { bug } = this;
+    if (bug?.task !== task || bug.record !== record) return undefined;
+    if (bug.kind === 'hiccup') {
+      if (this.world.random.chance(1, 2)) return undefined;
+      this.bug = undefined;
+    }
+    return bug.kind;
+  }
+
   taskStarted(): void {
     this.executions++;
   }
@@ -97,6 +110,7 @@ export class SimJob {
 
   /** Publishes staged files. The file system knows no epochs, so a deposed master can commit, too. */
   commit(parts: readonly AttemptId[]): void {
+    promise(this.prepared, 'output-opens-before-use', this.id);
     if (this.target === 'store') return;
     if (this.committedParts === undefined) this.publish(parts.flatMap((part) => this.staged.get(part) ?? []));
     else this.world.probes.sometimes('commit-repeated');

@@ -7,7 +7,7 @@ import {
   type SchedulerEvent,
   TICK_MS,
 } from '@synod/mapreduce';
-import { SimProcess } from './job-world';
+import { promise, SimProcess } from './job-world';
 import { SimSession } from './sim-session';
 import type { SimWorker, Site } from './sim-worker';
 
@@ -130,6 +130,13 @@ export class SimMaster {
         return;
       case 'plan':
         return this.call(() => undefined, { kind: 'planned', job: job.id, plan: job.plan });
+      case 'open':
+        promise(
+          [...this.journal.values.keys()].some((key) => key.includes(`/${job.id}/`)),
+          'only-durable-jobs-open-outputs',
+          job.id,
+        );
+        return this.call(() => (job.prepared = true), { kind: 'opened', job: job.id });
       case 'commit':
         this.site.committing(job);
         return this.call(() => job.commit(effect.parts), { kind: 'committed', job: job.id });

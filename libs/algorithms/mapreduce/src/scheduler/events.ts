@@ -38,12 +38,12 @@ export type SchedulerEvent<P extends Payloads = Payloads> =
     }
   | { readonly kind: 'planned'; readonly job: JobId; readonly plan: JobPlan<P> }
   | {
-      readonly kind: 'plan-failed' | 'commit-failed';
+      readonly kind: 'plan-failed' | 'open-failed' | 'commit-failed';
       readonly job: JobId;
       readonly cause: string;
       readonly reason: string;
     }
-  | { readonly kind: 'committed' | 'released'; readonly job: JobId }
+  | { readonly kind: 'opened' | 'committed' | 'released'; readonly job: JobId }
   /** Request to stop a job. Ignored after the commit has begun. The client gets its answer at the `ended` effect. */
   | { readonly kind: 'cancel'; readonly job: JobId; readonly reason: string }
 
@@ -97,7 +97,7 @@ export type WorkerEffect<P extends Payloads = Payloads> =
 
 /**
  * Work for the host, to start at once: the scheduler itself holds back effects that depend on a journal write. The next master repeats an
- * unanswered `plan`, `commit` or `release`, so these three must be idempotent.
+ * unanswered `plan`, `commit` or `release`, and the `open` of every running job. So these four must be idempotent.
  */
 export type SchedulerEffect<P extends Payloads = Payloads> =
   | WorkerEffect<P>
@@ -107,6 +107,8 @@ export type SchedulerEffect<P extends Payloads = Payloads> =
   | { readonly kind: 'accepted'; readonly job: JobId }
   /** Divides the job's input. Answer: `planned` or `plan-failed`. */
   | { readonly kind: 'plan'; readonly job: JobId }
+  /** Prepares the job's output for writing. Answer: `opened` or `open-failed`. */
+  | { readonly kind: 'open'; readonly job: JobId }
   /** Publishes the files of the attempts in `parts` atomically. Answer: `committed` or `commit-failed`. */
   | { readonly kind: 'commit'; readonly job: JobId; readonly parts: readonly AttemptId[] }
   /** Closes the job's output, and frees its staging folder, token and snapshot. Answer: `released`. */

@@ -63,7 +63,7 @@ export type JobOutcome<P extends Payloads = Payloads> =
   | { readonly kind: 'cancelled'; readonly reason: string }
   | {
       readonly kind: 'failed';
-      /** `user`, `input`, `nondeterministic`, `too-many-skips`, or the cause in a `plan-failed` or `commit-failed` event. */
+      /** `user`, `input`, `nondeterministic`, `too-many-skips`, or the cause in an event such as `plan-failed`. */
       readonly cause: string;
       readonly reason: string;
       readonly attempt?: AttemptId | undefined;

@@ -60,7 +60,9 @@ describe('a job', () => {
   it('fails if its tasks together name too many counters', () => {
     const master = new TestMaster().register('a').submit(200);
     for (let task = 0; task <= 128; task++) master.finish({ counters: { [`file${task}`]: 1 } });
-    expect(master.view()?.outcome).toMatchObject({ reason: expect.stringContaining('more than 128 counters, such as "file128"') as string });
+    expect(master.view()?.outcome).toMatchObject({
+      reason: expect.stringContaining('more than 128 counters, such as "file128"') as string,
+    });
   });
 
   it('estimates the time left from its speed, without the time in the queue', () => {
@@ -138,7 +140,8 @@ describe('a master at scale', () => {
 
   it('drops only the task lists of other jobs when a huge job ends', () => {
     const master = new TestMaster();
-    for (const [job, maps] of Object.entries({ before: 1, huge: 70_000, after: 1 })) master.submit(maps, { job }).step({ kind: 'cancel', job, reason: '' });
+    for (const [job, maps] of Object.entries({ before: 1, huge: 70_000, after: 1 }))
+      master.submit(maps, { job }).step({ kind: 'cancel', job, reason: '' });
     expect(master.scheduler.views().map(({ job }) => master.scheduler.tasks(job).length)).toEqual([0, 0, 1]);
   });
 
@@ -147,7 +150,11 @@ describe('a master at scale', () => {
     const counters = { ['x'.repeat(2 ** 22)]: 1 };
     const phasesAfter = (tasks: number): string[] => {
       for (let task = 0; task < tasks; task++) master.finish(master.next().job === 'j' ? { counters } : {});
-      return master.tick(0).tick(0).scheduler.views().map(({ phase }) => phase);
+      return master
+        .tick(0)
+        .tick(0)
+        .scheduler.views()
+        .map(({ phase }) => phase);
     };
     expect(phasesAfter(62)).toEqual(['mapping', 'mapping']);
     expect(phasesAfter(2)).toEqual(['mapping', 'releasing']);

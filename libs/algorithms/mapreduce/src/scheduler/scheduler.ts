@@ -20,6 +20,9 @@ import type { JobView, TaskView } from './views';
 /** Interval between `tick` events. Ticks drive only timeouts, back-offs, recalls and backups; a job without faults needs none. */
 export const TICK_MS = 100;
 
+/** Stage in which each failure of the host ends a job. */
+const FAILING_STAGE = { 'plan-failed': 'planning', 'open-failed': 'running', 'commit-failed': 'committing' } as const;
+
 export interface SchedulerOptions<P extends Payloads> {
   /** Epoch of this master. Higher than the epoch of every earlier master. */
   readonly epoch: number;
@@ -61,10 +64,11 @@ export class Scheduler<P extends Payloads = Payloads> {
     this.handle(event);
     if (event.kind !== 'progress') fillSlots(this.jobs, this.context);
     if (event.kind === 'tick') {
-for (const job of this.jobs.values()) {
-recallQueued(job);
-backUpStraggler(job);
-}}
+      for (const job of this.jobs.values()) {
+        recallQueued(job);
+        backUpStraggler(job);
+      }
+    }
     return this.effects.take();
   }
 
@@ -118,20 +122,16 @@ backUpStraggler(job);
         return this.submit(event);
       case 'planned':
         return this.inStage('planning', event.job)?.planned(event.plan);
-      case 'plan-failed':
-        return this.inStage('planning', event.job)?.decide({
-          kind: 'failed',
-          cause: event.cause,
-          reason: event.reason,
-        });
+      case 'opened':
+        return this.inStage('running', event.job)?.opened();
       case 'committed':
         return this.inStage('committing', event.job)?.decide({ kind: 'succeeded' });
-      case 'commit-failed':
-        return this.inStage('committing', event.job)?.decide({
-          kind: 'failed',
-          cause: event.cause,
-          reason: event.reason,
-        });
+      case 'plan-failed':
+      case 'open-failed':
+      case 'commit-failed': {
+        const { kind, job, cause, reason } = event;
+        return this.inStage(FAILING_STAGE[kind], job)?.decide({ kind: 'failed', cause, reason });
+      }
       case 'cancel':
         return this.jobs.get(event.job)?.cancel(event.reason);
       case 'released':

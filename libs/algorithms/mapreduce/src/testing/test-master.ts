@@ -13,7 +13,7 @@ export function aResult(result: Partial<AttemptResult> = {}): AttemptResult {
   return { counters: { tasks: 1 }, outputBytes: [10], digest: 'same', skippedCount: 0, skipped: [], ...result };
 }
 
-/** Host of a scheduler for tests. Keeps the journal in memory, and answers `commit` and `release` at once. */
+/** Host of a scheduler for tests. Keeps the journal in memory, and answers `open`, `commit` and `release` at once. */
 export class TestMaster {
   readonly scheduler: Scheduler;
   /** Assigned attempts that have not reported, oldest first. */
@@ -44,6 +44,7 @@ export class TestMaster {
       if (effect.kind === 'journal') this.pending.push(effect);
       else this.effects.push(effect);
       if (effect.kind === 'assign-map' || effect.kind === 'assign-reduce') this.open.set(effect.attempt, effect);
+      if (effect.kind === 'open') answers.push({ kind: 'opened', job: effect.job });
       if (effect.kind === 'commit') answers.push({ kind: 'committed', job: effect.job });
       if (effect.kind === 'release') answers.push({ kind: 'released', job: effect.job });
     }

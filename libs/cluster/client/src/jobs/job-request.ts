@@ -52,6 +52,11 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
     throw new SynodError('invalid-argument', 'the job has no input; name files, a folder or store:PREFIX');
   if (output === undefined || request.output === '')
     throw new SynodError('invalid-argument', 'the job has no output; name a new folder or store:PREFIX');
+  if (request.output === STORE)
+    throw new SynodError(
+      'invalid-argument',
+      "the output store: has no prefix and could overwrite any key; name a prefix, or set output: { store: '' } in the job",
+    );
   if (reducers >>> 0 !== reducers)
     throw new SynodError('invalid-argument', `${reducers} is not a valid number of reducers`);
   return {

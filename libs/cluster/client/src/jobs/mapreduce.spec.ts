@@ -136,6 +136,11 @@ describe('running a job', () => {
     });
   });
 
+  it('refuses an output into the store without a prefix', async () => {
+    const address = await master({ SubmitJob: () => ({ jobId: 'j' }) });
+    await expect(client(address).submit({ ...request, output: 'store:' })).rejects.toThrow('has no prefix');
+  });
+
   it('yields each log once if the stream breaks', async () => {
     let calls = 0;
     const address = await master({

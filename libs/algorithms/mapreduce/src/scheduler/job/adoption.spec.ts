@@ -60,18 +60,29 @@ describe('a new master', () => {
   });
 
   it('repeats a map that failed after the loss of its output, even if the worker still lists the output', () => {
-    const master = new TestMaster().register('a').submit(1).finish()
-      .report({ kind: 'fetch-failed', reason: 'no route', sources: [FIRST] }).tick(100)
+    const master = new TestMaster()
+      .register('a')
+      .submit(1)
+      .finish()
+      .report({ kind: 'fetch-failed', reason: 'no route', sources: [FIRST] })
+      .tick(100)
       .report({ kind: 'user-error', reason: 'boom', record: 7 })
-      .successor().register('a', { outputs: [FIRST] });
+      .successor()
+      .register('a', { outputs: [FIRST] });
     expect(master.seen('discard')).toMatchObject([{ attempt: FIRST }]);
     expect(master.next().kind).toBe('assign-map');
   });
 
   it('estimates the time left from the average speed, and then from the speed of adopted attempts', () => {
-    const master = new TestMaster().register('a').submit(2, { partitions: 0 }).finish().successor().register('a', { running: [SECOND] });
+    const master = new TestMaster()
+      .register('a')
+      .submit(2, { partitions: 0 })
+      .finish()
+      .successor()
+      .register('a', { running: [SECOND] });
     expect(master.view()?.remainingMs).toBe(100);
-    for (const fraction of [0.5, 0.6]) master.tick(500).step({ kind: 'progress', worker: 'a', attempt: SECOND, fraction });
+    for (const fraction of [0.5, 0.6])
+      master.tick(500).step({ kind: 'progress', worker: 'a', attempt: SECOND, fraction });
     expect(master.view()?.remainingMs).toBe(2_000);
   });
 

@@ -40,6 +40,8 @@ export class Job<P extends Payloads> {
   lastTurn = 0;
   /** Number of journal writes that must become durable before the next task of each kind starts. */
   private readonly blockers = { map: 0, reduce: 0 };
+  /** State of the job's final output. Only maps that feed reduces may start earlier (invariant `output-opens-before-use`). */
+  private output: 'closed' | 'opening' | 'open' = 'closed';
 
   constructor(
     readonly state: JobState<P>,
@@ -61,9 +63,11 @@ export class Job<P extends Payloads> {
 
   /** Returns the table whose tasks may start now, or undefined if the job must wait. */
   startable(): TaskTable<P> | undefined {
-    const { maps, reduces, plan } = this.state;
+    const { maps, reduces, plan, shuffles } = this.state;
     const { roster } = this.context;
     if (!this.running || (this.origin === 'inherited' && roster.adopting)) return undefined;
+    const writesOutput = !shuffles || maps.allDone;
+    if (writesOutput && this.output !== 'open') return undefined;
     if (!maps.allDone)
       return this.blockers.map === 0 && maps.running.size < (plan?.mapsRunningMax ?? Infinity) ? maps : undefined;
     for (const holder of maps.doneBy.keys()) if (!roster.connected.has(holder)) return undefined;
@@ -87,6 +91,11 @@ export class Job<P extends Payloads> {
     this.proceed();
   }
 
+  opened(): void {
+    this.output = 'open';
+    this.proceed();
+  }
+
   decide(outcome: JobOutcome<P>): void {
     this.record({ kind: 'decided', job: this.state.id, outcome });
     this.proceed();
@@ -105,6 +114,7 @@ export class Job<P extends Payloads> {
       case 'planning':
         return effects.emitWhenDurable({ kind: 'plan', job });
       case 'running':
+        if (this.output === 'closed') this.open();
         return this.endPhaseIfDone();
       case 'committing': {
         const parts = (shuffles ? reduces : maps).tasks.map((task) => completionOf(task).attempt);
@@ -122,6 +132,12 @@ export class Job<P extends Payloads> {
     if (this.faults.push({ node, reason, atMs: this.context.nowMs }) > FAULTS_KEPT) this.faults.shift();
   }
 
+  /** Opens the output only after the job is durable, because no master would clean up after an unknown job. */
+  private open(): void {
+    this.output = 'opening';
+    this.context.effects.emitWhenDurable({ kind: 'open', job: this.state.id });
+  }
+
   private endPhaseIfDone(): void {
     const { id: job, shuffles, maps, reduces, skippedCount, counters, plan } = this.state;
     if (plan === undefined) return;
@@ -134,7 +150,7 @@ export class Job<P extends Payloads> {
       this.decide({ kind: 'failed', cause: 'user', reason });
     } else if (shuffles && reduces.tasks.length === 0) {
       if (maps.allDone) this.planReduces(plan);
-    } else if ((shuffles ? reduces : maps).allDone) {
+    } else if ((shuffles ? reduces : maps).allDone && this.output === 'open') {
       this.record({ kind: 'commit-begun', job });
       this.proceed();
     }

@@ -46,5 +46,7 @@ function workOf<P extends Payloads>(
 /** Returns the whole duration of an attempt at its speed so far. Returns undefined until this master has seen the attempt advance. */
 function projectedMs({ fraction, startedMs, adopted, firstSeen }: Attempt, nowMs: number): number | undefined {
   const since = adopted ? firstSeen : { fraction: 0, atMs: startedMs };
-  return since !== undefined && fraction > since.fraction ? (nowMs - since.atMs) / (fraction - since.fraction) : undefined;
+  return since !== undefined && fraction > since.fraction
+    ? (nowMs - since.atMs) / (fraction - since.fraction)
+    : undefined;
 }
