@@ -200,6 +200,14 @@ describe('a job on three workers', () => {
     await startWorker(holderOf(job));
   });
 
+  it('survives the shutdown of a worker, which removes its files', async () => {
+    const job = await halfWay('shutdown');
+    await workers.get(holderOf(job))?.end('SIGTERM');
+    openGate('shutdown');
+    expect(existsSync(pathOf(`${holderOf(job)}/scratch`))).toBe(false);
+    await Promise.all([unharmed(job), startWorker(holderOf(job))]);
+  });
+
   it('survives a worker that is paused beyond its session and then returns', async () => {
     const job = await halfWay('zombie');
     const zombie = workers.get(holderOf(job));
@@ -228,6 +236,15 @@ describe('a program that misbehaves', () => {
     for await (const { log } of channels.callServerStream(address, GetJobLogs, { jobId }, CALL))
       texts.push(log?.text ?? '');
     expect(texts).toEqual(['at 4\n', 'at 4\n']);
+  });
+
+  it('fails and names the split if a repeated map gives other pairs', async () => {
+    const jobId = await submitDigits('random', 'emit("r".repeat(50_000), Math.random()); if (n === 5) await gate();');
+    const job = await until(jobId, ({ maps }) => (maps?.completed ?? 0) > 0);
+    const scratch = pathOf(`${holderOf(job)}/scratch/${jobId}`);
+    for (const name of readdirSync(scratch)) if (name.endsWith('.run')) rmSync(path.join(scratch, name));
+    openGate('random');
+    expect((await ended(jobId)).reason).toMatch(/^map is not deterministic: two attempts at .*digits/);
   });
 
   it('goes on without the records that hang or exit, if the job skips errors', async () => {

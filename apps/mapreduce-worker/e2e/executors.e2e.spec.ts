@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { DEFAULT_SETTINGS, type JobSettings, prepareProgram } from '@synod/engine';
@@ -12,6 +12,9 @@ const ACTS = {
   fine: '',
   pid: 'console.log(process.pid)',
   loop: 'for (;;);',
+  deep: 'Error.prepareStackTrace = () => ""; require("spin")(200)',
+  lateError: 'console.log(process.pid); process.on("SIGUSR2", () => { throw new Error("too late"); })',
+  lateBuffers: 'console.log(process.pid); process.on("SIGUSR2", () => (globalThis.kept = Buffer.alloc(200e6, 1)))',
   wait: 'await new Promise(() => {})',
   block: 'execSync("sleep 600")',
   exit: 'console.error("goodbye"); process.exit(0)',
@@ -43,6 +46,8 @@ const file = (name: string): string => path.join(folder, name);
 
 beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'synod-executors-'));
+  mkdirSync(file('node_modules'));
+  writeFileSync(file('node_modules/spin.js'), 'module.exports = function spin(n) { for (;;) if (n) spin(n - 1); };');
   writeFileSync(file('acts.ts'), PROGRAM.join('\n'));
   writeFileSync(file('acts.cjs'), (await prepareProgram(file('acts.ts'))).bundle);
 });
@@ -61,12 +66,13 @@ interface Options extends Partial<Pick<TaskOrder, 'attempt' | 'program' | 'token
   readonly careful?: boolean;
   readonly limits?: JobSettings['limits'];
   readonly runFile?: string;
+  readonly print?: (text: string) => void;
 }
 
 /** Runs a map attempt over the given records. Returns the attempt's end and console output. */
 async function run(records: Act[], options: Options = {}): Promise<AttemptEnd & { log: string }> {
   const name = `input${++attempts}`;
-  const { job = 'a', careful = false, limits = {}, runFile = file(`${name}.run`), ...change } = options;
+  const { job = 'a', careful = false, limits = {}, runFile = file(`${name}.run`), print, ...change } = options;
   const text = records.join('\n');
   writeFileSync(file(name), text);
   const order: TaskOrder = {
@@ -83,7 +89,7 @@ async function run(records: Act[], options: Options = {}): Promise<AttemptEnd & 
     ...change,
   };
   let log = '';
-  const end = await pool.run({ job, order, careful, print: (printed) => (log += printed) });
+  const end = await pool.run({ job, order, careful, print: print ?? ((printed) => (log += printed)) });
   return { ...end, log };
 }
 
@@ -93,6 +99,7 @@ const lineOf = (act: Act): string => `acts.ts:${PROGRAM.findIndex((line) => line
 describe('a careful attempt', () => {
   it.each([
     ['loop', { recordSeconds: 0.1 }, 'no progress for 0.1 s', lineOf('loop')],
+    ['deep', { recordSeconds: 0.1 }, 'no progress for 0.1 s', lineOf('deep')],
     ['wait', { recordSeconds: 0.1 }, 'no progress for 0.1 s', undefined],
     ['block', { recordSeconds: 0.1 }, 'no progress for 0.1 s', undefined],
     ['exit', {}, 'process.exit(0) was called', lineOf('exit')],
@@ -166,6 +173,18 @@ describe('the pool of executors', () => {
   it('assigns all console output to the right attempt, up to the last line before an exit', async () => {
     const ends = await Promise.all([run(['chatter']), run(['fine']), run(['exit'])]);
     expect(ends.map(({ log }) => log)).toEqual([`${'é'.repeat(499)}\n`.repeat(2_000), '', 'goodbye\n']);
+  });
+
+  it.each([
+    ['lateError', 'uncaught exception: Error: too late'],
+    ['lateBuffers', 'limits.memoryMb'],
+  ] as const)('stops an executor that misbehaves between attempts, and logs the cause: %s', async (act, cause) => {
+    const log: string[] = [];
+    await run([act], { limits: { memoryMb: 200 }, print: (text) => log.push(text) });
+    const executor = seen(Number(log[0]));
+    process.kill(executor.pid, 'SIGUSR2');
+    await eventually('the executor to end with a message', () => !isAlive(executor) && log.length > 1);
+    expect(log[1]).toContain(cause);
   });
 
   it("keeps a job's token out of logs and failures", async () => {

@@ -16,10 +16,12 @@ import { clusterStore } from './store/cluster-store';
  * sends reports back.
  */
 function main(): void {
-  containUserCode(send);
+  let bundle: string | undefined;
+  containUserCode(send, () => bundle);
   new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [] });
   let executor: Executor | undefined;
   process.on('message', (order: Order) => {
+    if (order.program.kind === 'user') bundle = order.program.path;
     executor ??= createExecutor(order.token);
     void executor.run(order);
   });

@@ -70,6 +70,12 @@ describe('the shuffle', () => {
     expect(served).toBe(0);
   });
 
+  it('does not take a blocked reducer for a silent worker', async () => {
+    const pieces = fetch(2, { attempt: 'j-m00000.1', offset: 0 });
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4_100);
+    expect(await pieces).toHaveLength(1);
+  });
+
   it('continues at an offset', async () => {
     const [piece] = await fetch(2, { attempt: 'j-m00000.1', offset: 1 });
     expect(Buffer.from(piece?.data ?? []).toString()).toBe('nd');

@@ -114,6 +114,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
       channels.close();
       await status.stop();
       tls.close();
+      await rm(scratch, { recursive: true, force: true, maxRetries: 3 });
       await data.release();
     },
   };

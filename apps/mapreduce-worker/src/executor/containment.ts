@@ -3,6 +3,7 @@ import { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { describeThrown, userSource } from '@synod/engine';
 import { type ExecutorMessage, type LastWords, SOURCE_FUNCTION } from './channels';
+import { framesIn } from './stack-frames';
 
 /** Size of the console output in one message. */
 const PRINT_BYTES_MAX = 64 * 1024;
@@ -11,14 +12,18 @@ const STACK_FRAMES = 100;
 
 type Send = (message: ExecutorMessage) => void;
 
-/** Prepares this process for user code. The measures contain mistakes; they do not stop an attacker. */
-export function containUserCode(send: Send): void {
+/**
+ * Prepares this process for user code. The measures contain mistakes; they do not stop an attacker.
+ * @param bundle returns the path of the user's program, if the executor has received one
+ */
+export function containUserCode(send: Send, bundle: () => string | undefined): void {
   // Only files loaded from now on get source maps. The executor's own map would slow down every start.
   process.setSourceMapsEnabled(true);
   Error.stackTraceLimit = STACK_FRAMES;
+  const runningUserSource = (): string | undefined => userSource(framesIn(bundle()).join('\n'));
   Object.defineProperty(globalThis, SOURCE_FUNCTION, { value: runningUserSource });
   captureConsole(send);
-  reportLastWords(send);
+  reportLastWords(send, runningUserSource);
   keepChildrenInGroup();
 }
 
@@ -38,7 +43,7 @@ function captureConsole(send: Send): void {
   }
 }
 
-function reportLastWords(send: Send): void {
+function reportLastWords(send: Send, runningUserSource: () => string | undefined): void {
   const die = (words: LastWords): void => {
     send(words);
     process.kill(process.pid, 'SIGKILL');
@@ -61,11 +66,4 @@ function keepChildrenInGroup(): void {
   prototype.spawn = function (options) {
     return spawn.call(this, { ...options, detached: false });
   };
-}
-
-/** Returns the innermost position of user code on the current stack. */
-function runningUserSource(): string | undefined {
-  const frames = String(new Error().stack).split('\n');
-  // The watchdog's call has no file, and a package may be working for the engine.
-  return userSource(frames.filter((frame) => frame.includes('/') && !frame.includes('/node_modules/')).join('\n'));
 }

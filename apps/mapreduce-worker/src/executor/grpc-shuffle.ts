@@ -6,6 +6,8 @@ import type { FetchedPiece, ShuffleClient } from '@synod/engine';
 
 /** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;
+/** Step in which silence is counted. A long spill blocks the reducer, and must not count as silence of the other workers. */
+const TICK_MS = 500;
 
 /** Returns the interface for fetching map outputs from other workers over gRPC. A secure cluster requires the job's token. */
 export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClient {
@@ -15,7 +17,11 @@ export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClie
     async *fetch(address, { partitions, sources, acceptsFiles }, signal): AsyncGenerator<FetchedPiece> {
       const silence = new AbortController();
       const either = AbortSignal.any([signal, silence.signal]);
-      const timer = setTimeout(() => silence.abort(), SILENCE_MS);
+      let silentMs = 0;
+      const timer = setInterval(() => {
+        silentMs += TICK_MS;
+        if (silentMs >= SILENCE_MS) silence.abort();
+      }, TICK_MS);
       try {
         const request = {
           partition: partitions.start,
@@ -31,13 +37,13 @@ export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClie
         for await (const { sourceIndex, data, file, last, missing } of pieces) {
           const local = file ? { path: file.path, start: Number(file.start), end: Number(file.end) } : undefined;
           yield { index: sourceIndex, data, file: local, last, missing };
-          timer.refresh();
+          silentMs = 0;
         }
       } catch (error) {
         if (!silence.signal.aborted) throw error;
         throw new SynodError('unavailable', `${address} sent nothing for ${SILENCE_MS / 1000} s`, { cause: error });
       } finally {
-        clearTimeout(timer);
+        clearInterval(timer);
       }
     },
   };

@@ -1,12 +1,12 @@
 import path from 'node:path';
 import { readPlace } from '@synod/engine';
 import type { AttemptId, JobId } from '@synod/mapreduce';
-import type { Clock, Log, Timers } from '@synod/runtime';
+import type { Cancel, Clock, Log, Timers } from '@synod/runtime';
 import type { ExecutorMessage } from '../executor/channels';
 import { sizeOf } from '../jobs/scratch';
 import { type Assignment, type AttemptEnd, machineFault, STOPPED } from './assignment';
 import { ExecutorProcess, type ProcessOptions } from './executor-process';
-import type { Limits } from './limits';
+import { type Limits, MB } from './limits';
 import { type Death, Supervisor } from './supervisor';
 
 export interface PoolPorts {
@@ -30,6 +30,8 @@ interface Running {
 }
 
 const START_SECONDS_MAX = 60;
+/** Interval between two checks of the memory of an idle executor. */
+const IDLE_CHECK_US = 200_000;
 
 /** Executor that runs one attempt at a time under a `Supervisor`. A failed attempt kills the executor, because user code may still run. */
 export class SupervisedExecutor {
@@ -37,6 +39,9 @@ export class SupervisedExecutor {
   owner: JobId | undefined;
   private phase: 'starting' | 'ready' | 'dead' = 'starting';
   private running: Running | undefined;
+  /** Log of the latest attempt. Timers and child processes of user code may print after the attempt's end. */
+  private print: Assignment['print'] = () => undefined;
+  private cancelIdleCheck: Cancel = () => undefined;
   private readonly process: ExecutorProcess;
 
   constructor(
@@ -78,6 +83,8 @@ export class SupervisedExecutor {
   run(assignment: Assignment, limits: Limits): Promise<AttemptEnd> {
     const { attempt, program, token, output } = assignment.order;
     if (program.kind === 'user' || token !== undefined) this.owner = assignment.job;
+    this.print = assignment.print;
+    this.cancelIdleCheck();
     const supervisor = new Supervisor(this.ports, assignment, limits, {
       memoryBytes: () => this.process.probe('memoryBytes'),
       source: () => this.process.probe('source'),
@@ -94,6 +101,7 @@ export class SupervisedExecutor {
   /** Kills the process, and ends the current attempt with `end`. */
   kill(end: AttemptEnd = STOPPED): void {
     this.phase = 'dead';
+    this.cancelIdleCheck();
     this.process.kill();
     this.settle(end);
   }
@@ -114,14 +122,15 @@ export class SupervisedExecutor {
   private receive(message: ExecutorMessage): void {
     const { running } = this;
     if (message.kind === 'ready' && this.phase === 'starting') this.phase = 'ready';
+    if (message.kind === 'print') return this.print(message.text);
     if (message.kind === 'exit' || message.kind === 'uncaught')
-      return this.kill(running?.supervisor.judgeLastWords(message));
+      return running
+        ? this.kill(running.supervisor.judgeLastWords(message))
+        : this.killIdle(message.cause, message.source);
     if (running === undefined) return;
     switch (message.kind) {
       case 'ready':
         return this.begin(running);
-      case 'print':
-        return running.assignment.print(message.text);
       case 'progress':
         running.progress = { ...running.progress, records: message.records, fraction: message.done };
         return running.supervisor.progressed();
@@ -129,8 +138,28 @@ export class SupervisedExecutor {
         return this.kill(message);
       case 'finished':
       case 'fetch-failed':
+        if (this.owner !== undefined) this.checkWhileIdle();
         return this.settle(running.supervisor.judgeReport(message));
     }
+  }
+
+  /** Enforces the memory limit between attempts, because the timers of user code keep running. */
+  private checkWhileIdle(): void {
+    const { memoryMb } = this.size;
+    this.cancelIdleCheck = this.ports.timers.after(IDLE_CHECK_US, () => {
+      this.checkWhileIdle();
+      void this.process.probe('memoryBytes').then((bytes) => {
+        if (this.idle && bytes > memoryMb * MB)
+          this.killIdle(`more than ${memoryMb} MB of memory; see limits.memoryMb`);
+      });
+    });
+  }
+
+  private killIdle(cause: string, source?: string): void {
+    this.print(
+      `synod: the executor was stopped after the end of this attempt: ${cause}${source ? ` (${source})` : ''}\n`,
+    );
+    this.kill();
   }
 
   private died(death: Death): void {

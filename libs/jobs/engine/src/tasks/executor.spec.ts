@@ -12,6 +12,7 @@ interface Scenario {
   readonly runFile?: string;
 }
 
+const FULL_DISK = 'Object.assign(new Error("no space"), { code: "ENOSPC", syscall: "write" })';
 const withMap = (body: string): string => `exports.default = { map(_, emit) { ${body} }, reduce() {} };`;
 
 function lastReport({ bundle = withMap('emit(1, 1)'), storeError, runFile = 'run' }: Scenario): Promise<unknown> {
@@ -43,6 +44,7 @@ it.each<[string, string, string, Scenario]>([
   ['a missing right', 'input', 'says no', { storeError: 'permission-denied' }],
   ['a throw at load', 'input', 'does not load: Error: no', { bundle: 'throw new Error("no")' }],
   ['a file error in map', 'user', 'bundle.cjs:1:', { bundle: withMap('require("fs").readFileSync("/no/file")') }],
+  ['a full disk in map', 'machine', 'no space', { bundle: withMap(`throw ${FULL_DISK}`) }],
   ['a thrown undefined', 'user', 'of k: undefined', { bundle: withMap('throw undefined') }],
 ])('an executor reports %s as a failure of the %s', async (_, kind, message, scenario) => {
   expect(await lastReport(scenario)).toMatchObject({

@@ -22,6 +22,11 @@ export function describeThrown(thrown: unknown): { text: string; source: string 
   return { text: oneLine(`${thrown.name}: ${thrown.message}${cause}`), source: userSource(String(thrown.stack)) };
 }
 
+/** Reports whether user code threw because a write found no space on a disk. */
+export function isFullDisk(thrown: unknown): thrown is Error {
+  return isError(thrown) && 'syscall' in thrown && 'code' in thrown && thrown.code === 'ENOSPC';
+}
+
 function isError(value: unknown): value is Error {
   // `instanceof` would miss errors from another thread or context.
   return typeof value === 'object' && value !== null && 'stack' in value && 'message' in value;

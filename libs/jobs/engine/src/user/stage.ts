@@ -2,7 +2,7 @@ import type { Attempt } from '../tasks/attempt';
 import { AttemptError, badRecord } from '../tasks/failure';
 import { Call, type CallContext, type Subject } from './call';
 import { type Encoder, shown } from './encoding';
-import { describeThrown } from './errors';
+import { describeThrown, isFullDisk } from './errors';
 import type { Outbox } from './outboxes';
 
 /** Limits on the counters of user code. The journal holds the counters of every task. */
@@ -124,6 +124,8 @@ export class Stage implements CallContext {
   }
 
   private blame(call: Call, error: unknown): void {
+    // The record is innocent, and must not be skipped. The task runs again as after any fault of the machine.
+    if (isFullDisk(error)) throw error;
     const { text, source } = describeThrown(error);
     const record = badRecord(call.subject.place(), text, source);
     // If the call cannot be undone, the master skips the record in a new attempt.

@@ -1,0 +1,28 @@
+import path from 'node:path';
+
+interface StackSettings {
+  stackTraceLimit: number;
+  prepareStackTrace?: ((error: Error, sites: NodeJS.CallSite[]) => unknown) | undefined;
+}
+
+const settings: StackSettings = Error;
+/** Formatter of Node.js, which applies source maps. User code may install another formatter. */
+const DEFAULT_FORMAT = settings.prepareStackTrace;
+
+/** Returns the lines of the current stack trace whose code is in a bundle, innermost first. The lines name the bundle's source files. */
+export function framesIn(bundle = ''): string[] {
+  const sites = wholeStack((_, all) => all) as NodeJS.CallSite[];
+  const lines = String(wholeStack(DEFAULT_FORMAT)).split('\n').slice(1);
+  // The folders may differ, because Node.js resolves symbolic links.
+  return lines.filter((_, index) => sites[index]?.getFileName()?.endsWith(path.sep + path.basename(bundle)));
+}
+
+function wholeStack(format: StackSettings['prepareStackTrace']): unknown {
+  const { stackTraceLimit, prepareStackTrace } = settings;
+  Object.assign(settings, { stackTraceLimit: Infinity, prepareStackTrace: format });
+  try {
+    return new Error().stack;
+  } finally {
+    Object.assign(settings, { stackTraceLimit, prepareStackTrace });
+  }
+}
