@@ -217,7 +217,7 @@ describe('synod mr run', () => {
     const program = path.join(place.folder, 'fails.ts');
     writeFileSync(program, `export default { map(): void { throw new Error('boo'); }, reduce(): void {} };\n`);
     const args = ['mr', 'run', program, '--input', `${input()}/one.txt`, '--output', output('failed')];
-    expect(await failure(args, 1)).toMatch(/map task 0 failed .*boo/);
+    expect(await failure(args, 1)).toMatch(/map task 0 failed .*boo.*; see ".*synod mr logs \S+"/);
     expect(readdirSync(place.folder)).not.toContain('failed');
   });
 });

@@ -167,7 +167,7 @@ describe('jobs', () => {
     expect(logs).toEqual(['saw 1\n']);
   });
 
-  it('lists a running job, and cancels it', async () => {
+  it('lists a running job, which outlives a closed client, and cancels the job', async () => {
     const endless = path.join(folder, 'endless.js');
     writeFileSync(endless, 'export default { map() { for (;;); }, reduce() {} };');
     await synod.kv.put('input/1', 'a line');
@@ -177,6 +177,13 @@ describe('jobs', () => {
     expect(job).toMatchObject({ program: 'endless.js', output });
     for await (const { state } of job!.progress()) if (state === 'mapping') break;
     await expect(job!.done({ timeoutMs: 100 })).rejects.toMatchObject({ kind: 'unavailable' });
+
+    const leaving = await connect({ endpoints: cluster.endpoints });
+    const watchAndClose = async (): Promise<void> => {
+      for await (const _ of (await leaving.jobs.get(id)).progress()) await leaving.close();
+    };
+    await expect(watchAndClose()).rejects.toThrow('may still be running; the client is closed');
+
     expect(await job!.cancel()).toBe(true);
     await expect(job!.done()).rejects.toMatchObject({ kind: 'failed-precondition' });
   });

@@ -97,10 +97,17 @@ async function watch(client: MapReduceClient, jobId: string, { json }: Options, 
     linewrap: true, // Cuts long lines. The default changes a mode of the terminal, and Ctrl-C would leave that mode set.
   });
   bar.start(1, 0, { status: 'starting' });
-  const job = await lastOf(client.watch(jobId, signal), (latest) =>
-    bar.update(latest.progress, { status: statusText(latest) }),
-  ).finally(() => bar.stop());
-  process.stdout.write(json === true ? jsonLine(job) : resultText(job));
+  let failed = false;
+  try {
+    const job = await lastOf(client.watch(jobId, signal), (latest) => {
+      failed = latest.state === 'failed';
+      bar.update(latest.progress, { status: statusText(latest) });
+    }).finally(() => bar.stop());
+    process.stdout.write(json === true ? jsonLine(job) : resultText(job));
+  } catch (cause) {
+    if (!failed) throw cause;
+    throw new Error(`${(cause as Error).message}; see "${SYNOD} mr logs ${jobId}"`, { cause });
+  }
 }
 
 async function show(client: MapReduceClient, jobId: string, { json }: Options): Promise<void> {
@@ -110,10 +117,13 @@ async function show(client: MapReduceClient, jobId: string, { json }: Options): 
 
 async function logs(client: MapReduceClient, jobId: string): Promise<void> {
   const { bold } = colorsOf(process.stdout);
+  let found = false;
   for await (const { attempt, nodeId, text, droppedBytes } of client.logs(jobId)) {
     const dropped = droppedBytes === 0 ? '' : `, ${sizeText(droppedBytes)} dropped`;
     process.stdout.write(`${bold(`==> ${attempt} on ${nodeId}${dropped} <==`)}\n${text.trimEnd()}\n`);
+    found = true;
   }
+  if (!found) process.stderr.write('No running worker has console output of this job.\n');
 }
 
 async function skipped(client: MapReduceClient, jobId: string, { json }: Options): Promise<void> {

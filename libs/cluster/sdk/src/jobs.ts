@@ -31,9 +31,9 @@ export class ClusterJobs implements Jobs {
     const { input, output, reducers, splitBytes, pattern, words } = options;
     const settings = { ...(pattern !== undefined && { pattern }), ...(words && { words }) };
     const program = await loadProgram(name);
-    return bounded(options, 'outcome-unknown', async () => {
+    return stoppable(options, 'outcome-unknown', async (signal) => {
       await this.synod.routing.ready();
-      return this.job(await this.client.submit({ program, input, output, reducers, splitBytes, settings }));
+      return this.job(await this.client.submit({ program, input, output, reducers, splitBytes, settings }, signal));
     });
   }
 
@@ -52,6 +52,7 @@ export class ClusterJobs implements Jobs {
   }
 
   close(): void {
+    this.client.close();
     this.channels.close();
     this.material?.close();
   }
@@ -72,22 +73,29 @@ export class ClusterJobs implements Jobs {
     return {
       id,
       progress,
-      done: async (options = {}) => {
-        const end = new AbortController();
-        try {
-          return await bounded(options, 'unavailable', () => lastOf(progress({ signal: end.signal })));
-        } finally {
-          end.abort(); // After the time limit, nobody needs the stream.
-        }
-      },
+      done: (options = {}) => stoppable(options, 'unavailable', (signal) => lastOf(progress({ signal }))),
       cancel: (options = {}) =>
-        bounded(options, 'outcome-unknown', async () => (await client.cancel(id)).state === 'cancelled'),
+        stoppable(
+          options,
+          'outcome-unknown',
+          async (signal) => (await client.cancel(id, signal)).state === 'cancelled',
+        ),
       retry: (options = {}) =>
-        bounded(options, 'outcome-unknown', async () => this.job((await client.retry(id)).jobId)),
+        stoppable(options, 'outcome-unknown', async (signal) => this.job((await client.retry(id, signal)).jobId)),
       logs: ({ signal } = {}) => client.logs(id, signal),
       skipped: (options = {}) => bounded(options, 'unavailable', () => client.skipped(id)),
     };
   }
+}
+
+/** Runs a call like `bounded`, and stops the call when the caller has given up. An abandoned call must not start a job seconds later. */
+function stoppable<T>(
+  options: CallOptions,
+  kind: 'unavailable' | 'outcome-unknown',
+  call: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const end = new AbortController();
+  return bounded(options, kind, () => call(end.signal)).finally(() => end.abort());
 }
 
 function progressOf(job: ClientProgress): JobProgress {

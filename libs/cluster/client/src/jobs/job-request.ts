@@ -59,6 +59,8 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
     );
   if (reducers >>> 0 !== reducers)
     throw new SynodError('invalid-argument', `${reducers} is not a valid number of reducers`);
+  if (!Number.isSafeInteger(splitBytes) || splitBytes < 0)
+    throw new SynodError('invalid-argument', `${splitBytes} is not a valid size of a split`);
   return {
     ...(typeof program === 'string'
       ? { builtIn: BUILT_INS[program] }

@@ -7,6 +7,8 @@ const RETRY_MS = 100;
 export interface Masters {
   readonly addresses: () => readonly string[];
   readonly tokens: TokenSource | undefined;
+  /** Signal that aborts when the client is closed. */
+  readonly closed: AbortSignal;
   /** Master to ask first: the last master that answered, or the leader that a standby named. */
   preferred?: string | undefined;
 }
@@ -39,7 +41,8 @@ export class LeaderSearch {
   async next(): Promise<Target> {
     for (;;) {
       this.signal?.throwIfAborted();
-      const { preferred, addresses, tokens } = this.masters;
+      const { preferred, addresses, tokens, closed } = this.masters;
+      closed.throwIfAborted();
       const address = [preferred, ...addresses()].find((known) => known !== undefined && !this.tried.has(known));
       if (address !== undefined)
         return { address, metadata: tokens?.token === undefined ? {} : { token: tokens.token } };

@@ -123,6 +123,32 @@ describe('running a job', () => {
     expect((await client(address).run(request)).state).toBe('succeeded');
   });
 
+  it.each(['overloaded', 'unauthenticated'] as const)(
+    'does not report a watch that is %s as a failed job',
+    async (kind) => {
+      const address = await master({
+        SubmitJob: () => ({ jobId: 'j' }),
+        WatchJob: async function* () {
+          yield running;
+          throw new SynodError(kind, 'no');
+        },
+      });
+      await expect(client(address).run(request)).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    },
+  );
+
+  it('does not submit a job after the caller has given up', async () => {
+    const caller = new AbortController();
+    const standby = await master({
+      SubmitJob: () => {
+        caller.abort(new Error('given up'));
+        throw new SynodError('unavailable', 'no leader');
+      },
+    });
+    const jobs = client(standby, await master({ SubmitJob: () => ({ jobId: 'j' }) }));
+    await expect(jobs.submit(request, caller.signal)).rejects.toThrow('given up');
+  });
+
   it('rejects as the job failed', async () => {
     const address = await master({
       SubmitJob: () => ({ jobId: 'j' }),
@@ -155,9 +181,12 @@ describe('running a job', () => {
     expect(attempts).toEqual(['a', 'b']);
   });
 
-  it.each([{ input: '' }, { output: undefined }, { reducers: 2 ** 32 }])('refuses %p without a call', async (wrong) => {
-    await expect(client().submit({ ...request, ...wrong })).rejects.toMatchObject({ kind: 'invalid-argument' });
-  });
+  it.each([{ input: '' }, { output: undefined }, { reducers: 2 ** 32 }, { splitBytes: NaN }])(
+    'refuses %p without a call',
+    async (wrong) => {
+      await expect(client().submit({ ...request, ...wrong })).rejects.toMatchObject({ kind: 'invalid-argument' });
+    },
+  );
 });
 
 it('a watch leaves silent masters, and finally reports that the job may still run', async () => {

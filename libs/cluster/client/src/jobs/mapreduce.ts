@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import { type mapreduceV1, serviceDefinition } from '@synod/messages';
 import type { GrpcChannels } from '@synod/rpc';
 import { type CalledMethod, SynodError, type TokenSource } from '@synod/runtime';
@@ -35,6 +36,7 @@ const LOGS = { patienceMs: CALL_PATIENCE_MS, silenceMs: 60_000 };
 export class MapReduceClient {
   private readonly methods = serviceDefinition('synod.mapreduce.v1.MapReduce');
   private readonly masters: Masters;
+  private readonly closing = new AbortController();
 
   /**
    * Creates a client for MapReduce jobs.
@@ -46,7 +48,13 @@ export class MapReduceClient {
     addresses: () => readonly string[],
     tokens?: TokenSource,
   ) {
-    this.masters = { addresses, tokens };
+    this.masters = { addresses, tokens, closed: this.closing.signal };
+    setMaxListeners(0, this.closing.signal); // Each open stream listens.
+  }
+
+  /** Ends all watches, and stops repeating calls. The jobs keep running. */
+  close(): void {
+    this.closing.abort(new SynodError('unavailable', 'the client is closed'));
   }
 
   /** Submits a job and waits for its end. Throws the errors of `submit` and `watch`. */
@@ -56,21 +64,23 @@ export class MapReduceClient {
 
   /**
    * Submits a job, and returns the job's id.
+   * @param signal stops the search for a master
    * @throws {SynodError} `already-exists` if the output folder exists; `not-found` if there is no input; `unavailable` if no master
    * answers; `outcome-unknown` if the job may be running
    */
-  async submit(request: JobRequest): Promise<string> {
-    return (await this.call(this.methods.SubmitJob, { requestId: randomUUID(), spec: jobSpec(request) }, CHANGE)).jobId;
+  async submit(request: JobRequest, signal?: AbortSignal): Promise<string> {
+    const message = { requestId: randomUUID(), spec: jobSpec(request) };
+    return (await this.call(this.methods.SubmitJob, message, CHANGE, signal)).jobId;
   }
 
   /** Starts a failed or cancelled job again. Returns the id of the new job, and a sentence that names the repeated work. */
-  retry(jobId: string): Promise<{ jobId: string; repeats: string }> {
-    return this.call(this.methods.RetryJob, { requestId: randomUUID(), jobId }, CHANGE);
+  retry(jobId: string, signal?: AbortSignal): Promise<{ jobId: string; repeats: string }> {
+    return this.call(this.methods.RetryJob, { requestId: randomUUID(), jobId }, CHANGE, signal);
   }
 
   /** Cancels a job, unless the job has ended or is committing. Returns the state of the job. */
-  async cancel(jobId: string): Promise<JobProgress> {
-    return progressOf((await this.call(this.methods.CancelJob, { jobId }, CHANGE)).job);
+  async cancel(jobId: string, signal?: AbortSignal): Promise<JobProgress> {
+    return progressOf((await this.call(this.methods.CancelJob, { jobId }, CHANGE, signal)).job);
   }
 
   async job(jobId: string): Promise<JobProgress> {
@@ -93,7 +103,8 @@ export class MapReduceClient {
   /**
    * Yields a job's progress, at most once every 100 ms, until the job ends.
    * @param signal stops the iteration by throwing the abort reason; the job keeps running
-   * @throws {SynodError} after the final update, if the job failed or was cancelled; `outcome-unknown` if no master answers
+   * @throws {SynodError} after the final update, if the job failed or was cancelled; `not-found` if no master knows the job;
+   * `outcome-unknown` if the watch fails for any other reason
    */
   async *watch(jobId: string, signal?: AbortSignal): AsyncGenerator<JobProgress> {
     let failed: mapreduceV1.Job__Output | null = null;
@@ -110,7 +121,8 @@ export class MapReduceClient {
         }
       }
     } catch (cause) {
-      if (signal?.aborted === true || !(cause instanceof SynodError) || cause.kind !== 'unavailable') throw cause;
+      if (signal?.aborted === true || !(cause instanceof SynodError) || cause.kind === 'not-found') throw cause;
+      // A failed job can have the same kinds of error, and the caller would then submit the job again.
       throw new SynodError('outcome-unknown', `job ${jobId} may still be running; ${cause.message}`, { cause });
     }
     throw failureOf(failed);
@@ -131,8 +143,9 @@ export class MapReduceClient {
     method: CalledMethod<Request, Response>,
     request: NoInfer<Request>,
     options: typeof READ,
+    signal?: AbortSignal,
   ): Promise<Response> {
-    const search = new LeaderSearch(this.masters, CALL_PATIENCE_MS);
+    const search = new LeaderSearch(this.masters, CALL_PATIENCE_MS, signal);
     let answerLost = false;
     try {
       for (;;) {
@@ -172,9 +185,10 @@ export class MapReduceClient {
       const end = new AbortController();
       const leave = (): void => end.abort(new SynodError('unavailable', `${target.address} is silent`));
       let silence = setTimeout(leave, silenceMs);
-      signal?.addEventListener('abort', leave);
+      const stops = [signal, this.closing.signal];
+      for (const stop of stops) stop?.addEventListener('abort', leave);
       try {
-        signal?.throwIfAborted();
+        for (const stop of stops) stop?.throwIfAborted();
         const options = { idempotent: true, metadata: target.metadata, signal: end.signal };
         for await (const message of this.channels.callServerStream(target.address, method, { jobId }, options)) {
           clearTimeout(silence); // A slow reader is not a silent master.
@@ -187,7 +201,7 @@ export class MapReduceClient {
         await search.failed(target, end.signal.aborted ? end.signal.reason : error);
       } finally {
         clearTimeout(silence);
-        signal?.removeEventListener('abort', leave);
+        for (const stop of stops) stop?.removeEventListener('abort', leave);
       }
     }
   }

@@ -71,8 +71,8 @@ export interface Job {
    */
   progress(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobProgress>;
   /**
-   * Waits for the end of the job.
-   * @throws {SynodError} if the job fails or is cancelled
+   * Waits for the end of the job. A timeout or a signal ends only the wait.
+   * @throws {SynodError} if the job fails or is cancelled; `outcome-unknown` if the job may still be running
    */
   done(options?: CallOptions): Promise<JobProgress>;
   /** Cancels the job. No output folder appears, but results in the store stay. Returns false if it is too late. */
