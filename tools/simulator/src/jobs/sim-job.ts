@@ -2,8 +2,8 @@ import type { AttemptId, FenceRow, JobOutcome, JobPlan, JobView, TaskKind } from
 import { type JobWorld, promise } from './job-world';
 
 const SPLIT_RECORDS = 3;
-/** Split whose map can get stuck. Earlier maps have set the pace by then, so later maps queue behind this one. */
-const STUCK_SPLIT = 2;
+/** Split whose map can get stuck. Earlier maps have set the pace by then, so later maps queue behind the stuck map. */
+const STUCK_SPLIT = 8;
 
 /** Progress of a task. */
 export interface Checkpoint {
@@ -49,9 +49,10 @@ export class SimJob {
   ) {
     const { random } = world;
     const harsh = climate === 'harsh';
-    const splits = random.between(0, 6);
+    const tiny = !harsh && id === 'j0' && random.chance(1, 2);
+    const splits = tiny ? 2 * STUCK_SPLIT : random.between(0, 6);
     const partitions = random.pick([0, 2, 4]);
-    this.recordMsMax = random.pick([2, 100, 100]);
+    this.recordMsMax = tiny ? 2 : 100;
     this.target = random.pick(['files', 'store']);
     this.nondeterministic = harsh && partitions > 0 && random.chance(1, 5);
     if (harsh && splits > 0 && random.chance(1, 2)) {
@@ -97,8 +98,7 @@ export class SimJob {
   /** Reports whether a map must wait until all other maps have started. The job then hangs unless `no-task-waits-behind-a-stuck-one` holds. */
   isStuck(split: number): boolean {
     const { splitBytes, mapsRunningMax } = this.plan;
-    const chosen = this.climate === 'gentle' && this.id === 'j0' && mapsRunningMax === undefined;
-    return chosen && split === STUCK_SPLIT && this.executions < splitBytes.length;
+    return mapsRunningMax === undefined && split === STUCK_SPLIT && this.executions < splitBytes.length;
   }
 
   /** Makes results visible to the user. */
