@@ -1,6 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { growingFileStamp } from '@synod/engine';
 import { findFiles } from './glob-walk';
 import { OutputFolder } from './output-folder';
 
@@ -59,6 +60,13 @@ describe('findFiles', () => {
     mkdirSync(path.dirname(part), { recursive: true });
     writeFileSync(part, 'half');
     expect(await find('a/b')).toEqual(['z.md']);
+  });
+
+  it('lets a recent file grow', async () => {
+    const file = path.join(folder, 'top.md');
+    expect((await findFiles(file, anyPath)).files).toMatchObject([
+      { stamp: await growingFileStamp(file, statSync(file)) },
+    ]);
   });
 
   it('knows sizes, of link targets too', async () => {

@@ -1,5 +1,5 @@
 import { readdir, stat } from 'node:fs/promises';
-import { fileStamp } from '@synod/engine';
+import { fileStamp, growingFileStamp } from '@synod/engine';
 import { everythingBelow, type Glob, type GlobSegment, parseGlob } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { isTransient } from '../waiting';
@@ -30,6 +30,8 @@ const FILES_MAX = 1_000_000;
 const FOLDERS_MAX = 1_000_000;
 /** Maximum number of concurrent `stat` calls. */
 const STATS_AT_ONCE = 32;
+/** Number of the most recently changed files that may grow during a job. The stamp of such a file costs a read. */
+const GROWING_FILES_MAX = 100;
 
 /**
  * Returns the regular files that match a glob. Follows symlinked folders, except when expanding `**`. Skips the staging folders of jobs.
@@ -45,11 +47,20 @@ export async function findFiles(pattern: string, check: PathCheck, signal?: Abor
   for (const segments of glob.alternatives) await walk(search, Buffer.alloc(0), segments, new Set([0]));
   if (found.size === 0) throw new SynodError('not-found', `no file matches ${pattern}`);
   const documents = [...found.values()].sort((a, b) => a.compare(b));
+  return { folder, files: await stampFiles(folder, documents) };
+}
+
+async function stampFiles(folder: Buffer, documents: readonly Buffer[]): Promise<InputFile[]> {
   const files = await inParallel(documents, async (document) => {
-    const found = await stat(Buffer.concat([folder, document]));
-    return { document, size: found.size, stamp: fileStamp(found) };
+    const { size, mtimeMs } = await stat(Buffer.concat([folder, document]));
+    return { document, size, mtimeMs, stamp: fileStamp({ size, mtimeMs }) };
   });
-  return { folder, files };
+  const newest = files.toSorted((a, b) => b.mtimeMs - a.mtimeMs).slice(0, GROWING_FILES_MAX);
+  await inParallel(newest, async (file) => {
+    // Perhaps only the workers may read the file. Otherwise the map task reports the problem.
+    file.stamp = await growingFileStamp(Buffer.concat([folder, file.document]), file).catch(() => file.stamp);
+  });
+  return files;
 }
 
 /** Parses a glob pattern. If the pattern is the path of a folder, the result matches all files below the folder. */

@@ -13,7 +13,7 @@ const CURSOR_BYTES_MAX = VALUE_BYTES_MAX / 2;
 
 /** Collects the results of an attempt, and writes them into the store in batches. */
 export class FencedSink implements ResultSink {
-  readonly transactional = true;
+  readonly format = 'store';
   private batch: Entry[] = [];
   private batchBytes = 0;
   private savedUs: number;

@@ -3,7 +3,7 @@ export * from './jobs';
 // Settings, and the file formats that a planner must know.
 export { DEFAULT_SETTINGS, type JobSettings, parseSettings } from './settings/settings';
 export { fileFormat, partExtension } from './settings/file-formats';
-export { fileStamp } from './input/file-stamp';
+export { fileStamp, growingFileStamp } from './input/file-stamp';
 export { CsvScanner } from './input/csv';
 // Attempts: the orders that an executor runs, and its reports.
 export { Executor } from './tasks/executor';

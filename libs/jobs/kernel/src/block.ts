@@ -1,3 +1,5 @@
+import { MemoryLimitError } from './instance';
+
 /**
  * A block is a sequence of pairs. All stages of the kernel exchange blocks. Format of a pair (numbers are little-endian):
  *
@@ -119,7 +121,7 @@ export class BlockWriter {
   }
 
   private grow(size: number): void {
-    if (size > BLOCK_BYTES_MAX) throw new RangeError('one call emitted more than the limit of 512 MiB');
+    if (size > BLOCK_BYTES_MAX) throw new MemoryLimitError('one call emitted more than the limit of 512 MiB');
     const larger = Buffer.allocUnsafeSlow(Math.min(2 * size, BLOCK_BYTES_MAX));
     larger.set(this.bytes);
     this.bytes = larger;

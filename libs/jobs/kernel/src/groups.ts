@@ -8,7 +8,7 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 export class Groups {
   /** Current key. The bytes stay valid after the cursor has moved on. */
   key = NO_BYTES;
-  /** Numbers of keys and pairs that the cursor has reached. A folded number counts as one pair. */
+  /** Numbers of keys and pairs that the cursor has reached. With `sum`, `min` and `max`, each key counts as one pair. */
   keys = 0;
   pairs = 0;
   /** Error from reading a block. Every later read throws the error again, so a reduce function cannot hide it with `catch`. */
@@ -68,10 +68,12 @@ export class Groups {
 
   /** Returns the sum, minimum or maximum of the current key's values. For other folds, returns the number of values. */
   number(): number {
-    const { fold } = this;
+    const { fold, pairs } = this;
     const counts = fold !== 'sum' && fold !== 'min' && fold !== 'max';
     const numbers: number[] = [];
     while (this.nextValue()) numbers.push(counts ? this.repeats : this.block.readDoubleLE(this.valueStart));
+    // The number of terms depends on rounding errors and spills.
+    if (!counts) this.pairs = pairs + 1;
     if (numbers.length === 1) return numbers[0]!;
     return fold === 'min' || fold === 'max' ? numbers.reduce((a, b) => Math[fold](a, b)) : exactSum(numbers);
   }

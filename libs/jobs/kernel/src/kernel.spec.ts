@@ -1,5 +1,15 @@
 import fc from 'fast-check';
-import { BlockWriter, type Fold, formatLines, Groups, type Layout, mergeRuns, partitionCount, Table } from './index';
+import {
+  BlockWriter,
+  type Fold,
+  formatLines,
+  Groups,
+  type Layout,
+  MemoryLimitError,
+  mergeRuns,
+  partitionCount,
+  Table,
+} from './index';
 import * as twin from './testing/twin';
 import { bytesOf, type Pair } from './testing/twin';
 
@@ -223,6 +233,10 @@ describe('a block writer', () => {
         return fromText.take().equals(fromBytes.take());
       }),
     );
+  });
+
+  it('refuses more than 512 MiB with the error that no other machine can avoid', () => {
+    expect(() => new BlockWriter().add('k', Buffer.allocUnsafe(2 ** 29))).toThrow(MemoryLimitError);
   });
 
   it('refuses lone surrogates, numbers without a sum and bad ranges, and stays unchanged', () => {

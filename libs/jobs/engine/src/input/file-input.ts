@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { type ByteRange, type RecordChunk, recordChunks, RecordTooLongError, type Separators } from '@synod/mapreduce';
@@ -8,7 +8,7 @@ import { badInput } from '../tasks/failure';
 import type { FileRange } from '../tasks/orders';
 import { type Block, BLOCK_BYTES, Document, RECORD_BYTES_MAX } from './block';
 import { CsvScanner } from './csv';
-import { matchesStamp } from './file-stamp';
+import { matchesStamp, stampedSize } from './file-stamp';
 import { byteOrderMarkSize, takePreamble } from './preamble';
 import { type LastRecordEnd, streamRecords } from './stream-records';
 
@@ -20,6 +20,8 @@ const INPUT_ERRORS = ['ENOENT', 'ENOTDIR', 'EISDIR', 'ELOOP', 'EACCES', 'Z_DATA_
 export class FileInput {
   private readonly document: Document;
   private readonly gzip: boolean;
+  /** Size of the file at planning. Every attempt must see the same last line of a growing file, so no read goes further. */
+  private readonly size: number;
   /** Position in the file after the last read. */
   private position: number;
 
@@ -33,6 +35,7 @@ export class FileInput {
     const { format, gzip } = fileFormat(name.toString(), settings);
     this.document = new Document(name, format);
     this.gzip = gzip;
+    this.size = range.stamp ? stampedSize(range.stamp) : Infinity;
     this.position = range.start;
   }
 
@@ -59,7 +62,7 @@ export class FileInput {
 
   private checkUnchanged(file: number): void {
     const { stamp = '' } = this.range;
-    if (stamp === '' || matchesStamp(fstatSync(file), stamp)) return;
+    if (stamp === '' || matchesStamp(file, stamp)) return;
     throw badInput(`${this.document.name} changed while the job ran; run the job again`);
   }
 
@@ -110,7 +113,7 @@ export class FileInput {
   }
 
   private read(file: number, offset: number, into: Uint8Array): number {
-    const count = readSync(file, into, 0, into.length, offset);
+    const count = readSync(file, into, 0, Math.min(into.length, this.size - offset), offset);
     if (count === 0 && offset < this.range.end)
       throw badInput(`${this.document.name} became shorter while the job ran`);
     this.position = offset + count;

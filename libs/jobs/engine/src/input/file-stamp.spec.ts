@@ -4,17 +4,22 @@ import path from 'node:path';
 import { LINE_SEPARATORS } from '@synod/mapreduce';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { FileInput } from './file-input';
-import { fileStamp } from './file-stamp';
+import { growingFileStamp } from './file-stamp';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-stamp-'));
 const file = path.join(folder, 'log');
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Plans a range of a file, changes the file, and reads the range. */
-async function readAfter(change: () => void): Promise<string> {
-  writeFileSync(file, 'old\n');
+async function readAfter(change: () => void, planned = 'old\n'): Promise<string> {
+  writeFileSync(file, planned);
   utimesSync(file, 1, 1);
-  const range = { document: Buffer.from('log'), start: 0, end: 4, stamp: fileStamp(statSync(file)) };
+  const range = {
+    document: Buffer.from('log'),
+    start: 0,
+    end: planned.length,
+    stamp: await growingFileStamp(file, statSync(file)),
+  };
   change();
   let text = '';
   for await (const { bytes } of new FileInput(
@@ -31,8 +36,13 @@ it('a task reads only the planned records of a file that has grown', async () =>
   expect(await readAfter(() => appendFileSync(file, 'new\n'))).toBe('old\n');
 });
 
+it('a task does not see the rest of a line that was half written at planning', async () => {
+  expect(await readAfter(() => appendFileSync(file, 'lf\n'), 'ha')).toBe('ha');
+});
+
 it('a task refuses a file that was rewritten or replaced', async () => {
   await expect(readAfter(() => writeFileSync(file, 'new\n'))).rejects.toThrow('log changed while the job ran');
+  await expect(readAfter(() => writeFileSync(file, 'longer\n'))).rejects.toThrow('log changed while the job ran');
   writeFileSync(`${file}.new`, 'longer\n');
   await expect(readAfter(() => renameSync(`${file}.new`, file))).rejects.toThrow('log changed while the job ran');
 });

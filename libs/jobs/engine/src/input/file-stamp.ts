@@ -1,15 +1,40 @@
-import type { Stats } from 'node:fs';
+// A stamp is a short text by which a task can tell whether a file has changed since the job was planned.
+import { fstatSync, readSync, type Stats } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { crc32 } from '@synod/runtime';
 
-type FileState = Pick<Stats, 'size' | 'mtimeMs' | 'ino'>;
+type FileState = Pick<Stats, 'size' | 'mtimeMs'>;
 
-/** Returns a short text by which a task can tell whether a file has changed since the job was planned. */
-export function fileStamp({ size, mtimeMs, ino }: FileState): string {
-  return `${size} ${Math.floor(mtimeMs)} ${ino}`;
+/** Number of final bytes whose checksum tells a grown file from a rewritten file. The inode cannot, because `cp` and `>` keep the inode. */
+const TAIL_BYTES = 4096;
+
+/** Returns the stamp for a file that must not change. */
+export function fileStamp({ size, mtimeMs }: FileState): string {
+  return `${size} ${Math.floor(mtimeMs)}`;
 }
 
-/** Reports whether a file is unchanged or has only grown, as a log does. */
-export function matchesStamp(now: FileState, stamp: string): boolean {
-  const [size = 0, mtimeMs, ino] = stamp.split(' ').map(Number);
-  // Some shared file systems number inodes differently on each machine, so the inode of an unchanged file is not compared.
-  return now.size === size ? Math.floor(now.mtimeMs) === mtimeMs : now.size > size && now.ino === ino;
+/** Returns the stamp for a file that may grow, as a log does. Reads the end of the file. */
+export async function growingFileStamp(path: Buffer | string, state: FileState): Promise<string> {
+  const file = await open(path);
+  try {
+    const tail = Buffer.alloc(Math.min(state.size, TAIL_BYTES));
+    await file.read(tail, 0, tail.length, state.size - tail.length);
+    return `${fileStamp(state)} ${crc32(tail)}`;
+  } finally {
+    await file.close();
+  }
+}
+
+export function stampedSize(stamp: string): number {
+  return parseInt(stamp, 10);
+}
+
+/** Reports whether an open file still has the planned content. */
+export function matchesStamp(file: number, stamp: string): boolean {
+  const [size = 0, mtimeMs, tailChecksum] = stamp.split(' ').map(Number);
+  const now = fstatSync(file);
+  if (now.size <= size) return now.size === size && Math.floor(now.mtimeMs) === mtimeMs;
+  const tail = Buffer.alloc(Math.min(size, TAIL_BYTES));
+  readSync(file, tail, 0, tail.length, size - tail.length);
+  return crc32(tail) === tailChecksum;
 }

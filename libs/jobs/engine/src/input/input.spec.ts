@@ -102,6 +102,12 @@ describe('CSV input', () => {
     expect(text).toBe(`b\t${3 * BLOCK_BYTES}\nb\t1\n`);
   });
 
+  it.each(['3,z\n', '3,"z"\n'])('never skips the good rows between an unclosed quote and %j', async (last) => {
+    await expect(runJob({ ...parsed, onError: 'skip' }, { 'f.csv': `a,b\n1,"x\n2,y\n${last}` })).rejects.toMatchObject(
+      inputFailure('byte 4 of f.csv runs into the next lines'),
+    );
+  });
+
   it('reads back any fields, wherever the stream is cut', () => {
     const field = fc.string({ unit: fc.constantFrom('a', '"', ',', '\n') });
     fc.assert(

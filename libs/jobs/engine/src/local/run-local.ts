@@ -2,7 +2,7 @@ import path from 'node:path';
 import { types } from 'node:util';
 import { addCounters } from '@synod/mapreduce';
 import type { JobDefinition, PlainJob, Value } from '../api/job';
-import { LINE_FORMATS, type LineFormat } from '../output/line-formats';
+import { LINE_FORMATS } from '../output/line-formats';
 import type { ResultSink } from '../output/result-sink';
 import { describeJob, type JobDescription } from '../settings/definition';
 import { fileFormat } from '../settings/file-formats';
@@ -19,7 +19,7 @@ export type LocalInput = readonly Value[] | Readonly<Record<string, Value>>;
 
 /** Outcome of `runLocal`. */
 export interface LocalResult {
-  /** Results as text. The pairs are sorted if the job has a reducer, and in input order otherwise. */
+  /** Results as text; with `jsonl` output, each value is JSON. A reducer sorts the pairs; otherwise they are in input order. */
   readonly pairs: [key: string, value: string][];
   readonly counters: Record<string, number>;
   /** Error message of each skipped record or key. */
@@ -35,7 +35,7 @@ export async function runLocal<Data>(job: JobDefinition<Data> | PlainJob, record
   const { settings, input = {}, output = {} } = description;
   const documents = documentsOf(records, description);
   const pairs: [Buffer, Buffer][] = [];
-  const sink = listSink(pairs, 'store' in output ? undefined : LINE_FORMATS[settings.outputFormat]);
+  const sink = listSink(pairs, 'store' in output ? 'store' : settings.outputFormat);
   const store = { pages: () => pagesOf(documents), openSink: async () => sink };
   const reports = await inTemporaryFolder((folder) => {
     const splits = ['store' in input ? ALL_ROWS : writeFiles(path.join(folder, 'input'), documents)];
@@ -62,13 +62,13 @@ function documentsOf(records: LocalInput, { input = { files: '' }, settings }: J
 }
 
 /** Returns a sink that fills a list, and refuses the same pairs as an output file of the given format. */
-function listSink(pairs: [Buffer, Buffer][], format: LineFormat | undefined): ResultSink {
+function listSink(pairs: [Buffer, Buffer][], format: ResultSink['format']): ResultSink {
   const done = (): Promise<void> => Promise.resolve();
   return {
     resumed: undefined,
     due: false,
-    transactional: format === undefined,
-    refusal: (key, value) => format?.refusal(key, value),
+    format,
+    refusal: (key, value) => (format === 'store' ? undefined : LINE_FORMATS[format].refusal(key, value)),
     add: (key, value) => void pairs.push([Buffer.from(key), Buffer.from(value)]),
     save: done,
     finish: done,

@@ -60,7 +60,7 @@ class StoreDouble {
     const add = (key: Buffer, value: Buffer): void => void held.push(`${key.toString()}=${value.toString()}`);
     return {
       resumed: this.checkpoint,
-      transactional: true,
+      format: 'store',
       due,
       add,
       save,

@@ -1,18 +1,23 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
+import type { Format } from '../api/job';
 import type { JobSettings } from '../settings/settings';
+import { badInput } from '../tasks/failure';
 import { LINE_FORMATS, type LineFormat } from './line-formats';
 import type { ResultSink } from './result-sink';
 
 const BUFFER_BYTES = 256 * 1024;
+/** Codes of the errors that would occur on every machine: the staging folder is missing or forbidden. */
+const FOLDER_ERRORS = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM'];
 
 /** Output file of one attempt, with one line for each pair. Users see the file only after the master has moved it. */
 export class PartFile implements ResultSink {
   // Every attempt writes its own file from the start, so there are no checkpoints.
   readonly resumed = undefined;
   readonly due = false;
-  private readonly format: LineFormat;
+  readonly format: Format;
+  private readonly lines: LineFormat;
   private readonly file: number;
   private readonly buffer = Buffer.allocUnsafe(BUFFER_BYTES);
   private used: number;
@@ -21,19 +26,19 @@ export class PartFile implements ResultSink {
     private readonly name: string,
     private readonly settings: JobSettings,
   ) {
-    // Create only the last folder of the path. If its parent folder is gone, the job has ended and nothing may be written.
-    mkdirSync(path.dirname(name));
+    createFolder(path.dirname(name));
     this.file = openSync(name, 'wx');
-    this.format = LINE_FORMATS[settings.outputFormat];
-    this.used = this.buffer.write(this.format.header);
+    this.format = settings.outputFormat;
+    this.lines = LINE_FORMATS[settings.outputFormat];
+    this.used = this.buffer.write(this.lines.header);
   }
 
   refusal(key: Buffer, value: Buffer): string | undefined {
-    return this.format.refusal(key, value);
+    return this.lines.refusal(key, value);
   }
 
   add(key: Buffer, value: Buffer): void {
-    for (const piece of this.format.line(key, value)) this.append(piece);
+    for (const piece of this.lines.line(key, value)) this.append(piece);
   }
 
   /** Adds bytes that are already formatted. */
@@ -68,6 +73,17 @@ export class PartFile implements ResultSink {
   private write(bytes: Uint8Array): void {
     // A gzip file may consist of several members (RFC 1952, §2.2).
     writeFileSync(this.file, this.settings.outputGzip ? gzipSync(bytes) : bytes);
+  }
+}
+
+/** Creates only the last folder of a path. If the parent folder is gone, the job may have ended, and nothing may be written. */
+function createFolder(name: string): void {
+  try {
+    mkdirSync(name);
+  } catch (error) {
+    const { code = '', message } = error as NodeJS.ErrnoException;
+    if (!FOLDER_ERRORS.includes(code)) throw error;
+    throw badInput(`cannot write the output: ${message}; choose a folder that every worker can write to`);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Counters } from '@synod/mapreduce';
+import type { Format } from '../api/job';
 import type { BadRecord } from '../tasks/failure';
 
 /** Progress of a task, saved together with its results. A checkpoint is plain JSON, and only the engine interprets the fields. */
@@ -9,15 +10,15 @@ export interface Checkpoint {
   readonly skipped: readonly BadRecord[];
 }
 
-/** Limits on the results of one record or key in a transactional sink. Half of a transaction remains for the results of earlier calls. */
+/** Limits on the results of one record or key in the store. Half of a transaction remains for the results of earlier calls. */
 export const CALL_RESULTS_MAX = { pairs: 5_000, bytes: 4 * 2 ** 20 } as const;
 
 /** Destination of the final pairs of one attempt: an output file, or the store. */
 export interface ResultSink {
   /** Last checkpoint that an earlier attempt of the task saved. The new attempt continues after the checkpoint. */
   readonly resumed: Checkpoint | undefined;
-  /** True if each `save` is one transaction of the store. The engine then enforces `CALL_RESULTS_MAX`. */
-  readonly transactional?: boolean;
+  /** Format of the output file, or `store`. For the store, each `save` is one transaction, and the engine enforces `CALL_RESULTS_MAX`. */
+  readonly format: Format | 'store';
   /** Returns the reason why the output cannot hold a pair, or undefined. The engine blames the record that emitted the pair. */
   refusal(key: Buffer, value: Buffer): string | undefined;
   /** Copies a pair. */

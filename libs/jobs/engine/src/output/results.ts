@@ -22,7 +22,12 @@ export class Results {
 
   /** Format of the output file, or `store`. */
   get format(): Format | 'store' {
-    return this.sink instanceof PartFile ? this.attempt.settings.outputFormat : 'store';
+    return this.sink.format;
+  }
+
+  /** True if the output is a text file, and therefore accepts `addLines`. */
+  get takesLines(): boolean {
+    return this.sink instanceof PartFile && this.format === 'text';
   }
 
   /** Cursor that an earlier attempt of the task saved last. */
@@ -36,7 +41,7 @@ export class Results {
   }
 
   get transactional(): boolean {
-    return this.sink.transactional === true;
+    return this.format === 'store';
   }
 
   /** Returns the reason why the output cannot hold a pair, or undefined. */

@@ -135,6 +135,14 @@ describe('grep', () => {
     },
   );
 
+  it('fails the job for a line that overflows the stack of the pattern', async () => {
+    await expect(
+      run('grep', { pattern: '^(a|b)*c' }, { documents: { log: Buffer.alloc(2 ** 23, 'a') } }),
+    ).rejects.toMatchObject({
+      failure: { kind: 'input', message: expect.stringContaining('byte 0 of log') as string },
+    });
+  });
+
   it('refuses a bad pattern before anything runs', () => {
     expect(() => parseSettings('{"pattern":"("}')).toThrow('regular expression');
   });

@@ -89,7 +89,7 @@ function joined(blocks: readonly Block[]): Buffer {
  */
 function reduceTo(layout: Layout, valueOf: (group: Groups) => string | number): MapReduceProgram['reduce'] {
   return async (sorter, results, attempt) => {
-    if (results.format !== 'text') {
+    if (!results.takesLines) {
       const groups = sorter.groups();
       return reduceKeys(groups, results, attempt, () => addResult(results, groups.key, valueOf(groups)));
     }

@@ -1,4 +1,6 @@
 import { escapeDocumentName, LINE_SEPARATORS } from '@synod/mapreduce';
+import type { Block } from '../input/block';
+import { badInput } from '../tasks/failure';
 import { addResult } from './built-in-result';
 import type { MapOnlyProgram } from './program';
 
@@ -19,8 +21,9 @@ export function grep(pattern: string): MapOnlyProgram {
     separators: LINE_SEPARATORS,
     async map(input, results, { counters, progress }) {
       for await (const blocks of input) {
-        for (const { document, offset, bytes, position } of blocks) {
-          for (const { start, end, next } of matchingLines(bytes, expression, required)) {
+        for (const block of blocks) {
+          const { document, offset, bytes, position } = block;
+          for (const { start, end, next } of matchingLines(block, expression, required)) {
             const key = Buffer.concat([escapeDocumentName(document.rawName), Buffer.from(`:${offset + start}`)]);
             addResult(results, key, bytes.subarray(start, end));
             counters['map-output-pairs']++;
@@ -44,14 +47,27 @@ interface Line {
  * Returns the lines that match an expression.
  * @param required bytes that every match contains; a native search skips all lines without them
  */
-function* matchingLines(bytes: Buffer, expression: RegExp, required: Buffer | undefined): Generator<Line> {
+function* matchingLines(block: Block, expression: RegExp, required: Buffer | undefined): Generator<Line> {
+  const { bytes } = block;
   for (let start = 0; start < bytes.length;) {
     const found = required === undefined ? start : bytes.indexOf(required, start);
     if (found < 0) return;
     if (found > start) start = bytes.lastIndexOf(NEWLINE, found - 1) + 1;
     const line = lineAt(bytes, start);
-    if (expression.test(bytes.toString('utf8', start, line.end))) yield line;
+    if (matches(expression, block, line)) yield line;
     start = line.next;
+  }
+}
+
+function matches(expression: RegExp, { document, offset, bytes }: Block, { start, end }: Line): boolean {
+  const text = bytes.toString('utf8', start, end);
+  try {
+    return expression.test(text);
+  } catch {
+    // The stack of the regular expression is full, and has the same size on every machine.
+    throw badInput(
+      `the line at byte ${offset + start} of ${document.name} is too long for the pattern; simplify the pattern`,
+    );
   }
 }
 

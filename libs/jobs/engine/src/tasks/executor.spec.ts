@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { ALL_ROWS, pagesOf } from '../local/local-input';
 import { inTemporaryFolder } from '../local/local-tasks';
+import { PartFile } from '../output/part-file';
 import { DEFAULT_SETTINGS } from '../settings/settings';
 import { Executor } from './executor';
 import type { ExecutorReport } from './orders';
@@ -51,3 +52,12 @@ it.each<[string, string, string, Scenario]>([
     failure: { kind, message: expect.stringContaining(message) as string },
   });
 });
+
+it('a missing staging folder fails the job', () =>
+  inTemporaryFolder(async (folder) => {
+    expect(() => new PartFile(`${folder}/gone/m0/part`, DEFAULT_SETTINGS)).toThrow(
+      expect.objectContaining({
+        failure: { kind: 'input', message: expect.stringContaining('ENOENT') as string },
+      }) as Error,
+    );
+  }));

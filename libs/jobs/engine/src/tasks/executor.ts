@@ -56,7 +56,7 @@ function programOf({ program, settings }: Order): Program {
 }
 
 /** Classifies an error. Errors of user code and of the input are marked where they occur, so the rest are faults of machines. */
-function failureOf(error: unknown): Failure {
+export function failureOf(error: unknown): Failure {
   if (error instanceof AttemptError) return error.failure;
   const permanent = error instanceof SynodError ? PERMANENT.includes(error.kind) : error instanceof MemoryLimitError;
   return { kind: permanent ? 'input' : 'machine', message: firstLine(error) };

@@ -16,7 +16,7 @@ export interface FileRange {
   readonly document: Uint8Array;
   readonly start: number;
   readonly end: number;
-  /** Result of `fileStamp` at planning. Without a stamp, the file is not checked. */
+  /** Stamp of the file at planning. Without a stamp, the file is not checked. */
   readonly stamp?: string;
 }
 

@@ -39,9 +39,22 @@ describe('an asynchronous map', () => {
     await inVirtualTime(running);
   });
 
+  it('lets open calls end before it fails, but does not wait for a stuck call', async () => {
+    const ended: number[] = [];
+    const map = async ({ data }: JobRecord<number>): Promise<void> => {
+      await sleep(data);
+      if (ended.push(data) === 1) throw new Error('503');
+    };
+    const endedAtFailure = runLocal(defineJob({ map, concurrency: 3 }), [10, 500, 60_000]).catch(() => [...ended]);
+    expect(await inVirtualTime(endedAtFailure)).toEqual([10, 500]);
+  });
+
   it('keeps its rate across tasks, and does not burst after a slow call', async () => {
     const starts: number[] = [];
-    const map = (): Promise<void> => sleep(starts.push(Date.now()) === 1 ? 1_000 : 0);
+    const map = async ({ emit }: JobRecord): Promise<void> => {
+      await sleep(starts.push(Date.now()) === 1 ? 1_000 : 0);
+      emit('k', 1);
+    };
     await inVirtualTime(runJob(defineJob({ map, rate: 10 }), { f: 'a\nb\nc\nd\ne\n' }, { splitBytes: 8 }));
     const gaps = starts.slice(1).map((ms, at) => Math.round((ms - starts[at]!) / 10) * 10);
     expect(gaps).toEqual([1_000, 90, 100, 100]);

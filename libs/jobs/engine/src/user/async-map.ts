@@ -6,6 +6,7 @@ import { type MapRun, settleMap } from './map';
 import { type Outbox, PAIR_OVERHEAD_BYTES } from './outboxes';
 import { Pacer } from './pacer';
 import { LazyRecord } from './record';
+import { STRAY_WAIT_MS } from './stray-work';
 import { type RecordSpan, recordsOf } from './subjects';
 
 /** Length of the window as a multiple of the concurrency. A longer window hides slower calls, but a crash repeats the whole window. */
@@ -38,6 +39,26 @@ export class AsyncMap {
   }
 
   async run(): Promise<void> {
+    try {
+      await this.mapAll();
+    } finally {
+      if (this.running > 0) await this.context.stage.attempt.progress.during(this.drain());
+    }
+  }
+
+  /** Gives the open calls of a failed attempt some time to end. A worker then kills the executor, but `runLocal` cannot stop a call. */
+  private async drain(): Promise<void> {
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve) => {
+      timer = setTimeout(resolve, STRAY_WAIT_MS);
+      this.wake = () => {
+        if (this.running === 0) resolve();
+      };
+    });
+    clearTimeout(timer);
+  }
+
+  private async mapAll(): Promise<void> {
     const { input, stage } = this.context;
     for await (const blocks of input) {
       for (const block of blocks) {

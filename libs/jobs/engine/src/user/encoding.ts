@@ -33,14 +33,25 @@ export function asTextOrBytes(value: unknown): string | Uint8Array {
 }
 
 export function asJson(value: unknown): string {
-  // JSON would silently turn these values into `{}` or `null`.
-  const lossy =
-    typeof value === 'number'
-      ? !Number.isFinite(value)
-      : types.isPromise(value) || types.isMap(value) || types.isSet(value);
-  const json = lossy ? undefined : JSON.stringify(types.isUint8Array(value) ? strictText(value) : value);
-  if (json === undefined) throw new TypeError(`emit needs text, bytes or JSON data as value, not ${shown(value)}`);
+  const json = JSON.stringify(types.isUint8Array(value) ? strictText(value) : value) as string | undefined;
+  if (json === undefined) throw notJson('', value);
+  // A replacer is slow, so only a text with a trace of a loss gets the second pass.
+  if (json.includes('{}') || json.includes('null')) JSON.stringify(value, refuseLoss);
   return json;
+}
+
+/** Throws for a value that JSON silently turns into `null` or `{}`, such as NaN, a set or a promise. */
+function refuseLoss(field: string, value: unknown): unknown {
+  if (typeof value === 'number' && !Number.isFinite(value)) throw notJson(field, value);
+  if (typeof value !== 'object' || Array.isArray(value)) return value;
+  const ordinary = Object.prototype.toString.call(value) === '[object Object]';
+  if (!ordinary && JSON.stringify(value) === '{}') throw notJson(field, value);
+  return value;
+}
+
+function notJson(field: string, value: unknown): TypeError {
+  const where = field === '' ? 'as value' : `in the field ${shown(field)}`;
+  return new TypeError(`emit needs text, bytes or JSON data ${where}, not ${shown(value)}`);
 }
 
 /** Returns a copy of bytes, or the UTF-8 form of a text. */

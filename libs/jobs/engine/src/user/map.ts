@@ -36,13 +36,14 @@ export async function mapBatches(map: (batch: JobBatch) => unknown, { input, sta
   const { settings, placeFile, skipList } = stage.attempt;
   const run = (span: RecordSpan, call: Call): unknown => map(batchOf(span, call));
   const singly = placeFile !== undefined || skipList.size > 0;
-  // A function that sums within each batch emits different pairs for smaller batches.
-  stage.attempt.comparable = !singly;
+
   for await (const blocks of input) {
     for (const block of blocks) {
       const whole = new BatchSpan(block);
       const call = singly ? undefined : stage.call(whole, run);
       if (call === undefined || (call.thrown !== undefined && stage.undo(call))) {
+        // A function that sums within each batch emits different pairs for smaller batches.
+        stage.attempt.comparable = false;
         for (const span of recordsOf(block, settings.delimiter)) {
           if (stage.admits(span)) settleMap(stage, span, stage.call(span, run));
           if (results?.due) await results.save(String(span.endPosition));

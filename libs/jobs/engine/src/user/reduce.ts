@@ -22,27 +22,47 @@ export interface ReduceRun {
 export function reduceAll(reduce: ReducerName | Reduce, context: ReduceRun): Promise<void> {
   const { sorter, results, attempt, strictness } = context;
   const run = reducerOf(reduce, strictness);
-  const reduceInto = (receiver: PairReceiver): Promise<void> => {
+  const reduceInto = async (receiver: PairReceiver): Promise<void> => {
     const stage = new Stage(attempt, resultOutbox(results, receiver), strictness);
     const groups = sorter.groups();
-    return reduceKeys(groups, results, attempt, () => {
+    await reduceKeys(groups, results, attempt, () => {
       const group = new KeyGroup('reduce', groups);
       if (stage.admits(group)) stage.settle(stage.call(group, run));
     });
+    await stage.finish();
   };
   // A function may emit any keys, but an output file must be sorted.
   return typeof reduce === 'function' && results.format !== 'store' ? sorted(reduceInto, context) : reduceInto(results);
 }
 
-function reducerOf(reduce: ReducerName | Reduce, strictness: Strictness): (group: KeyGroup, call: Call) => unknown {
+type GroupFunction = (group: KeyGroup, call: Call) => unknown;
+
+function reducerOf(reduce: ReducerName | Reduce, strictness: Strictness): GroupFunction {
   if (reduce === 'distinct') return ({ key, groups }, call) => call.emit(key, [...groups.texts()]);
   if (typeof reduce === 'string') return ({ key, groups }, call) => call.emit(key, groups.number());
-  return ({ key, groups }, call) => {
-    const returned: unknown = reduce(strictText(key), groups.texts(), call.emit, call.count);
-    if (strictness === 'strict' && call.pairCount === 0 && returned && !(returned instanceof Promise)) {
-      throw new TypeError(`reduce returned ${shown(returned)} and emitted nothing; call emit(key, result)`);
-    }
-    return returned;
+  return guarded(reduce, strictness);
+}
+
+/** Wraps a user's `reduce` or `combine`, and refuses the mistakes that would silently lose data. */
+function guarded(reduce: Reduce, strictness: Strictness): GroupFunction {
+  if (strictness === 'lenient')
+    return ({ key, groups }, call) => reduce(strictText(key), groups.texts(), call.emit, call.count);
+  return ({ stage, key, groups }, call) => {
+    const returned: unknown = reduce(strictText(key), readableOnce(groups.texts()), call.emit, call.count);
+    // `condition && emit(…)` returns false, and the stage refuses a promise.
+    if (call.pairCount > 0 || (returned ?? false) === false || returned instanceof Promise) return returned;
+    throw new TypeError(`${stage} returned ${shown(returned)} and emitted nothing; call emit(key, result)`);
+  };
+}
+
+function readableOnce(values: Iterator<string>): Iterable<string> {
+  let read = false;
+  return {
+    [Symbol.iterator]() {
+      if (read) throw new TypeError('the values of a key can be read only once; copy them with [...values]');
+      read = true;
+      return values;
+    },
   };
 }
 
@@ -63,7 +83,7 @@ async function sorted(
         sorter.commit();
       },
     });
-    if (results.format === 'text') {
+    if (results.takesLines) {
       for (const { bytes, lines } of sorter.lines('pairs')) results.addLines(bytes, lines);
       return;
     }
@@ -83,7 +103,7 @@ export function combinerOf(combine: Combine, attempt: Attempt, strictness: Stric
     add: (_key, value) => current.emit(value),
   });
   const stage = new Stage(attempt, outbox, strictness);
-  const run = ({ key, groups }: KeyGroup, call: Call): unknown => combine(strictText(key), groups.texts(), call.emit);
+  const run = guarded((key, values, emit) => combine(key, values, emit), strictness);
   return (groups, emit) => {
     current = { key: groups.key, emit };
     stage.settle(stage.call(new KeyGroup('combine', groups), run));

@@ -4,6 +4,7 @@ import { Call, type CallContext, type Subject } from './call';
 import { type Encoder, shown } from './encoding';
 import { describeThrown, isFullDisk } from './errors';
 import type { Outbox } from './outboxes';
+import { StrayWork } from './stray-work';
 
 /** Limits on the counters of user code. The journal holds the counters of every task. */
 const COUNTERS_MAX = 100;
@@ -22,6 +23,9 @@ export class Stage implements CallContext {
   private readonly counterNames: Set<string>;
   /** Error that ends the attempt. User code can neither catch the error nor have it skipped. */
   private fault: Error | undefined = undefined;
+  /** Work that started after the beginning of the first call. */
+  private strayWork: StrayWork | undefined = undefined;
+  private emitted = false;
 
   constructor(
     readonly attempt: Attempt,
@@ -54,6 +58,7 @@ export class Stage implements CallContext {
 
   /** Marks the start of user code. */
   enter(call: Call): void {
+    this.strayWork ??= new StrayWork();
     const { placeFile, progress } = this.attempt;
     if (placeFile === undefined) return;
     // A wait for the disk or the store must not count as time spent on this record.
@@ -79,10 +84,19 @@ export class Stage implements CallContext {
       return false;
     }
     this.outbox.commit();
+    this.emitted ||= call.pairCount > 0;
     const { userCounters } = this.attempt;
     if (call.counts === undefined) return true;
     for (const [name, amount] of call.counts) userCounters.set(name, (userCounters.get(name) ?? 0) + amount);
     return true;
+  }
+
+  /** Ends the stage after its last call. A stage without any pair may lack an `await`, so a late `emit` gets time to fail the attempt. */
+  async finish(): Promise<void> {
+    if (!this.emitted && this.strictness === 'strict') {
+      await this.strayWork?.wait(() => this.attempt.progress.report());
+    }
+    if (this.fault !== undefined) throw this.fault;
   }
 
   /** Drops the effects of a call. Returns false if some pairs have already moved on. */

@@ -2,8 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { Groups } from '@synod/kernel';
 import type { InputBlock } from '../input/block';
-import { CsvScanner } from '../input/csv';
-import type { Place } from '../tasks/failure';
+import { csvFields, CsvScanner } from '../input/csv';
+import { badInput, type Place } from '../tasks/failure';
 import type { Subject } from './call';
 
 const NEWLINE = 0x0a;
@@ -68,7 +68,22 @@ export function* recordsOf(block: InputBlock, delimiter: string): Generator<Reco
     next = newline < 0 ? bytes.length : newline + 1;
     let end = newline < 0 ? bytes.length : newline;
     if (newline > start && bytes[newline - 1] === RETURN) end--;
-    if (end > start || format === 'text') yield new RecordSpan(block, start, end, next);
+    if (end === start && format !== 'text') continue;
+    const span = new RecordSpan(block, start, end, next);
+    if (csv !== undefined) refuseRunawayQuote(span, delimiter);
+    yield span;
+  }
+}
+
+/** Fails the job for a malformed CSV row of several lines. An unclosed quote swallows good rows, and a skip would drop them all. */
+function refuseRunawayQuote({ block, start, end, offset }: RecordSpan, delimiter: string): void {
+  const newline = block.bytes.indexOf(NEWLINE, start);
+  if (newline < 0 || newline >= end - 1) return;
+  try {
+    csvFields(block.bytes.toString('latin1', start, end), delimiter);
+  } catch (error) {
+    const row = `the row at byte ${offset} of ${block.document.name}`;
+    throw badInput(`${row} runs into the next lines: ${(error as Error).message}; repair the quotes`);
   }
 }
 
@@ -77,7 +92,7 @@ export class KeyGroup implements Subject {
   readonly key: Buffer;
 
   constructor(
-    private readonly stage: 'combine' | 'reduce',
+    readonly stage: 'combine' | 'reduce',
     readonly groups: Groups,
   ) {
     this.key = groups.key;

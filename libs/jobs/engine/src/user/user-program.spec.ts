@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { defineJob } from '../api/define-job';
 import type { Combine, Emit, JobDefinition, JobRecord, PlainJob } from '../api/job';
 import { inTemporaryFolder } from '../local/local-tasks';
@@ -104,6 +105,26 @@ describe('a job', () => {
     expect([whole, single].map(({ reports }) => reports[0]?.run?.digest === '')).toEqual([false, true]);
   });
 
+  it('reports no digest if a batch threw once', async () => {
+    const mapBatch = jest.fn().mockImplementationOnce(() => JSON.parse('') as unknown);
+    expect((await runJob(defineJob({ mapBatch, reduce: 'sum' }), LINES)).reports[0]?.run?.digest).toBe('');
+  });
+
+  it.each([1, undefined])('counts one input pair for a sum with rounding errors (memory %s)', async (memoryBytes) => {
+    const job = defineJob<number>({ map: ({ data, emit }) => emit('', data), reduce: 'sum' });
+    const { counters } = await runJob(job, { f: '0.1\n0.2\n0.3' }, memoryBytes ? { memoryBytes } : {});
+    expect(counters['reduce-input-pairs']).toBe(1);
+  });
+
+  it('may emit null and empty objects', async () => {
+    const job = defineJob({ map: ({ emit }) => emit('k', [null, {}, [], Object.create(null)]) });
+    expect((await runLocal(job, ['x'])).pairs).toEqual([['k', '[null,{},[],{}]']]);
+  });
+
+  const emitLater = (emit: Emit): void =>
+    void sleep(20)
+      .then(() => emit('k', 1))
+      .catch(() => undefined);
   let earlier: Emit | undefined;
   it.each<[string, JobDefinition]>([
     ['as key, not undefined', { map: ({ emit }) => emit(undefined as never, 1) }],
@@ -122,6 +143,15 @@ describe('a job', () => {
       "under the key it was given, not 'x'",
       { map: pass, combine: (_k, _v, emit) => emit('x', 1), reduce: max, onError: 'skip' },
     ],
+    ['reduce returned 0 and emitted nothing', { map: pass, reduce: () => 0 }],
+    ['combine returned 1 and emitted nothing', { map: pass, combine: () => 1, reduce: max }],
+    ['can be read only once', { map: pass, reduce: (key, values, emit) => emit(key, [...values, ...values]) }],
+    ['as value, not ArrayBuffer', { map: ({ emit }) => emit('k', new ArrayBuffer(1)) }],
+    ["field 'tags', not Set", { map: ({ emit }) => emit('k', [{ tags: new Set('a') }]) }],
+    ["field 'geo', not Promise", { map: ({ emit }) => emit('k', { geo: Promise.resolve() }) }],
+    ["field 'mean', not NaN", { map: ({ emit }) => emit('k', { mean: NaN }) }],
+    ['of d: Error: emit or count came after', { map: ({ emit }) => emitLater(emit) }],
+    ['"one": Error: emit or count came after', { map: pass, reduce: (_key, _values, emit) => emitLater(emit) }],
     ['whole number of 0 or more, not 0.5', { map: ({ count }) => count('c', 0.5) }],
     ["'constructor' is reserved", { map: ({ count }) => count('constructor') }],
     ['at most 100 counters', { map: ({ count }) => Array.from({ length: 101 }, (_, at) => count(`c${at}`)) }],
@@ -159,4 +189,12 @@ it('runLocal presents records in the form of the input that the job names', asyn
   expect((await runLocal(csv, ['n', '1'])).pairs).toEqual([['records.csv:2', '1']]);
   expect((await runLocal(csv, [{ n: '1' }])).pairs).toEqual([['records.jsonl:0', '1']]);
   expect((await runLocal(defineJob({ map, reduce: 'count' }), [])).pairs).toEqual([]);
+});
+
+it('runLocal encodes values for the output that the job names', async () => {
+  const emitting = (value: string | number) =>
+    defineJob({ map: ({ emit }) => emit('k', value), output: { folder: 'o', format: 'jsonl' } });
+  await expect(runLocal(emitting(NaN), ['x'])).rejects.toThrow('not NaN');
+  expect((await runLocal(emitting('v'), ['x'])).pairs).toEqual([['k', '"v"']]);
+  expect((await runLocal(defineJob({ map: pass, reduce: max }), ['x'])).pairs).toEqual([['x', '1']]);
 });

@@ -41,9 +41,11 @@ export function userProgram(exported: unknown): Program {
   };
 }
 
-function mapAll(job: JobDefinition, run: MapRun): Promise<void> {
-  if (job.map === undefined) return mapBatches(job.mapBatch, run);
-  return run.stage.attempt.settings.asynchronous ? new AsyncMap(job.map, run).run() : mapRecords(job.map, run);
+async function mapAll(job: JobDefinition, run: MapRun): Promise<void> {
+  if (job.map === undefined) await mapBatches(job.mapBatch, run);
+  else if (run.stage.attempt.settings.asynchronous) await new AsyncMap(job.map, run).run();
+  else await mapRecords(job.map, run);
+  await run.stage.finish();
 }
 
 /** Runs the top-level code of a bundle, and returns the default export. */

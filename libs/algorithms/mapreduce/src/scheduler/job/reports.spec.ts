@@ -107,6 +107,13 @@ describe('a repeated map with different output', () => {
     });
   });
 
+  it('names skipped records as a cause', () => {
+    const master = new TestMaster().register('a').submit(1, { skipsMax: 5 }).finish({ skippedCount: 1 });
+    expect(master.successor().register('a').finishAll({ digest: 'other' }).view()?.outcome).toMatchObject({
+      reason: expect.stringContaining('skipped 1 and 0 records') as string,
+    });
+  });
+
   it('is accepted if the job declares itself nondeterministic', () => {
     expect(repeat(new TestMaster().register('a').submit(1, { deterministic: false }))).toEqual({ kind: 'succeeded' });
   });

@@ -82,9 +82,11 @@ function finish<P extends Payloads>(
   // Reduces may have read the earlier output. A mix of both outputs would match no sequential run (Dean & Ghemawat, §3.3).
   if (feedsReduces && plan?.deterministic === true && differs) {
     const split = job.context.describeSplit(plan.input, task.index);
-    const reason =
-      `map is not deterministic: two attempts at ${split} gave different output; ` +
-      'remove clocks, random numbers and shared state from map, or set `deterministic: false`';
+    const advice =
+      earlier.skippedCount + result.skippedCount > 0
+        ? `they skipped ${earlier.skippedCount} and ${result.skippedCount} records; retry temporary errors inside map`
+        : 'remove clocks, random numbers and shared state from map';
+    const reason = `map is not deterministic: two attempts at ${split} gave different output; ${advice}, or set \`deterministic: false\``;
     return job.decide({ kind: 'failed', cause: 'nondeterministic', reason, attempt });
   }
   if (task.done) return;
