@@ -64,7 +64,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     replace:
       "if (!(error instanceof SynodError)) throw error;\n      if (error.kind === 'outcome-unknown') throw new SynodError('unavailable', error.message);",
     killedBy: HISTORIES,
-    seed: 8,
+    seed: 19,
   },
   {
     name: 'lost-write-sent-again',
@@ -75,7 +75,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     find: 'return request.idempotent;',
     replace: 'return request.idempotent || true;',
     killedBy: HISTORIES,
-    seed: 18,
+    seed: 16,
   },
   {
     name: 'reduce-before-all-maps',

@@ -52,7 +52,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     find: 'host.retire();',
     replace: '',
     killedBy: ['no-read-after-removal'],
-    seed: 9,
+    seed: 38,
   },
   {
     name: 'applied-index-not-atomic',
@@ -67,7 +67,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
         store.transaction((early) => writeGroupState(early, group.bootstrap.group, { ...group.state, appliedThrough }));
       }`,
     killedBy: ['replicas-agree', 'replicas-are-equal', 'scan-sees-each-key-once', ...HISTORIES],
-    seed: 3,
+    seed: 13,
   },
   {
     name: 'planner-removes-before-adding',
@@ -87,7 +87,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     find: 'return learner && { version: report.version, remove: learner.replicaId };',
     replace: 'return undefined;',
     killedBy: ['one-move-at-a-time'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'promoted-beside-lost-voter',

@@ -9,7 +9,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     find: 'later(state.floor, allowed)',
     replace: 'later(state.floor, target.floor)',
     killedBy: ['floor-respects-holds'],
-    seed: 4,
+    seed: 1,
   },
   {
     name: 'floor-passes-an-intent',
@@ -49,7 +49,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     find: "if (this.isForgotten(txn)) return { kind: 'forgotten' };",
     replace: '',
     killedBy: ['old-and-unknown-is-rejected'],
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'forgotten-commit-runs-again',
@@ -60,7 +60,7 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     find: ' ?? tooOld(view, work.attempt)',
     replace: '',
     killedBy: ['old-and-unknown-is-rejected'],
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'replaced-version-collected-early',

@@ -53,7 +53,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
     killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 46,
+    seed: 85,
   },
   {
     name: 'read-only-shard-left-out',
@@ -118,7 +118,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: '0 : answer.ageUs',
     replace: '0 : 0',
     killedBy: ['age-within-the-bound'],
-    seed: 24,
+    seed: 48,
   },
   {
     name: 'get-skips-an-intent',
@@ -128,7 +128,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'const horizon = this.newestIntentTs(names);',
     replace: 'const horizon = 0n;',
     killedBy: ['age-within-the-bound', ...HISTORIES],
-    seed: 5,
+    seed: 1,
   },
   {
     name: 'timestamps-prefetched',
@@ -172,7 +172,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'this.leadership.assertStill(term);',
     replace: '',
     killedBy: HISTORIES,
-    seed: 34,
+    seed: 43,
   },
   {
     name: 'low-timestamp-accepted',
@@ -183,7 +183,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (firstTs <= this.highest) return false;',
     replace: 'if (firstTs <= this.highest) return true;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 1,
+    seed: 30,
   },
   {
     name: 'put-ignores-a-shared-lock',
@@ -227,7 +227,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'for (const prepared of all) this.add(prepared);',
     replace: '',
     killedBy: ['commit-needs-every-vote', 'prepared-keeps-its-intents', 'replicas-agree', ...HISTORIES],
-    seed: 11,
+    seed: 3,
   },
   {
     name: 'collected-session-taken-for-new',
@@ -271,7 +271,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'throw lost ?? error;',
     replace: 'throw error;',
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 14,
   },
   {
     name: 'scan-checks-only-its-start',
