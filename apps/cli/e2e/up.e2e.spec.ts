@@ -125,7 +125,7 @@ describe('synod up that cannot start', () => {
   });
 
   it.each([
-    ['another version', { format: 99 }, /storage-shard-2 does not start: .*has format 99, this release reads 3;/],
+    ['another version', { format: 99 }, /storage-shard-2 does not start: .*has format 99, this release reads 4;/],
     ['another node', { nodeId: 'elsewhere' }, /storage-shard-2 does not start: .* belongs to node elsewhere, not to/],
     [
       'another cluster',

@@ -13,6 +13,8 @@ export interface ForwardRange {
   readonly end: Uint8Array;
   /** Maximum number of entries to return. If absent, all entries are returned. */
   readonly limit?: number;
+  /** Number of bytes to fetch from the disk at a time. Each fetch waits for a turn of the event loop, which is slow on a busy node. */
+  readonly readAheadBytes?: number;
 }
 
 /** Read access to single keys. The caller may keep and change the returned buffers. */

@@ -93,6 +93,18 @@ it.each(['move', 'repair'])(
   },
 );
 
+it('no replica is outvoted until the upgrade is finalized', async () => {
+  const bench = await ledByS1(6, 2);
+  bench.set({ storeVersion: 2 });
+  await bench.pass(1);
+  plant(bench, 's3');
+  await bench.pass(6);
+  expect(bench.voters).toEqual(['s1', 's2', 's3']);
+  expect(stalemates(bench)).toBeGreaterThan(0);
+  bench.set({});
+  await bench.until(() => !bench.voters.includes('s3'));
+});
+
 it('a new leader continues the pass of its predecessor', async () => {
   const bench = await ledByS1(5, 4);
   pad(bench, 2);

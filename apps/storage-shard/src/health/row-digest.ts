@@ -30,7 +30,11 @@ export async function digestRows(
   prefix: Buffer,
   start: Buffer,
 ): Promise<RowsDigest> {
-  const range = { start: Buffer.concat([prefix, start]), end: prefixEnd(prefix) as Buffer };
+  const range = {
+    start: Buffer.concat([prefix, start]),
+    end: prefixEnd(prefix) as Buffer,
+    readAheadBytes: DIGEST_BYTES,
+  };
   const hash = new SetHash();
   let bytes = 0;
   for await (const { key, value } of earlierRows(snapshot, earlier, range)) {

@@ -192,6 +192,16 @@ describe('a moving shard', () => {
     await bench.expectOn('s1', 's2', 's3');
   });
 
+  it('keeps a lost voter until the promotion, while the previous release may lead', async () => {
+    const bench = await filled(16);
+    bench.set({ storeVersion: 2 });
+    bench.lose('s1');
+    bench.order('s1', 's4');
+    await bench.until(() => bench.voters.includes('s4'));
+    expect(bench.voters).toEqual(['s1', 's2', 's3', 's4']);
+    await bench.until(() => !bench.voters.includes('s1'));
+  });
+
   it('waits until the upgrade is finalized', async () => {
     const bench = await filled(8, 1);
     bench.set({ storeVersion: 1 });

@@ -30,7 +30,7 @@ const SETTINGS = {
 } as const;
 
 const CHECKSUM_BYTES = 4;
-/** Amount of data that a range read fetches from LevelDB at a time, in bytes. */
+/** Default amount of data that a range read fetches from LevelDB at a time, in bytes. */
 const READ_AHEAD_BYTES = 64 << 10;
 /** Extra bytes to read ahead per requested row, if a range read has a row limit. */
 const READ_AHEAD_ROW_BYTES = 128;
@@ -89,14 +89,14 @@ export class LevelEngine implements Engine {
     }
   }
 
-  async *range({ start, end, limit = 0 }: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry> {
+  async *range({ start, end, limit = 0, readAheadBytes }: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry> {
     const lt = WATERMARKS.compare(end) < 0 ? WATERMARKS : end;
     try {
       for await (const [key, row] of this.db.iterator({
         gte: start,
         lt,
         snapshot,
-        highWaterMarkBytes: READ_AHEAD_BYTES + limit * READ_AHEAD_ROW_BYTES,
+        highWaterMarkBytes: readAheadBytes ?? READ_AHEAD_BYTES + limit * READ_AHEAD_ROW_BYTES,
       })) {
         yield { key: key as Buffer, value: this.verifiedValue(key, row) };
       }
