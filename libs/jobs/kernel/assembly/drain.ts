@@ -1,10 +1,10 @@
 // Writes the content of the table as blocks. A map task orders the keys by partition only. A reduce task sorts the keys.
 import { BLOCK_BYTES, BlockReader, writePair } from './block';
-import { compare, equal, partitionHash } from './bytes';
-import { Fold, fold, foldsNumbers } from './fold';
+import { equal, partitionHash } from './bytes';
+import { Fold, fold, foldsNumbers, looseKeys } from './fold';
 import { input, output, Region } from './memory';
 import { prefetch, PREFETCH_COUNT } from './prefetch';
-import { Item, ITEM_BYTES, itemAt, setItem, sortByBytes, sortByRank } from './sort';
+import { countUpTo, Item, ITEM_BYTES, itemAt, rankFrom, setItem, sortByBytes, sortByRank } from './sort';
 import { keyCount, slotAt, slotCount, Value } from './table';
 
 /** Items of all keys. The rank is the key's partition, and the payload is the key's list of values. */
@@ -29,11 +29,12 @@ export function orderByPartition(count: u32): void {
   const reader = BlockReader.create();
   reader.open(input);
   while (reader.next()) setItem(boundaries.extend(ITEM_BYTES), reader.key, reader.keySize, 0);
+  for (let at: usize = 0; at < boundaries.size; at += ITEM_BYTES) rankFrom(itemAt(boundaries.start + at), 0);
   listKeys();
   for (let at = keys.start; at < keys.start + keys.size; at += ITEM_BYTES) {
     const key = itemAt(at);
     prefetchKeys(at - keys.start);
-    key.rank = boundaries.size > 0 ? rangeOf(key, boundaries) : partitionHash(key.start, key.size) % count;
+    key.rank = boundaries.size > 0 ? countUpTo(key, boundaries) : partitionHash(key.start, key.size) % count;
   }
   sortByRank(keys, scratch, count);
 }
@@ -55,11 +56,11 @@ export function drainBlock(partition: u32): u32 {
 }
 
 function listKeys(): void {
-  keys = Region.create();
+  keys = looseKeys;
   values = Region.create();
   scratch = Region.create();
   nextKey = nextValue = 0;
-  let item = keys.renew(keyCount * ITEM_BYTES);
+  let item = keys.extend(keyCount * ITEM_BYTES);
   for (let index: u32 = 0; index < slotCount; index++) {
     const slot = slotAt(index);
     if (slot.isFree) continue;
@@ -77,21 +78,9 @@ function prefetchKeys(offset: usize): void {
     const key = itemAt(at);
     prefetch(key.payload);
     prefetch(key.start);
+    prefetch(key.start + key.size / 2);
     prefetch(key.start + key.size);
   }
-}
-
-/** Returns the number of boundaries that are less than or equal to a key. */
-function rangeOf(key: Item, boundaries: Region): u32 {
-  let low: u32 = 0;
-  let high = u32(boundaries.size / ITEM_BYTES);
-  while (low < high) {
-    const middle = (low + high) / 2;
-    const boundary = itemAt(boundaries.start + middle * ITEM_BYTES);
-    if (compare(boundary.start, boundary.size, key.start, key.size) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Fills `values` in byte order. Starts from the order of arrival, which is often sorted already. */

@@ -1,15 +1,17 @@
 // Adds pairs to the table, and folds each new value into the earlier values of its key.
 import { BlockReader } from './block';
 import { equal, hashBytes, mix } from './bytes';
-import { allocate, allocateCopy, allocateZeroed, input, resetMemory } from './memory';
+import { allocate, allocateCopy, allocateZeroed, input, Region, resetMemory } from './memory';
 import { PREFETCH_COUNT } from './prefetch';
-import { copyValue, createTable, hashKey, prefetchSlot, Value, valuesOf } from './table';
+import { ITEM_BYTES, setItem } from './sort';
+import { copyValue, createTable, hashKey, prefetchSlot, SHORT_KEY_BYTES_MAX, Value, valuesOf } from './table';
 
 /** Same order as `FOLDS` in `../src/table.ts`. */
 export const enum Fold {
   List,
   Distinct,
   Count,
+  Sort,
   Sum,
   Min,
   Max,
@@ -41,11 +43,18 @@ let shared: usize = 0;
 let sharedSize: usize = 0;
 let sharedHash: u64 = 0;
 
+/** Items of the keys that bypass the table. The payload of each item is `once`. */
+export let looseKeys = changetype<Region>(0);
+/** List of values for a key that occurs once, with an empty value. */
+const once = changetype<Value>(memory.data(offsetof<Value>()));
+
 export function startTable(newFold: Fold, seed: u32): void {
   resetMemory();
   createTable(seed);
   fold = newFold;
   reader = BlockReader.create();
+  looseKeys = Region.create();
+  once.repeats = 1;
   queueEnd = queue;
   pairs = digest = 0;
   shared = sharedSize = 0;
@@ -62,9 +71,10 @@ export function addBlock(): void {
   reader.open(input);
   while (reader.next()) {
     if (!reader.sameKey) keyHash = hashKey(reader.key, reader.keySize);
-    const valueSize: usize = fold == Fold.Count ? 0 : reader.valueSize;
+    const valueSize: usize = fold == Fold.Count || fold == Fold.Sort ? 0 : reader.valueSize;
     record(keyHash, hashBytes(reader.value, valueSize), reader.repeats);
-    enqueue(keyHash, reader.key, reader.keySize, reader.value, valueSize, reader.repeats);
+    if (bypassesTable(reader.keySize) && reader.repeats == 1) addLoose(reader.key, reader.keySize);
+    else enqueue(keyHash, reader.key, reader.keySize, reader.value, valueSize, reader.repeats);
   }
   foldQueue();
 }
@@ -82,6 +92,13 @@ export function addKey(key: usize, size: usize): void {
   const keyHash = hashKey(key, size);
   record(keyHash, sharedHash, 1);
   enqueue(keyHash, key, size, shared, sharedSize, 1);
+}
+
+/** Adds a key with an empty value. The caller must call `foldQueue` after the last line. */
+export function addLine(line: usize, size: usize): void {
+  if (!bypassesTable(size)) return addKey(line, size);
+  record(hashKey(line, size), sharedHash, 1);
+  addLoose(line, size);
 }
 
 export function foldQueue(): void {
@@ -103,6 +120,15 @@ export function addedPairs(): f64 {
 
 export function addedDigest(): u64 {
   return digest;
+}
+
+/** Returns whether a key is stored without a lookup. The long lines of a sort seldom repeat, and each lookup misses the cache. */
+function bypassesTable(keySize: usize): bool {
+  return fold == Fold.Sort && keySize > SHORT_KEY_BYTES_MAX;
+}
+
+function addLoose(key: usize, size: usize): void {
+  setItem(looseKeys.extend(ITEM_BYTES), allocateCopy(key, size), size, changetype<u32>(once));
 }
 
 function enqueue(keyHash: u64, key: usize, keySize: usize, value: usize, valueSize: usize, repeats: u32): void {

@@ -1,10 +1,13 @@
-// Sorts byte strings by four bytes at a time, with a merge sort. Unlike a quicksort, a merge sort has no slow inputs.
+// Sorts byte strings by four bytes at a time, with a radix sort and a merge sort. Unlike a quicksort, both have no slow inputs.
 import { compare, loadPrefix, sharedSize } from './bytes';
 import { Region } from './memory';
+import { prefetch, PREFETCH_COUNT } from './prefetch';
 
 export const ITEM_BYTES: u32 = 16;
 /** Number of items whose strings stay in the cache while they are compared. */
 const FEW_ITEMS: u32 = 32;
+/** Number of items from which the radix sort is faster than the merge sort. */
+const MANY_ITEMS: u32 = 256;
 /** Limit on the rounds of ranking. The last round compares whole strings. */
 const ROUNDS_MAX: u32 = 12;
 
@@ -49,35 +52,83 @@ function sortTied(start: usize, end: usize, scratch: Region, round: u32): void {
   if (isSorted(start, end)) return;
   const isLast = round == ROUNDS_MAX || end - start <= FEW_ITEMS * ITEM_BYTES;
   rankByPrefix(start, end);
-  scratch.assign(start, end - start);
-  mergeSort(scratch.start, start, end - start, isLast ? Ties.CompareStrings : Ties.Keep);
-  if (isLast) return;
-  for (let tieEnd = start; start < end; start = tieEnd) {
-    while (tieEnd < end && itemAt(tieEnd).rank == itemAt(start).rank) tieEnd += ITEM_BYTES;
-    sortTied(start, tieEnd, scratch, round + 1);
+  if (!isLast && end - start >= MANY_ITEMS * ITEM_BYTES) {
+    radixSort(start, end - start, scratch);
+  } else {
+    scratch.assign(start, end - start);
+    mergeSort(scratch.start, start, end - start, isLast ? Ties.CompareStrings : Ties.Keep);
   }
+  if (isLast) return;
+  for (let tieEnd = start, prefetched = start; start < end; start = tieEnd) {
+    if (start >= prefetched) prefetched = prefetchTies(start, end);
+    while (tieEnd < end && itemAt(tieEnd).rank == itemAt(start).rank) tieEnd += ITEM_BYTES;
+    if (tieEnd - start > ITEM_BYTES) sortTied(start, tieEnd, scratch, round + 1);
+  }
+}
+
+/** Prefetches the strings of the tied items in the next batch. Returns the end of the batch. */
+function prefetchTies(start: usize, end: usize): usize {
+  end = min(end, start + PREFETCH_COUNT * ITEM_BYTES);
+  for (let at = start + ITEM_BYTES; at < end; at += ITEM_BYTES) {
+    const previous = itemAt(at - ITEM_BYTES);
+    // Reading address 0 is cheaper than a mispredicted branch.
+    const tied = usize(previous.rank == itemAt(at).rank);
+    prefetch(previous.start * tied);
+    prefetch(itemAt(at).start * tied);
+  }
+  return end;
+}
+
+/** Returns the number of boundaries that are less than or equal to a key. The boundaries must be sorted, and ranked from byte 0. */
+export function countUpTo(key: Item, boundaries: Region): u32 {
+  rankFrom(key, 0);
+  let low: u32 = 0;
+  for (let choices = u32(boundaries.size / ITEM_BYTES) + 1; choices > 1; choices -= choices / 2) {
+    const boundary = itemAt(boundaries.start + (low + choices / 2 - 1) * ITEM_BYTES);
+    low += (choices / 2) * u32(!precedes(key, boundary, Ties.CompareStrings));
+  }
+  return low;
 }
 
 /** Sorts items by rank alone, with a counting sort. All ranks must be below `rankCount`. */
 export function sortByRank(items: Region, scratch: Region, rankCount: u32): void {
   const copy = scratch.renew(items.size + 4 * rankCount);
-  const places = copy + items.size;
   memory.copy(copy, items.start, items.size);
-  memory.fill(places, 0, 4 * rankCount);
-  for (let at = copy; at < places; at += ITEM_BYTES) takePlace(places, itemAt(at).rank);
-  let first = items.start;
-  for (let place = places; place < places + 4 * rankCount; place += 4) {
-    const size = load<usize>(place);
-    store<usize>(place, first);
-    first += size;
-  }
-  for (let at = copy; at < places; at += ITEM_BYTES) v128.store(takePlace(places, itemAt(at).rank), v128.load(at));
+  distribute(copy, items.start, items.size, copy + items.size, rankCount, u32.MAX_VALUE);
 }
 
-/** Returns the next place for an item of a rank, and moves the place forward by one item. */
-function takePlace(places: usize, rank: u32): usize {
-  const place = load<usize>(places + 4 * rank);
-  store<usize>(places + 4 * rank, place + ITEM_BYTES);
+/** Sorts `size` bytes of items by rank, from the lowest byte of the rank to the highest (Knuth, TAOCP vol. 3, §5.2.5). */
+function radixSort(start: usize, size: usize, scratch: Region): void {
+  const copy = scratch.renew(size + 4 * 256);
+  distribute(start, copy, size, copy + size, 256, 0x000000ff);
+  distribute(copy, start, size, copy + size, 256, 0x0000ff00);
+  distribute(start, copy, size, copy + size, 256, 0x00ff0000);
+  distribute(copy, start, size, copy + size, 256, 0xff000000);
+}
+
+/**
+ * Copies `size` bytes of items in the order of one digit of their ranks. Items with equal digits keep their order.
+ * @param places space for one address for each of the `digitCount` possible digits
+ * @param mask bits of the rank that form the digit
+ */
+function distribute(source: usize, target: usize, size: usize, places: usize, digitCount: u32, mask: u32): void {
+  const shift = ctz(mask);
+  memory.fill(places, 0, 4 * digitCount);
+  for (let at = source; at < source + size; at += ITEM_BYTES) takePlace(places, (itemAt(at).rank & mask) >> shift);
+  for (let place = places; place < places + 4 * digitCount; place += 4) {
+    const taken = load<usize>(place);
+    store<usize>(place, target);
+    target += taken;
+  }
+  for (let at = source; at < source + size; at += ITEM_BYTES) {
+    v128.store(takePlace(places, (itemAt(at).rank & mask) >> shift), v128.load(at));
+  }
+}
+
+/** Returns the next place for an item with a digit, and moves the place forward by one item. */
+function takePlace(places: usize, digit: u32): usize {
+  const place = load<usize>(places + 4 * digit);
+  store<usize>(places + 4 * digit, place + ITEM_BYTES);
   return place;
 }
 
@@ -94,10 +145,12 @@ function rankByPrefix(start: usize, end: usize): void {
   for (let at = start; at < end && skipped > 0; at += ITEM_BYTES) {
     skipped = sharedSize(itemAt(start).start, itemAt(at).start, min(skipped, itemAt(at).size));
   }
-  for (let at = start; at < end; at += ITEM_BYTES) {
-    const item = itemAt(at);
-    item.rank = bswap<u32>(i32x4.extract_lane(loadPrefix(item.start + skipped, item.size - skipped), 0));
-  }
+  for (let at = start; at < end; at += ITEM_BYTES) rankFrom(itemAt(at), skipped);
+}
+
+/** Ranks a string by its four bytes at an offset. */
+export function rankFrom(item: Item, offset: usize): void {
+  item.rank = bswap<u32>(i32x4.extract_lane(loadPrefix(item.start + offset, item.size - offset), 0));
 }
 
 function precedes(a: Item, b: Item, ties: Ties): bool {

@@ -5,7 +5,7 @@ import { prefetch } from './prefetch';
 
 const SLOT_BYTES: u32 = 32;
 const CACHE_LINE_BYTES: u32 = 64;
-const SHORT_KEY_BYTES_MAX: usize = 15;
+export const SHORT_KEY_BYTES_MAX: usize = 15;
 const FREE: u8 = 0;
 const LONG_KEY: u8 = 0xff;
 

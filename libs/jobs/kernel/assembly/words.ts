@@ -1,5 +1,5 @@
 // Cuts the text in `input` into lines or words, and adds each as a key.
-import { addKey, foldQueue } from './fold';
+import { addKey, addLine, foldQueue } from './fold';
 import { input, output, SLACK } from './memory';
 
 const NEWLINE: u8 = 0x0a;
@@ -11,7 +11,7 @@ export function addLines(): void {
     let ends = i8x16.bitmask(inRange(v128.load(at), NEWLINE, NEWLINE));
     for (; ends != 0 && start < end; ends &= ends - 1) {
       const lineEnd = at + usize(ctz(ends));
-      addKey(start, lineEnd - start);
+      addLine(start, lineEnd - start);
       start = lineEnd + 1;
     }
   }

@@ -69,11 +69,14 @@ export class Groups {
   /** Returns the sum, minimum or maximum of the current key's values. For other folds, returns the number of values. */
   number(): number {
     const { fold, pairs } = this;
-    const counts = fold !== 'sum' && fold !== 'min' && fold !== 'max';
+    if (fold !== 'sum' && fold !== 'min' && fold !== 'max') {
+      while (this.nextValue());
+      return this.pairs - pairs;
+    }
     const numbers: number[] = [];
-    while (this.nextValue()) numbers.push(counts ? this.repeats : this.block.readDoubleLE(this.valueStart));
+    while (this.nextValue()) numbers.push(this.block.readDoubleLE(this.valueStart));
     // The number of terms depends on rounding errors and spills.
-    if (!counts) this.pairs = pairs + 1;
+    this.pairs = pairs + 1;
     if (numbers.length === 1) return numbers[0]!;
     return fold === 'min' || fold === 'max' ? numbers.reduce((a, b) => Math[fold](a, b)) : exactSum(numbers);
   }

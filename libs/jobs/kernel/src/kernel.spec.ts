@@ -116,6 +116,28 @@ describe('the kernel agrees with its twin', () => {
     expectKeys((table) => table.addLines(bytesOf(`${keys.join('\n')}\n`)), keys);
   });
 
+  it('on hundreds of lines that pass through both tables of a sort', () => {
+    const line = fc.tuple(stringOf(['\0', 'a', '\xff'], 5), bytes).map((parts) => `${parts.join('')}\n`);
+    fc.assert(
+      fc.property(fc.array(line, { minLength: 400 }), (lines) => {
+        const text = bytesOf(lines.join('').repeat(2));
+        const blocks = withTable('sort', [], (mapped) =>
+          withTable('sort', [], (reduced) => {
+            mapped.addLines(text);
+            for (const block of mapped.partitioned(1)(0)) reduced.addBlock(block);
+            return Array.from(reduced.sorted(), (block) => Buffer.from(block));
+          }),
+        );
+        const pairs = twin.lines(text).map((key): Pair => [key, '']);
+        expect(textOf(blocks, 'keys')).toBe(twin.text(pairs, 'keys'));
+        expect(read(blocks, 'sort', (groups) => groups.number())).toEqual(
+          twin.groups(pairs).map(([key, { length }]) => [key, length]),
+        );
+      }),
+      { numRuns: 5 },
+    );
+  });
+
   it('on hash and range partitions', () => {
     const ranges = fc.array(bytes).map((boundaries) => boundaries.sort().map(bytesOf));
     fc.assert(

@@ -2,9 +2,12 @@ import { BlockWriter } from './block';
 import { InstancePool } from './instance';
 import { segmentTokens } from './segmenter';
 
-const FOLDS = ['list', 'distinct', 'count', 'sum', 'min', 'max'] as const;
+const FOLDS = ['list', 'distinct', 'count', 'sort', 'sum', 'min', 'max'] as const;
 
-/** Summary that a table keeps of each key's values. `list` keeps all values, and `distinct` keeps each value once. */
+/**
+ * Summary that a table keeps of each key's values. `list` keeps all values, and `distinct` keeps each value once. `sort` gives the same
+ * sorted result as `count`, but leaves long keys unfolded. That is faster if few keys repeat.
+ */
 export type Fold = (typeof FOLDS)[number];
 
 /** Number of hash partitions, or the ascending boundaries of range partitions. A boundary is the first key of the next partition. */
@@ -76,7 +79,7 @@ export class Table {
 
   /**
    * Returns a function that gives the blocks of a partition. The caller must read all partitions in ascending order. The pairs of a key
-   * are adjacent. Each block is valid until the next is requested.
+   * are adjacent, except with the fold `sort`. Each block is valid until the next is requested.
    */
   partitioned(partitioning: Partitioning): (partition: number) => Iterable<Buffer> {
     const { kernel } = this;

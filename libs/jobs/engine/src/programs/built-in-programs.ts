@@ -53,7 +53,7 @@ function sort(): MapReduceProgram {
   return {
     kind: 'map-reduce',
     separators: LINE_SEPARATORS,
-    fold: 'count',
+    fold: 'sort',
     map: mapBlocks((blocks, collector) => collector.addLines(joined(blocks))),
     reduce: reduceTo('keys', (group) => group.number()),
   };

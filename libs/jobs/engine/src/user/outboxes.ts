@@ -26,6 +26,7 @@ const ENCODERS: Readonly<Record<Fold, Encoder>> = {
   list: asText,
   distinct: asText,
   count: () => '',
+  sort: () => '',
   sum: asNumber,
   min: asNumber,
   max: asNumber,
