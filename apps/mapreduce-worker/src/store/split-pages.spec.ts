@@ -16,7 +16,9 @@ it.each(['packed', 'scan'] as const)(
         .slice(0, 2)
         .map((key) => ({ key: Buffer.from(key), value: Buffer.from('v'.repeat(shard)), version: 1n }));
       const more = keys.length > 2;
-      return kind === 'packed' ? { kind, rows: packRows(rows), more } : { kind, rows, more };
+      if (kind === 'scan') return { kind, rows, more };
+      if (scan.start.length === 0) return { kind, rows: packRows([]), resume: Buffer.from('A') };
+      return { kind, rows: packRows(rows), resume: more ? Buffer.from(keys[2]!) : undefined };
     };
     const ranges = SHARDS.map((_, shard) => ({ shard, start: Buffer.alloc(0), end: Buffer.alloc(0) }));
     const fields: string[] = [];

@@ -1,6 +1,6 @@
 import type { ShardRouter } from '@synod/client';
 import type { RowPage, ShardRange, SplitOrder } from '@synod/engine';
-import { packRows, rowBounds } from '@synod/messages';
+import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
 import { successor, SynodError, type Timers } from '@synod/runtime';
 
 /** Maximum number of rows in a page. A page also ends at about 1 MiB. */
@@ -38,12 +38,15 @@ async function firstPage(
   const { shard } = range;
   const [start, end] = [Buffer.from(range.start), Buffer.from(range.end)];
   const request = { kind: 'scan', shard, start, end, limit: PAGE_ROWS, readTs, packed: true } as const;
-  const answer = await router.request(shard, request, { timeoutUs: PAGE_US });
-  if (answer.kind !== 'packed' && answer.kind !== 'scan')
-    throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
-  const bytes = answer.kind === 'packed' ? answer.rows : packRows(answer.rows);
-  const bounds = rowBounds(bytes);
-  if (!answer.more) return { bytes, bounds, rest: others };
-  const lastKey = bytes.subarray(bounds.at(-4), bounds.at(-3));
-  return { bytes, bounds, rest: [{ shard, start: successor(lastKey), end }, ...others] };
+  const { rows, resume } = packed(shard, await router.request(shard, request, { timeoutUs: PAGE_US }));
+  const rest = resume === undefined ? others : [{ shard, start: Buffer.from(resume), end }, ...others];
+  return { bytes: rows, bounds: rowBounds(rows), rest };
+}
+
+/** Returns the packed form of an answer. A storage node of an earlier release answers with single rows. */
+function packed(shard: number, answer: StorageResponse): StorageResponse & { kind: 'packed' } {
+  if (answer.kind === 'packed') return answer;
+  if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
+  const last = answer.more ? answer.rows.at(-1) : undefined;
+  return { kind: 'packed', rows: packRows(answer.rows), resume: last && successor(last.key) };
 }

@@ -81,6 +81,9 @@ export class ShardReads {
   /**
    * Returns the first `limit` key-value pairs of a range, or fewer. If the response sets `more`, resume the scan after the last returned
    * key. An empty `end` means no upper bound. Only a scan that starts among the rows of jobs returns such rows.
+   *
+   * A packed scan never returns the rows of jobs. It answers even with an empty page, because a long run of deleted or newer keys would
+   * outlast the time limit of every request.
    */
   async scan({ start, end, limit, readTs, packed }: Request<'scan'>): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
@@ -89,11 +92,11 @@ export class ShardReads {
       this.checkRetained(readTs);
       this.budget.check();
       for (const { value } of page.entries) this.budget.spend(value);
-      const more = page.resume !== undefined;
-      const rows = isJobRowKey(start) ? page.entries : page.entries.filter(({ key }) => !isJobRowKey(key));
-      if (page.resume === undefined || rows.length > 0)
-        return packed ? { kind: 'packed', rows: packRows(rows), more } : { kind: 'scan', rows, more };
-      from = page.resume;
+      const { entries, resume } = page;
+      const rows = isJobRowKey(start) && !packed ? entries : entries.filter(({ key }) => !isJobRowKey(key));
+      if (packed) return { kind: 'packed', rows: packRows(rows), resume };
+      if (resume === undefined || rows.length > 0) return { kind: 'scan', rows, more: resume !== undefined };
+      from = resume;
     }
   }
 
@@ -101,8 +104,7 @@ export class ShardReads {
   async survey({ start, end, limit, pieceBytes }: Request<'survey'>): Promise<StorageResponse> {
     this.leadership.current();
     const pieces = await this.state.rows.survey({ start, end: end.length === 0 ? undefined : end, limit, pieceBytes });
-    // The scan of a piece that starts among the rows of jobs would return those rows.
-    return { kind: 'surveyed', pieces: pieces.filter((piece, at) => at === 0 || !isJobRowKey(piece.start)) };
+    return { kind: 'surveyed', pieces };
   }
 
   private async page(start: Buffer, end: Buffer | undefined, limit: number, readTs: Timestamp): Promise<ScanPage> {

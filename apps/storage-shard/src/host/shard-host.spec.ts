@@ -223,7 +223,7 @@ describe('a scan', () => {
   it('packs its rows on request', async () => {
     const bench = await filled();
     const page = await bench.ask({ ...scanOf(0, '0/', '', bench.now(), 1), packed: true });
-    expect(page).toEqual({ kind: 'packed', rows: Buffer.from('\0\x03\0\0\0\x010/a1'), more: true });
+    expect(page).toEqual({ kind: 'packed', rows: Buffer.from('\0\x03\0\0\0\x010/a1'), resume: Buffer.from('0/b') });
   });
 
   it('omits the rows of jobs, unless it starts among them', async () => {
@@ -234,11 +234,21 @@ describe('a scan', () => {
     expect(await bench.ask(scanOf(0, job, '', bench.now(), 1))).toMatchObject({ rows: [{ key: Buffer.from(job) }] });
   });
 
-  it('of a surveyed piece never starts among the rows of jobs', async () => {
+  it('never packs the rows of jobs', async () => {
     const bench = await filled();
-    await bench.ask(onePhaseOf(0, { txn: 'j', writes: { '\0synod/jobs/{a}/': 'open', '\0synod/jobs/{b}/': 'open' } }));
-    const survey = await bench.ask({ ...scanOf(0, '', '0/c', 0n, 10), kind: 'survey', pieceBytes: 1 });
-    expect(survey).toMatchObject({ pieces: ['', '0/a', '0/b'].map((key) => ({ start: Buffer.from(key) })) });
+    const job = '\0synod/jobs/{a}/';
+    await bench.ask(onePhaseOf(0, { txn: 'j', writes: { [job]: 'open' } }));
+    const page = await bench.ask({ ...scanOf(0, job, '', bench.now(), 1), packed: true });
+    expect(page).toEqual({ kind: 'packed', rows: Buffer.alloc(0), resume: Buffer.from('0/a') });
+  });
+
+  it('answers with an empty packed page within a long run of keys that are newer than its snapshot', async () => {
+    const bench = await filled();
+    const readTs = bench.now();
+    const writes = Object.fromEntries(Array.from({ length: 1_500 }, (_, index) => [`0/${1_000 + index}`, 'new']));
+    await bench.ask(onePhaseOf(0, { txn: 'n', writes }));
+    const page = await bench.ask({ ...scanOf(0, '0/', '', readTs, 10), packed: true });
+    expect(page).toEqual({ kind: 'packed', rows: Buffer.alloc(0), resume: Buffer.from('0/2000') });
   });
 
   it('waits for an intent in its range, also on a key that does not exist yet', async () => {

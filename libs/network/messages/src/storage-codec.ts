@@ -240,7 +240,7 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
     case 'scan':
       return { id, scan: { rows: body.rows.map(rowToWire), more: body.more } };
     case 'packed':
-      return { id, packed: { rows: body.rows, more: body.more } };
+      return { id, packed: { rows: body.rows, ...(body.resume && { resume: body.resume }) } };
     case 'surveyed':
       return { id, surveyed: { pieces: [...body.pieces] } };
     case 'prepared':
@@ -302,8 +302,10 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
       const { rows, more } = required(message.scan, 'scan');
       return { kind: 'scan', rows: rows.map(rowFromWire), more };
     }
-    case 'packed':
-      return { kind: 'packed', ...required(message.packed, 'packed') };
+    case 'packed': {
+const { rows, resume } = required(message.packed, 'packed');
+return { kind: 'packed', rows, resume: resume.length === 0 ? undefined : resume };
+}
     case 'surveyed': {
       const { pieces } = required(message.surveyed, 'surveyed');
       return { kind: 'surveyed', pieces: pieces.map(({ start, bytes }) => ({ start, bytes: Number(bytes) })) };

@@ -137,8 +137,8 @@ export type StorageResponse =
       readonly values: readonly { readonly value: Buffer | undefined; readonly version: Timestamp }[];
     }
   | { readonly kind: 'scan'; readonly rows: readonly Row[]; readonly more: boolean }
-  /** Page of a scan in the format of `packRows`. */
-  | { readonly kind: 'packed'; readonly rows: Buffer; readonly more: boolean }
+  /** Page of a scan in the format of `packRows`. The next page starts at `resume`, and even an empty page can have a next page. */
+  | { readonly kind: 'packed'; readonly rows: Buffer; readonly resume: Buffer | undefined }
   /** Pieces that cover the surveyed range, in key order. Each piece ends at the start of the next piece. */
   | { readonly kind: 'surveyed'; readonly pieces: readonly { readonly start: Buffer; readonly bytes: number }[] }
   /**

@@ -93,6 +93,8 @@ const HEADER_BYTES = TIMESTAMP_BYTES + 1;
 const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
 const VISITS_MAX = 20_000;
+/** Cost of a read in the history of a key, as a number of examined keys. */
+const HISTORY_VISITS = 20;
 /** Size of the separate values that a survey reads. Each further separate value counts with the mean size. */
 const SAMPLED_BYTES_MAX = 256 << 10;
 /** Typical space for the compressed key, the header and the checksum of a row in a table file. */
@@ -187,8 +189,9 @@ export class Versions {
       let [bytes, visits] = [0, 0];
       for await (const { key: stored, value: row } of snapshot.range(this.keys.newestRange(start, end))) {
         const key = this.keys.keyOfNewest(stored);
-        if (entries.length >= limit || bytes >= bytesMax || ++visits > VISITS_MAX) return { entries, resume: key };
+        if (entries.length >= limit || bytes >= bytesMax || visits >= VISITS_MAX) return { entries, resume: key };
         const hasChanged = row.readBigInt64BE() > timestamp;
+        visits += hasChanged ? HISTORY_VISITS : 1;
         const found = hasChanged ? await this.readHistory(snapshot, key, timestamp) : this.decode(snapshot, key, row);
         if (found?.value === undefined) continue;
         entries.push({ key, value: found.value, version: found.version, deadline: found.deadline });
