@@ -2,8 +2,12 @@ import { status } from '@grpc/grpc-js';
 import { StatusError } from './error-table';
 import { headerBlock } from './http2/frames';
 import type { Http2Stream } from './http2/stream';
-import { framed, MessageReader, type PartialBudget } from './message-reader';
+import { asBuffer } from './as-buffer';
+import { framed, headerOf, MessageReader, type PartialBudget } from './message-reader';
 import type { CertifiedIdentity } from './tls/certified-identity';
+
+/** Size from which a message is sent apart from its header, to save a copy. */
+const COPIED_BYTES_MAX = 64 * 1024;
 
 /** Final status of a call. */
 export interface FinalStatus {
@@ -151,7 +155,9 @@ export class Http2IncomingCall implements IncomingCall {
   write(message: Uint8Array, left: () => void): void {
     if (this.isOver) return;
     this.respond();
-    this.stream.write(framed(message), left);
+    if (message.length < COPIED_BYTES_MAX) return this.stream.write(framed(message), left);
+    this.stream.write(headerOf(message));
+    this.stream.write(asBuffer(message), left);
   }
 
   answer(message: Uint8Array, metadata: FinalStatus['metadata']): void {

@@ -7,6 +7,8 @@ const MESSAGE_HEADER_BYTES = 5;
 /** Memory for partly received messages. The calls of one connection share a budget. */
 export interface PartialBudget {
   bytesLeft: number;
+  /** True to allocate the announced size of a message at once. A server must not do so: five bytes could claim megabytes. */
+  readonly trusting?: boolean;
 }
 
 /**
@@ -71,7 +73,8 @@ export class MessageReader {
     const size = this.bytes + chunk.length;
     let buffer = beginning;
     if (buffer.length < size) {
-      buffer = Buffer.allocUnsafeSlow(Math.max(size, Math.min(this.wanted, 2 * size)));
+      const room = this.budget.trusting === true ? this.wanted : Math.min(this.wanted, 2 * size);
+      buffer = Buffer.allocUnsafeSlow(Math.max(size, room));
       beginning.copy(buffer, 0, 0, this.bytes);
     }
     chunk.copy(buffer, this.bytes);
@@ -106,4 +109,9 @@ export function framed(message: Uint8Array): Buffer {
   bytes.writeUInt32BE(message.length, 1);
   bytes.set(message, MESSAGE_HEADER_BYTES);
   return bytes;
+}
+
+/** Returns the gRPC header of a message. */
+export function headerOf({ length }: Uint8Array): Buffer {
+  return Buffer.of(0, length >> 24, length >> 16, length >> 8, length);
 }

@@ -172,7 +172,12 @@ export class Http2Connection implements StreamConnection {
     if (this.over) return;
     this.heard();
     try {
-      this.read(chunk);
+      // Complete a partial frame first, so that the frames after it need no copy.
+      const missing = this.partialBytes === 0 ? Infinity : this.wantedBytes - this.partialBytes;
+      if (missing < chunk.length) {
+        this.read(chunk.subarray(0, missing));
+        this.read(chunk.subarray(missing));
+      } else this.read(chunk);
       if (this.hasMoreRoom) this.unblock();
     } catch (error) {
       if (error instanceof ConnectionError) this.fail(error.code, error.message);

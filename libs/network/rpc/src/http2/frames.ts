@@ -1,3 +1,5 @@
+import { asBuffer } from '../as-buffer';
+
 /** Types of frames (RFC 9113 §6). */
 export const enum Frame {
   data = 0,
@@ -84,9 +86,11 @@ export class FrameWriter {
     return this.fullBytes + this.at;
   }
 
+  /** Writes a frame. A payload of the maximum size is not copied, and must not change until it is sent. */
   frame(type: Frame, flags: number, stream: number, payload: Uint8Array = NOTHING): void {
     const { length } = payload;
-    this.reserve(FRAME_HEADER_BYTES + length);
+    const copiedBytes = length < PAYLOAD_BYTES_MAX ? length : 0;
+    this.reserve(FRAME_HEADER_BYTES + copiedBytes);
     const { buffer } = this;
     let { at } = this;
     buffer[at++] = length >> 16;
@@ -98,10 +102,11 @@ export class FrameWriter {
     buffer[at++] = stream >> 16;
     buffer[at++] = stream >> 8;
     buffer[at++] = stream;
+    this.at = at + copiedBytes;
     // A loop is faster than `set` for the few bytes of most frames.
     if (length < 64) for (let index = 0; index < length; index++) buffer[at + index] = payload[index] as number;
-    else buffer.set(payload, at);
-    this.at = at + length;
+    else if (copiedBytes > 0) buffer.set(payload, at);
+    else this.link(asBuffer(payload));
   }
 
   /** Writes the connection preface of a client (§3.4). */
@@ -132,6 +137,14 @@ export class FrameWriter {
     this.fullBytes = 0;
     this.left = [];
     return output;
+  }
+
+  /** Appends bytes to the output without copying them. */
+  private link(bytes: Buffer): void {
+    this.full.push(this.buffer.subarray(0, this.at), bytes);
+    this.fullBytes += this.at + bytes.length;
+    this.buffer = this.buffer.subarray(this.at);
+    this.at = 0;
   }
 
   private reserve(bytes: number): void {
