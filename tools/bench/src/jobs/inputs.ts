@@ -7,6 +7,8 @@ export const FILES = 64;
 const VOCABULARY = 200_000;
 const WORDS_PER_LINE = 12;
 const RECORD_BYTES = 100;
+/** Size of the puts in flight during a load. Each shard then gets full batches. */
+const LOAD_INFLIGHT_BYTES = 4e6;
 const NEWLINE = 0x0a;
 const SPACE = 0x20;
 
@@ -40,7 +42,7 @@ export function writeRecords(folder: string, bytes: number): Promise<void> {
 
 /** Copies the text of a folder into the store. Each value holds whole lines, and about `valueBytes`. */
 export async function storeText(synod: Synod, folder: string, prefix: string, valueBytes: number): Promise<void> {
-  const inflight = Math.min(256, Math.ceil(2 ** 20 / valueBytes));
+  const inflight = Math.ceil(LOAD_INFLIGHT_BYTES / valueBytes);
   for (const file of await filesOf(folder)) {
     const text = await readFile(file);
     let next = 0;

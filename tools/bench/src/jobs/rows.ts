@@ -44,7 +44,8 @@ export function jobRows({ synod, jobs, peers, folder, bytes }: Setup): Record<st
   const fromStore = async (valueBytes: number): Promise<Race> => {
     const [input, prefix] = [await text(), `text-${valueBytes}/`];
     await storeText(synod, input, prefix, valueBytes);
-    return { runners: [jobs.runner(wordCount(`store:${prefix}`)), jobs.runner(wordCount(input), 'files')] };
+    const runners = [jobs.runner(wordCount(`store:${prefix}`)), jobs.runner(wordCount(input), 'files')];
+    return { runners: runners.map((runner) => jobs.settled(runner)) };
   };
 
   return {

@@ -3,10 +3,13 @@ import { type JobProgress, type JobRequest, MapReduceClient } from '@synod/clien
 import { addressesOf, type Supervisor } from '@synod/launcher';
 import type { GrpcChannels } from '@synod/rpc';
 import { READY_MS } from '../store/synod-cluster';
+import { usageOf } from '../store/system';
 import { type Runner, secondsOf } from './race';
 
 /** Pause after a restart, so that the next run does not pay for the start of executors. */
 const SETTLE_MS = 2_000;
+/** Load below which the storage nodes count as idle, and the longest wait for such a second. */
+const IDLE = { cpuUsPerSecond: 250_000, secondsMax: 120 } as const;
 
 /** Creates the runners that submit jobs to Synod. Each time runs from the submission until the client sees the end. */
 export class SynodJobs {
@@ -22,6 +25,21 @@ export class SynodJobs {
 
   runner(request: JobRequest, name = 'Synod'): Runner {
     return { name, run: (output) => secondsOf(() => this.client.run({ ...request, output })) };
+  }
+
+  /** Returns a runner that first waits for the store's compactions. They would slow down a job over files too, and so distort the ratio. */
+  settled(runner: Runner): Runner {
+    const processes = () => this.supervisor.running().map(({ service, pid }) => ({ role: service, pid }));
+    const storageUs = (): number => usageOf({ processes }).cpuUs.get('storage-shard') ?? 0;
+    const run = async (output: string): Promise<number> => {
+      for (let second = 0; second < IDLE.secondsMax; second++) {
+        const beforeUs = storageUs();
+        await sleep(1_000);
+        if (storageUs() - beforeUs < IDLE.cpuUsPerSecond) return runner.run(output);
+      }
+      throw new Error(`the storage nodes are still busy after ${IDLE.secondsMax} s without requests`);
+    };
+    return { ...runner, run };
   }
 
   /** Returns a runner that kills a process after half of the maps. The process restarts after the job. */
