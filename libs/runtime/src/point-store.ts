@@ -11,6 +11,8 @@ export interface Entry {
 export interface ForwardRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
+  /** Number of entries after which the caller will probably stop. The store avoids reading ahead beyond these entries. */
+  readonly expectedCount?: number;
   /** Maximum number of entries to return. If absent, all entries are returned. */
   readonly limit?: number;
   /** Number of bytes to fetch from the disk at a time. Each fetch waits for a turn of the event loop, which is slow on a busy node. */

@@ -3,14 +3,21 @@ import type { RowPage, ShardRange, SplitOrder } from '@synod/engine';
 import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
 import { successor, SynodError, type Timers } from '@synod/runtime';
 
-/** Maximum number of rows in a page. A page also ends at about 1 MiB. */
-const PAGE_ROWS = 4_000;
+/** Target size of a page. A shard ends a page at 1 MiB, and wastes the rows that it has read ahead. */
+const PAGE_BYTES = 1_000_000;
+const PAGE_ROWS = { first: 256, max: 4_000 } as const;
 /** Time limit for one page. Long enough for the election of a shard's leader. */
 const PAGE_US = 30_000_000;
 
+/** Unread part of a split. */
+interface Rest {
+  readonly ranges: readonly ShardRange[];
+  /** Number of rows that will probably fill a page. */
+  readonly limit: number;
+}
+
 interface Page extends RowPage {
-  /** Ranges that remain after the page. */
-  readonly rest: readonly ShardRange[];
+  readonly rest: Rest;
 }
 
 /** Yields the rows of a split, range after range. A shard reads the next page while the caller works on the current page. */
@@ -19,7 +26,7 @@ export async function* splitPages(
   timers: Timers,
   { ranges, readTs }: SplitOrder & { kind: 'store' },
 ): AsyncGenerator<RowPage> {
-  for (let page = await firstPage(router, ranges, readTs); page !== undefined;) {
+  for (let page = await firstPage(router, { ranges, limit: PAGE_ROWS.first }, readTs); page !== undefined;) {
     // User code may block the event loop beyond the time limit of the request. A failed prefetch is therefore repeated.
     const prefetch = firstPage(router, page.rest, readTs).catch(() => undefined);
     await new Promise<void>((resolve) => timers.after(0, resolve)); // Requests leave at the end of an event-loop turn.
@@ -31,16 +38,18 @@ export async function* splitPages(
 /** Returns the first page of the first range; undefined if there is no range. */
 async function firstPage(
   router: Pick<ShardRouter, 'request'>,
-  [range, ...others]: readonly ShardRange[],
+  { ranges: [range, ...others], limit }: Rest,
   readTs: bigint,
 ): Promise<Page | undefined> {
   if (range === undefined) return undefined;
   const { shard } = range;
   const [start, end] = [Buffer.from(range.start), Buffer.from(range.end)];
-  const request = { kind: 'scan', shard, start, end, limit: PAGE_ROWS, readTs, packed: true } as const;
+  const request = { kind: 'scan', shard, start, end, limit, readTs, packed: true } as const;
   const { rows, resume } = packed(shard, await router.request(shard, request, { timeoutUs: PAGE_US }));
-  const rest = resume === undefined ? others : [{ shard, start: Buffer.from(resume), end }, ...others];
-  return { bytes: rows, bounds: rowBounds(rows), rest };
+  const ranges = resume === undefined ? others : [{ shard, start: Buffer.from(resume), end }, ...others];
+  const bounds = rowBounds(rows);
+  const fitting = rows.length === 0 ? limit : Math.ceil((PAGE_BYTES / rows.length) * (bounds.length / 4));
+  return { bytes: rows, bounds, rest: { ranges, limit: Math.min(fitting, PAGE_ROWS.max) } };
 }
 
 /** Returns the packed form of an answer. A storage node of an earlier release answers with single rows. */

@@ -32,8 +32,10 @@ const SETTINGS = {
 const CHECKSUM_BYTES = 4;
 /** Default amount of data that a range read fetches from LevelDB at a time, in bytes. */
 const READ_AHEAD_BYTES = 64 << 10;
-/** Extra bytes to read ahead per requested row, if a range read has a row limit. */
+/** Extra bytes to read ahead per requested row, if a range read names a number of rows. */
 const READ_AHEAD_ROW_BYTES = 128;
+/** Maximum number of rows in one fetch. The event loop is blocked while the rows are verified. */
+const BATCH_ROWS_MAX = 1_024;
 /** Prefix of the watermark keys. The prefix sorts after every key that a caller can write. */
 const WATERMARKS = Buffer.alloc(STORE_KEY_BYTES_MAX + 1, 0xff);
 const WATERMARK_BYTES = 6;
@@ -91,19 +93,24 @@ export class LevelEngine implements Engine {
     }
   }
 
-  async *range({ start, end, limit = 0, readAheadBytes }: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry> {
+  /** Yields the entries of a range in batches. Ignores the limit, because memtables may hide some entries. */
+  async *range(range: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry[]> {
+    const { start, end, limit = 0, expectedCount = limit } = range;
     const lt = WATERMARKS.compare(end) < 0 ? WATERMARKS : end;
+    const highWaterMarkBytes = range.readAheadBytes ?? READ_AHEAD_BYTES + expectedCount * READ_AHEAD_ROW_BYTES;
+    let iterator;
     try {
-      for await (const [key, row] of this.db.iterator({
-        gte: start,
-        lt,
-        snapshot,
-        highWaterMarkBytes: readAheadBytes ?? READ_AHEAD_BYTES + limit * READ_AHEAD_ROW_BYTES,
-      })) {
-        yield { key: key as Buffer, value: this.verifiedValue(key, row) };
+      iterator = this.db.iterator({ gte: start, lt, snapshot, highWaterMarkBytes });
+      for (let left = expectedCount; ;) {
+        const rows = await iterator.nextv(left > 0 ? Math.min(left, BATCH_ROWS_MAX) : BATCH_ROWS_MAX);
+        if (rows.length === 0) return;
+        left -= rows.length;
+        yield rows.map(([key, row]) => ({ key: key as Buffer, value: this.verifiedValue(key, row) }));
       }
     } catch (error) {
       throw this.explain(error);
+    } finally {
+      await iterator?.close();
     }
   }
 

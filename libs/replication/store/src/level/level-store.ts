@@ -122,9 +122,11 @@ export class LevelStore implements PointStore {
   /** Reads one batch of rows to detect corruption. Returns the start key of the next batch; undefined after the last row. */
   private async checkRows(start: Buffer): Promise<Buffer | undefined> {
     let bytes = 0;
-    for await (const { key, value } of this.engine.range({ start, end: AFTER_ALL_KEYS })) {
-      bytes += SCRUB_ROW_BYTES + value.length;
-      if (bytes >= SCRUB_STEP_BYTES) return successor(key);
+    for await (const batch of this.engine.range({ start, end: AFTER_ALL_KEYS })) {
+      for (const { key, value } of batch) {
+        bytes += SCRUB_ROW_BYTES + value.length;
+        if (bytes >= SCRUB_STEP_BYTES) return successor(key);
+      }
     }
     return undefined;
   }
