@@ -71,7 +71,8 @@ export class ExecutorProcess {
       stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe', 'ipc'],
       // Hide the worker's environment variables from user code.
       env: { PATH: process.env['PATH'], TMPDIR: this.folder, [FAMILY_VARIABLE]: mark },
-      execArgv: [`--max-old-space-size=${heapMb}`],
+      // With a small old generation, every few megabytes of new buffers would start a full collection.
+      execArgv: [`--max-old-space-size=${heapMb}`, `--initial-old-space-size=${Math.min(128, heapMb >> 2)}`],
     });
     if (this.child.pid !== undefined) {
       this.family = new ProcessFamily(this.child.pid, mark);

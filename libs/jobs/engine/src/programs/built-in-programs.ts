@@ -26,6 +26,7 @@ export function builtInProgram(name: BuiltInName, { words, pattern = '' }: JobSe
 }
 
 function wordcount(rule: WordRule): MapReduceProgram {
+const joined = joiner();
   return {
     kind: 'map-reduce',
     separators: WORD_SEPARATORS,
@@ -50,6 +51,7 @@ function index(rule: WordRule): MapReduceProgram {
 
 /** Returns the program that sorts lines by their bytes. Range partitions put the output files into one total order. */
 function sort(): MapReduceProgram {
+const joined = joiner();
   return {
     kind: 'map-reduce',
     separators: LINE_SEPARATORS,
@@ -69,17 +71,23 @@ function mapBlocks(add: (blocks: readonly Block[], collector: Collector) => void
   };
 }
 
-/** Joins blocks into one text, so that many small rows of the store cost one call of the kernel. Each block starts a new line. */
-function joined(blocks: readonly Block[]): Buffer {
+/**
+ * Returns a function that joins blocks into one text, so that many small rows of the store cost one call of the kernel. Each block starts
+ * a new line. Each call overwrites the previous text.
+ */
+function joiner(): (blocks: readonly Block[]) => Buffer {
+let text = Buffer.alloc(0);
+return (blocks) => {
   if (blocks.length === 1) return blocks[0]!.bytes;
-  const text = Buffer.allocUnsafe(blocks.reduce((sum, { bytes }) => sum + bytes.length + 1, 0));
+  const sizeMax = blocks.reduce((sum, { bytes }) => sum + bytes.length + 1, 0);
+if (text.length < sizeMax) text = Buffer.allocUnsafe(2 * sizeMax);
   let size = 0;
   for (const { bytes } of blocks) {
     text.set(bytes, size);
     size += bytes.length;
     if (size > 0 && text[size - 1] !== NEWLINE) text[size++] = NEWLINE;
   }
-  return text.subarray(0, size);
+  return text.subarray(0, size);};
 }
 
 /**
