@@ -8,8 +8,8 @@ import { type Runner, secondsOf } from './race';
 
 /** Pause after a restart, so that the next run does not pay for the start of executors. */
 const SETTLE_MS = 2_000;
-/** Load below which the storage nodes count as idle, and the longest wait for such a second. */
-const IDLE = { cpuUsPerSecond: 250_000, secondsMax: 120 } as const;
+/** Rate of disk writes below which the cluster counts as idle, and the longest wait for such a second. */
+const IDLE = { bytesPerSecond: 2e6, secondsMax: 300 } as const;
 
 /** Creates the runners that submit jobs to Synod. Each time runs from the submission until the client sees the end. */
 export class SynodJobs {
@@ -30,14 +30,14 @@ export class SynodJobs {
   /** Returns a runner that first waits for the store's compactions. They would slow down a job over files too, and so distort the ratio. */
   settled(runner: Runner): Runner {
     const processes = () => this.supervisor.running().map(({ service, pid }) => ({ role: service, pid }));
-    const storageUs = (): number => usageOf({ processes }).cpuUs.get('storage-shard') ?? 0;
+    const writtenBytes = (): number => usageOf({ processes }).writtenBytes;
     const run = async (output: string): Promise<number> => {
       for (let second = 0; second < IDLE.secondsMax; second++) {
-        const beforeUs = storageUs();
+        const before = writtenBytes();
         await sleep(1_000);
-        if (storageUs() - beforeUs < IDLE.cpuUsPerSecond) return runner.run(output);
+        if (writtenBytes() - before < IDLE.bytesPerSecond) return runner.run(output);
       }
-      throw new Error(`the storage nodes are still busy after ${IDLE.secondsMax} s without requests`);
+      throw new Error(`the cluster still writes to disk after ${IDLE.secondsMax} s without requests`);
     };
     return { ...runner, run };
   }
