@@ -67,7 +67,7 @@ const storageResponses: StorageResponse[] = [
   { kind: 'floor', floor: TS, settledTs: TS - 1n, idle: true, cutoverTs: TS - 2n },
   { kind: 'resolved' },
   { kind: 'packed', rows: Buffer.from('rows'), resume: Buffer.from('next') },
-{ kind: 'packed', rows: Buffer.alloc(0), resume: undefined },
+  { kind: 'packed', rows: Buffer.alloc(0), resume: undefined },
   { kind: 'surveyed', pieces: [{ start: Buffer.from('a'), bytes: 2 ** 40 }] },
   error,
 ];

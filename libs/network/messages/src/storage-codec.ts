@@ -303,9 +303,9 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
       return { kind: 'scan', rows: rows.map(rowFromWire), more };
     }
     case 'packed': {
-const { rows, resume } = required(message.packed, 'packed');
-return { kind: 'packed', rows, resume: resume.length === 0 ? undefined : resume };
-}
+      const { rows, resume } = required(message.packed, 'packed');
+      return { kind: 'packed', rows, resume: resume.length === 0 ? undefined : resume };
+    }
     case 'surveyed': {
       const { pieces } = required(message.surveyed, 'surveyed');
       return { kind: 'surveyed', pieces: pieces.map(({ start, bytes }) => ({ start, bytes: Number(bytes) })) };

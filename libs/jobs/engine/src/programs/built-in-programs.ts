@@ -26,7 +26,7 @@ export function builtInProgram(name: BuiltInName, { words, pattern = '' }: JobSe
 }
 
 function wordcount(rule: WordRule): MapReduceProgram {
-const joined = joiner();
+  const joined = joiner();
   return {
     kind: 'map-reduce',
     separators: WORD_SEPARATORS,
@@ -51,7 +51,7 @@ function index(rule: WordRule): MapReduceProgram {
 
 /** Returns the program that sorts lines by their bytes. Range partitions put the output files into one total order. */
 function sort(): MapReduceProgram {
-const joined = joiner();
+  const joined = joiner();
   return {
     kind: 'map-reduce',
     separators: LINE_SEPARATORS,
@@ -76,18 +76,19 @@ function mapBlocks(add: (blocks: readonly Block[], collector: Collector) => void
  * a new line. Each call overwrites the previous text.
  */
 function joiner(): (blocks: readonly Block[]) => Buffer {
-let text = Buffer.alloc(0);
-return (blocks) => {
-  if (blocks.length === 1) return blocks[0]!.bytes;
-  const sizeMax = blocks.reduce((sum, { bytes }) => sum + bytes.length + 1, 0);
-if (text.length < sizeMax) text = Buffer.allocUnsafe(2 * sizeMax);
-  let size = 0;
-  for (const { bytes } of blocks) {
-    text.set(bytes, size);
-    size += bytes.length;
-    if (size > 0 && text[size - 1] !== NEWLINE) text[size++] = NEWLINE;
-  }
-  return text.subarray(0, size);};
+  let text = Buffer.alloc(0);
+  return (blocks) => {
+    if (blocks.length === 1) return blocks[0]!.bytes;
+    const sizeMax = blocks.reduce((sum, { bytes }) => sum + bytes.length + 1, 0);
+    if (text.length < sizeMax) text = Buffer.allocUnsafe(2 * sizeMax);
+    let size = 0;
+    for (const { bytes } of blocks) {
+      text.set(bytes, size);
+      size += bytes.length;
+      if (size > 0 && text[size - 1] !== NEWLINE) text[size++] = NEWLINE;
+    }
+    return text.subarray(0, size);
+  };
 }
 
 /**
