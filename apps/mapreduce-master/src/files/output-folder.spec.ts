@@ -12,7 +12,6 @@ beforeEach(async () => {
   output = new OutputFolder(out, 'job-1');
   await output.prepare();
   for (const attempt of [...PARTS, 'superseded']) {
-    mkdirSync(path.dirname(output.partFile(attempt)));
     writeFileSync(output.partFile(attempt), attempt);
   }
 });

@@ -17,7 +17,7 @@ export function isStagingFolder(name: string): boolean {
  * Output folder of a job. Attempts write to a staging folder beside the output, and one rename publishes all parts.
  *
  *   out                            the output, after the job has succeeded
- *   .out.synod-<job>/attempts/…    one folder for each attempt
+ *   .out.synod-<job>/<attempt>     the file of each attempt
  *   .out.synod-<job>/result        the committed parts, until the folder is renamed to `out`
  *
  * A new leader and a deposed leader may commit at the same time. Both have the same list of parts from the journal, and a commit only
@@ -26,7 +26,6 @@ export function isStagingFolder(name: string): boolean {
 export class OutputFolder {
   private readonly parent: string;
   private readonly staging: string;
-  private readonly attempts: string;
   private readonly result: string;
 
   constructor(
@@ -36,7 +35,6 @@ export class OutputFolder {
     const name = [...path.basename(folder)].slice(0, NAME_LENGTH_MAX).join('');
     this.parent = path.dirname(folder);
     this.staging = path.join(this.parent, `.${name}.synod-${job}`);
-    this.attempts = path.join(this.staging, 'attempts');
     this.result = path.join(this.staging, 'result');
   }
 
@@ -66,12 +64,12 @@ export class OutputFolder {
   async prepare(): Promise<void> {
     await this.refuseExisting();
     await makeFolder(this.staging);
-    await Promise.all([makeFolder(this.attempts), makeFolder(this.result)]);
+    await makeFolder(this.result);
   }
 
-  /** Returns the output path of an attempt. The attempt itself creates the parent folder. */
+  /** Returns the output path of an attempt. */
   partFile(attempt: AttemptId): string {
-    return path.join(this.attempts, attempt, 'part');
+    return path.join(this.staging, attempt);
   }
 
   /**
@@ -94,6 +92,8 @@ export class OutputFolder {
 
   /** Removes the staging folder. */
   async release(): Promise<void> {
+    // After a commit without failed attempts, the folder is empty.
+    if (await rmdir(this.staging).then(() => true, () => false)) return;
     // After the rename, no late attempt can add a file, and no late commit can publish a half-removed result.
     const removed = `${this.staging}.removed`;
     await rename(this.staging, removed).catch(ignore('ENOENT'));
@@ -102,7 +102,7 @@ export class OutputFolder {
 
   /** Reports whether this job's output is visible. Valid until `release`. */
   async published(): Promise<boolean> {
-    return !(await exists(this.result)) && (await exists(this.attempts)) && exists(this.folder);
+    return !(await exists(this.result)) && (await exists(this.staging)) && exists(this.folder);
   }
 
   private async refuseExisting(): Promise<void> {

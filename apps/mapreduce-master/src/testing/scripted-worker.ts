@@ -1,5 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { type mapreduceV1, messageCodec } from '@synod/messages';
 import type { ConnectionHandler, Timers } from '@synod/runtime';
 import { PROTOCOL_VERSION, type WorkerMessage } from '../workers/session-protocol';
@@ -49,10 +48,7 @@ export class ScriptedWorker {
   finish(): void {
     for (const { attempt, outputFile, program } of [...this.running.values()]) {
       if (outputFile === '') this.outputs.push(attempt);
-      else {
-        mkdirSync(path.dirname(outputFile));
-        writeFileSync(outputFile, this.nodeId);
-      }
+      else writeFileSync(outputFile, this.nodeId);
       const outputBytes = Array.from({ length: program?.partitions ?? 0 }, () => 10);
       this.report(attempt, { finished: { counters: { tasks: 1 }, outputBytes } });
     }

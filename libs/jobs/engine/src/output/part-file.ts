@@ -1,4 +1,4 @@
-import { closeSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { Format } from '../api/job';
@@ -26,8 +26,7 @@ export class PartFile implements ResultSink {
     private readonly name: string,
     private readonly settings: JobSettings,
   ) {
-    createFolder(path.dirname(name));
-    this.file = openSync(name, 'wx');
+    this.file = createFile(name);
     this.format = settings.outputFormat;
     this.lines = LINE_FORMATS[settings.outputFormat];
     this.used = this.buffer.write(this.lines.header);
@@ -56,9 +55,7 @@ export class PartFile implements ResultSink {
   async finish(): Promise<void> {
     this.flush();
     fsyncSync(this.file);
-    // The file's folder is new too.
-    const folder = path.dirname(this.name);
-    for (const changed of [folder, path.dirname(folder)]) syncFolder(changed);
+    syncFolder(path.dirname(this.name));
   }
 
   async close(): Promise<void> {
@@ -77,9 +74,9 @@ export class PartFile implements ResultSink {
 }
 
 /** Creates only the last folder of a path. If the parent folder is gone, the job may have ended, and nothing may be written. */
-function createFolder(name: string): void {
+function createFile(name: string): number {
   try {
-    mkdirSync(name);
+    return openSync(name, 'wx');
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
     if (!FOLDER_ERRORS.includes(code)) throw error;

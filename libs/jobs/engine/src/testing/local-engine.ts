@@ -45,7 +45,7 @@ export function runLocally(job: LocalJob): Promise<LocalOutcome> {
     const splits = job.from === 'store' ? [ALL_ROWS] : cuts.map((ranges) => ({ ...whole, ranges }));
     const files: string[] = [];
     const outputOf = (index: number): OutputOrder =>
-      openSink ? INTO_STORE : { kind: 'file', path: (files[index] = path.join(folder, `output-${index}`, 'part')) };
+      openSink ? INTO_STORE : { kind: 'file', path: (files[index] = path.join(folder, `output-${index}`)) };
     const store = { pages: () => pagesOf(documents), openSink: async () => openSink!() };
     const plan = { program, settings, splits, partitions, outputOf, folder, skip, placeFile };
     const reports = await runTasks(plan, { store, report, memoryBytes });
