@@ -35,12 +35,13 @@ export function orderOf(task: Task, { bundle, runFile, outputs }: TaskFiles): Ta
     const partitions = { start: task.partition, end: task.partitionEnd };
     const sources = task.sources.map((source) => ({
       ...source,
-      files: source.attempts.map((attempt) => outputs.locate(attempt, partitions)),
+      held: source.attempts.map((attempt) => outputs.locate(attempt, partitions)),
     }));
     return { ...common, kind: 'reduce', partitions, sources, output: resultsOrder(task, program) };
   }
   const partitions = task.boundaries.length > 0 ? task.boundaries : program.partitions;
-  const output = partitions === 0 ? resultsOrder(task, program) : ({ kind: 'shuffle', partitions, runFile } as const);
+  const shuffle = { kind: 'shuffle', partitions, runFile, inlineBytes: outputs.inlineBytes } as const;
+  const output = partitions === 0 ? resultsOrder(task, program) : shuffle;
   return { ...common, kind: 'map', split: splitOrder(task), output };
 }
 

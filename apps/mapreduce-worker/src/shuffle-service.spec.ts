@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { serviceDefinition } from '@synod/messages';
 import { type CallContext, formatAddress, GrpcChannels, GrpcServer } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 import type { FetchedPiece } from '@synod/engine';
@@ -74,6 +75,20 @@ describe('the shuffle', () => {
     const pieces = fetch(2, { attempt: 'j-m00000.1', offset: 0 });
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4_100);
     expect(await pieces).toHaveLength(1);
+  });
+
+  it('serves inline outputs in batches of bounded size, and in order with other sources', async () => {
+    outputs.add('small', { path: 'none', inline: Buffer.from('--abc'), offsets: [0, 2, 2, 5] });
+    outputs.add('wide', { path: 'none', inline: Buffer.alloc(100_000), offsets: [0, 0, 0, 100_000] });
+    const attempts = ['small', 'small', 'j-m00000.1', 'small', 'wide', 'wide', 'wide'];
+    const pieces = await fetch(2, ...attempts.map((attempt) => ({ attempt, offset: 1 })));
+    expect(pieces).toMatchObject(attempts.map((_, index) => ({ index, last: true })));
+    expect(pieces.slice(0, 4).map(({ data }) => String(data))).toEqual(['bc', 'bc', 'nd', 'bc']);
+    const { Fetch } = serviceDefinition('synod.mapreduce.v1.Shuffle');
+    const request = { partition: 2, sources: attempts.map((attempt) => ({ attempt })) };
+    const batches = [];
+    for await (const { batch } of channels.callServerStream(address, Fetch, request, {})) batches.push(batch.length);
+    expect(batches).toEqual([2, 0, 3, 1]);
   });
 
   it('continues at an offset', async () => {

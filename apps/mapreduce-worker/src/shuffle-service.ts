@@ -1,6 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import type { LocalFile } from '@synod/engine';
 import type { mapreduceV1 } from '@synod/messages';
 import { isJobToken } from '@synod/metadata';
 import type { ServiceHandlers } from '@synod/rpc';
@@ -14,7 +15,7 @@ type Piece = mapreduceV1.FetchResponse;
 const MISSING = { data: Buffer.alloc(0), last: true, missing: true };
 
 /**
- * Returns the gRPC service that sends map outputs from disk to reducers. The output of another job counts as missing, so a caller cannot
+ * Returns the gRPC service that sends map outputs to reducers. The output of another job counts as missing, so a caller cannot
  * find out which outputs exist.
  * @param refusals log of refused calls in a secure cluster; undefined if calls need no token
  */
@@ -32,31 +33,49 @@ export function shuffleService(
       if (sources.length > SOURCES_MAX) {
         throw new SynodError('invalid-argument', `${sources.length} sources in one request; at most ${SOURCES_MAX}`);
       }
-      const isLocal = hostName === hostname();
-      for (const [sourceIndex, source] of sources.entries()) {
-        const output = outputs.find(source.attempt);
+      const partitions = { start: partition, end: partition + Math.max(partitionCount, 1) };
+      const found = sources.map(({ attempt, offset }) => {
+        const output = outputs.find(attempt);
         const allowed = refusals === undefined || isSameSecret(token, output?.token);
         if (!allowed && output !== undefined) refusals.note('permission-denied', { method, peer });
-        const whole = outputs.locate(source.attempt, {
-          start: partition,
-          end: partition + Math.max(partitionCount, 1),
-        });
-        if (!allowed || whole === undefined) {
-          yield { ...MISSING, sourceIndex };
-          continue;
-        }
-        const file = { ...whole, start: whole.start + Number(source.offset) };
-        if (isLocal) {
-          yield { file, last: true, sourceIndex };
-          continue;
-        }
-        for await (const piece of pieces(file.path, file.start, file.end)) {
-          served(piece.data.length);
-          yield { ...piece, sourceIndex };
+        return allowed ? outputs.locate(attempt, partitions, Number(offset)) : undefined;
+      });
+      for (const [sourceIndex, source] of batched(found)) {
+        if (source === undefined) yield { ...MISSING, sourceIndex };
+        else if (Array.isArray(source)) {
+          for (const { length } of source) served(length);
+          yield { batch: source, last: true, sourceIndex };
+        } else if (hostName === hostname()) yield { file: source, last: true, sourceIndex };
+        else {
+          for await (const piece of pieces(source)) {
+            served(piece.data.length);
+            yield { ...piece, sourceIndex };
+          }
         }
       }
     },
   };
+}
+
+/** Returns the sources by index. Neighboring inline outputs share one entry, up to the size of a message. */
+function batched(sources: readonly (LocalFile | Buffer | undefined)[]): Map<number, LocalFile | Buffer[] | undefined> {
+  const entries = new Map<number, LocalFile | Buffer[] | undefined>();
+  let batch: Buffer[] = [];
+  let room = 0;
+  for (const [index, source] of sources.entries()) {
+    if (!Buffer.isBuffer(source)) {
+      entries.set(index, source);
+      room = 0;
+      continue;
+    }
+    if (source.length >= room) {
+      entries.set(index, (batch = []));
+      room = MESSAGE_BYTES;
+    }
+    batch.push(source);
+    room -= source.length;
+  }
+  return entries;
 }
 
 function isSameSecret(given = '', expected = ''): boolean {
@@ -64,7 +83,7 @@ function isSameSecret(given = '', expected = ''): boolean {
   return timingSafeEqual(digest(given), digest(expected));
 }
 
-async function* pieces(path: string, start: number, end: number): AsyncGenerator<Piece & { data: Buffer }> {
+async function* pieces({ path, start, end }: LocalFile): AsyncGenerator<Piece & { data: Buffer }> {
   const file = await open(path, 'r').catch(() => undefined);
   if (file === undefined) {
     yield MISSING;

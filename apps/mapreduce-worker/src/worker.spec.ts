@@ -5,7 +5,7 @@ import { type mapreduceV1, messageCodec } from '@synod/messages';
 import { ManualTime } from '@synod/metadata/testing';
 import { type ConnectionHandler, silentLog, systemRandom, type Transport } from '@synod/runtime';
 import { JobFiles } from './jobs/job-files';
-import { MapOutputs } from './map-outputs';
+import { INLINE_LIMITS, MapOutputs } from './map-outputs';
 import { MasterLinks } from './masters/master-links';
 import type { MasterMessage, WorkerMessage } from './masters/session-protocol';
 import type { Assignment, AttemptEnd } from './pool/assignment';
@@ -187,8 +187,20 @@ describe('a worker', () => {
     const [attempt, sources] = ['j-r00000.1.4', [{ attempts: [A] }, { attempts: [B] }]];
     await stream().send({ runReduce: { ...runMap(attempt).runMap, partition: 1, partitionEnd: 2, sources } });
     expect(started.get(attempt)?.order).toMatchObject({
-      sources: [{ files: [{ start: 1, end: 3 }] }, { files: [undefined] }],
+      sources: [{ held: [{ start: 1, end: 3 }] }, { held: [undefined] }],
     });
+  });
+
+  it('keeps small map outputs in memory, up to a total size', async () => {
+    await stream().send(runMap(A));
+    const inline = Buffer.alloc(INLINE_LIMITS.totalBytes, 'abc').toString('base64');
+    started.get(A)?.end({ kind: 'finished', counters: {}, skipped: [], run: { offsets: [0, 1, 3], digest: '', inline } });
+    await time.settle();
+    expect(outputs.locate(A, { start: 1, end: 2 })).toEqual(Buffer.from('bc'));
+    await stream().send(runMap(B));
+    await stream().send({ discard: { attempt: A } }, runMap(C));
+    expect(started.get(B)?.order.output).toMatchObject({ inlineBytes: 0 });
+    expect(started.get(C)?.order.output).toMatchObject({ inlineBytes: INLINE_LIMITS.outputBytes });
   });
 
   it('keeps only the logs of an ended job', async () => {

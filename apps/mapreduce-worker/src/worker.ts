@@ -104,7 +104,8 @@ export class Worker {
     if (end.kind !== 'finished' || !this.ledger.isRunning(attempt)) {
       if (output.kind !== 'store') files.remove(output.kind === 'shuffle' ? output.runFile : output.path);
     } else if (end.run !== undefined && output.kind === 'shuffle') {
-      outputs.add(attempt, { path: output.runFile, offsets: end.run.offsets, token });
+      const inline = end.run.inline === undefined ? undefined : Buffer.from(end.run.inline, 'base64');
+      outputs.add(attempt, { path: output.runFile, inline, offsets: end.run.offsets, token });
     }
     this.report(attempt, end);
   }

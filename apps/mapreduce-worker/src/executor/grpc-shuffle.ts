@@ -34,9 +34,10 @@ export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClie
           idempotent: true,
           metadata,
         });
-        for await (const { sourceIndex, data, file, last, missing } of pieces) {
+        for await (const { sourceIndex, data, batch, file, last, missing } of pieces) {
           const local = file ? { path: file.path, start: Number(file.start), end: Number(file.end) } : undefined;
-          yield { index: sourceIndex, data, file: local, last, missing };
+          for (const [at, bytes] of (batch.length > 0 ? batch : [data]).entries())
+ yield { index: sourceIndex + at, data: bytes, file: local, last, missing };
           silentMs = 0;
         }
       } catch (error) {

@@ -21,7 +21,8 @@ export const PROGRAMS = {
   gatedMap: (folder) => ({
     map(record) {
       if (record.value === '150') waitAtGate(folder);
-      copy(record);
+      // Tests damage the files of map outputs, and only a large output has a file.
+      record.emit(record.value, '.'.repeat(20_000));
     },
     reduce: (key, values, emit, count) => fanOut(key, [...values].length, { emit, count }),
     limits,

@@ -17,6 +17,8 @@ export interface CollectorOptions extends SpillOptions {
 export interface Collected {
   /** Offset of each partition in the run file, followed by the size of the file. */
   readonly offsets: readonly number[];
+  /** Content of a small output, in base64. Such an output has no file. */
+  readonly inline: string | undefined;
   /** Hash of the emitted pairs. It does not depend on their order, on spills or on the combiner. */
   readonly digest: string;
   /** Numbers of pairs before and after folding. */
@@ -39,20 +41,24 @@ export class Collector extends SpillingTable<CollectorOptions> {
     super(options, TABLE_SEED);
   }
 
-  finish(path: string): Collected {
+  /** Writes the run file, unless the output is smaller than `inlineBytes` and fits into the write buffer. */
+  finish(path: string, inlineBytes = 0): Collected {
     const { table, spills } = this;
     table.addBlock(this.pairs.take());
     const file = new RunFile(path);
     let offsets: number[];
+    let inline: string | undefined;
     try {
       offsets = this.write(file, spills);
+      if (file.size < inlineBytes) inline = file.unwritten?.toString('base64');
+      if (inline === undefined) file.flush();
     } catch (error) {
       file.remove();
       throw error;
     }
     file.close();
     const pairs = this.options.combine === undefined ? table.drainedPairs : this.combinedPairs;
-    return { offsets, digest: table.digest.toString(16), emitted: table.pairs, pairs, spills: spills.length };
+    return { offsets, inline, digest: table.digest.toString(16), emitted: table.pairs, pairs, spills: spills.length };
   }
 
   protected spill(): void {
@@ -75,7 +81,6 @@ export class Collector extends SpillingTable<CollectorOptions> {
       append(combine === undefined ? blocksOf(partition) : this.combineAll(blocksOf(partition), combine));
       offsets.push(file.size);
     }
-    file.flush();
     return offsets;
   }
 

@@ -2,7 +2,7 @@ import { closeSync, openSync } from 'node:fs';
 import type { AttemptId } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import type { SourceOrder } from '../tasks/orders';
-import { BlockDecoder, readBlocks, storedSize } from './run-file';
+import { BlockDecoder, decodeBlocks, readBlocks, storedSize } from './run-file';
 import type { LocalFile, PartitionRange, ShuffleClient } from './shuffle-client';
 import type { Sorter } from './sorter';
 
@@ -86,7 +86,7 @@ class WorkerFetch {
   }
 
   async run(): Promise<void> {
-    this.readKnownFiles();
+    this.readHeld();
     while (this.wanted.length > 0) {
       try {
         await this.request(this.wanted.slice(0, SOURCES_PER_REQUEST));
@@ -140,12 +140,12 @@ class WorkerFetch {
       throw new SynodError('unavailable', 'the stream ended before anything was complete');
   }
 
-  /** Reads the outputs whose locations came with the order. Stops at the first problem, and leaves the rest to requests. */
-  private readKnownFiles(): void {
+  /** Reads the outputs that the reducer's own worker holds. Stops at the first problem, and leaves the rest to requests. */
+  private readHeld(): void {
     try {
-      for (const file of this.source.files ?? []) {
-        if (file === undefined) return;
-        this.add(localBlocks(file));
+      for (const output of this.source.held ?? []) {
+        if (output === undefined) return;
+        this.add(localBlocks(output));
         this.completeFirst();
         this.options.progress(this.totals.complete / this.totals.outputs);
       }
@@ -170,13 +170,14 @@ class WorkerFetch {
   }
 }
 
-function* localBlocks(location: LocalFile): Generator<Buffer> {
+function* localBlocks(location: LocalFile | Uint8Array): Generator<Buffer> {
   let file: number | undefined;
   try {
+    if (!('path' in location)) return yield* decodeBlocks(location, 'an inline output');
     file = openSync(location.path, 'r');
     yield* readBlocks(file, location, location.path);
   } catch (cause) {
-    throw new UnreadableFileError(location.path, { cause });
+    throw new UnreadableFileError('a local map output is unreadable', { cause });
   } finally {
     if (file !== undefined) closeSync(file);
   }

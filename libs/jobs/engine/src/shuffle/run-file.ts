@@ -12,15 +12,22 @@ export interface Extent {
   readonly end: number;
 }
 
-/** New run file. It is never synced, because a lost map output is computed again. */
+/** New run file. The first flush creates the file. The file is never synced, because a lost map output is computed again. */
 export class RunFile {
   size = 0;
-  private readonly file: number;
+  private opened: number | undefined;
   private readonly buffer = Buffer.allocUnsafe(BUFFER_BYTES);
   private buffered = 0;
 
-  constructor(private readonly path: string) {
-    this.file = openSync(path, 'wx+');
+  constructor(private readonly path: string) {}
+
+  /** Whole content before the first flush; undefined afterwards. */
+  get unwritten(): Buffer | undefined {
+    return this.opened === undefined ? this.buffer.subarray(0, this.buffered) : undefined;
+  }
+
+  private get file(): number {
+    return (this.opened ??= openSync(this.path, 'wx+'));
   }
 
   append(block: Uint8Array): void {
@@ -49,12 +56,12 @@ export class RunFile {
   }
 
   close(): void {
-    closeSync(this.file);
+    if (this.opened !== undefined) closeSync(this.opened);
   }
 
   remove(): void {
     this.close();
-    rmSync(this.path, { force: true });
+    if (this.opened !== undefined) rmSync(this.path, { force: true });
   }
 }
 
@@ -79,6 +86,14 @@ export function* readBlocks(file: number, { start, end }: Extent, name: string):
     at += space.length;
     yield* decoder.blocks();
   }
+  decoder.end();
+}
+
+/** Checks and returns the blocks in bytes of a run file. @throws {SynodError} `corrupt` if a block is damaged or incomplete */
+export function* decodeBlocks(bytes: Uint8Array, name: string): Generator<Buffer> {
+  const decoder = new BlockDecoder(name);
+  decoder.extend(bytes.length).set(bytes);
+  yield* decoder.blocks();
   decoder.end();
 }
 

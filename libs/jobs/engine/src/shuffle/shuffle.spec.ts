@@ -117,6 +117,21 @@ describe('spills', () => {
 });
 
 describe('a collector', () => {
+  it.each([
+    [10, 100, 0],
+    [100, 100, 1],
+    [100_000, Infinity, 1],
+  ])('with %i bytes and an inline limit of %d creates %i files', async (size, inlineBytes, created) => {
+    const [file, value] = [newPath(), 'v'.repeat(size)];
+    const collector = new Collector({ fold: 'list', partitions: 3, scratchPrefix: file });
+    collector.pairs.add('k', value);
+    const { inline } = collector.finish(file, inlineBytes);
+    collector.release();
+    expect(readdirSync(folder)).toHaveLength(created);
+    const bytes = inline === undefined ? readFileSync(file) : Buffer.from(inline, 'base64');
+    expect(await reduce(1, serving(bytes))).toEqual([`k=${value}`]);
+  });
+
   it('calls the combiner once for each key, and keeps the digest of the emitted pairs', async () => {
     const combine: Combiner = (group, emit) => emit([...group.texts()].join('+'));
     const pairs: Pair[] = [

@@ -37,8 +37,8 @@ export type SplitOrder =
 export interface SourceOrder {
   readonly address: string;
   readonly attempts: readonly AttemptId[];
-  /** Location of the wanted partitions for each attempt that the reducer's own worker holds. Such outputs need no request. */
-  readonly files?: readonly (LocalFile | undefined)[];
+  /** Location or bytes of the wanted partitions for each attempt that the reducer's own worker holds. Such outputs need no request. */
+  readonly held?: readonly (LocalFile | Uint8Array | undefined)[];
 }
 
 /** Destination of a job's results. */
@@ -51,6 +51,8 @@ export interface ShuffleOrder {
   /** Number of hash partitions, or the boundaries between range partitions. */
   readonly partitions: number | readonly Uint8Array[];
   readonly runFile: string;
+  /** Size below which the report may carry the output, in place of the run file. The default is 0. */
+  readonly inlineBytes?: number;
 }
 
 interface AttemptOrder {
@@ -93,12 +95,12 @@ export interface Finished {
   readonly skipped: readonly BadRecord[];
   /**
    * Output of a map for the reducers. `offsets` has the start of each partition in the run file, and the end of the last partition. An
-   * empty digest must not be compared.
+   * empty digest must not be compared. `inline` is the content of an output without a file, in base64.
    */
-  readonly run?: { readonly offsets: readonly number[]; readonly digest: string };
+  readonly run?: { readonly offsets: readonly number[]; readonly digest: string; readonly inline?: string | undefined };
 }
 
-/** Message from an executor to its worker. It carries no task data, because the executor reads and writes the files itself. */
+/** Message from an executor to its worker. The executor itself reads and writes all large data. */
 export type ExecutorReport =
   | { readonly kind: 'ready' }
   /** Proof that the attempt is not stuck. `done` is the finished share of the work, from 0 to 1; it stays 0 if the total is unknown. */

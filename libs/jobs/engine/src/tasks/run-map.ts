@@ -27,7 +27,7 @@ export async function runMap(order: MapOrder, context: TaskContext): Promise<Fin
 
 async function collect(
   { split, scratchPrefix }: MapOrder,
-  { partitions, runFile }: ShuffleOrder,
+  { partitions, runFile, inlineBytes }: ShuffleOrder,
   program: MapReduceProgram,
   { attempt, store, memoryBytes }: TaskContext,
 ): Promise<Finished> {
@@ -37,13 +37,13 @@ async function collect(
   const collector = new Collector({ fold, partitions, combine, scratchPrefix, memoryBytes, progress });
   try {
     await program.map(readSplit(split, { attempt, store, separators, resumeAt: 0 }), collector, attempt);
-    const { offsets, digest, emitted, pairs, spills } = collector.finish(runFile);
+    const { offsets, inline, digest, emitted, pairs, spills } = collector.finish(runFile, inlineBytes);
     const { counters } = attempt;
     counters['map-output-pairs'] = emitted;
     counters['map-written-pairs'] = pairs;
     counters['map-written-bytes'] = offsets.at(-1) ?? 0;
     counters.spills = spills;
-    return { ...attempt.finished(), run: { offsets, digest: attempt.comparable ? digest : '' } };
+    return { ...attempt.finished(), run: { offsets, inline, digest: attempt.comparable ? digest : '' } };
   } finally {
     collector.release();
   }
