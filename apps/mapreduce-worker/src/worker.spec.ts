@@ -6,7 +6,7 @@ import { ManualTime } from '@synod/metadata/testing';
 import { type ConnectionHandler, silentLog, systemRandom, type Transport } from '@synod/runtime';
 import { JobFiles } from './jobs/job-files';
 import { INLINE_LIMITS, MapOutputs } from './map-outputs';
-import { MasterLinks } from './masters/master-links';
+import { LINGER_US, MasterLinks } from './masters/master-links';
 import type { MasterMessage, WorkerMessage } from './masters/session-protocol';
 import type { Assignment, AttemptEnd } from './pool/assignment';
 import { Worker } from './worker';
@@ -49,6 +49,7 @@ const pool = {
   run: (assignment: Assignment) =>
     new Promise<AttemptEnd>((end) => started.set(assignment.order.attempt, { ...assignment, end })),
   progress: () => [...started.keys()].map((attempt) => ({ attempt, records: 1, fraction: 0.5 })),
+  queued: 0,
   stop: jest.fn(),
   recall: (attempt: string) => started.get(attempt)?.end({ kind: 'stopped' }),
   release: jest.fn(),
@@ -60,6 +61,7 @@ const runMap = (attempt: string): mapreduceV1.MasterMessage => ({
 
 beforeEach(async () => {
   jest.clearAllMocks();
+  pool.queued = 0;
   folder = mkdtempSync(path.join(tmpdir(), 'synod-worker-'));
   time = new ManualTime();
   outputs = new MapOutputs();
@@ -119,6 +121,18 @@ describe('a worker', () => {
     await time.advance(REDIAL_US);
     expect(await stream().lead(1)).toMatchObject({ running: [C], outputs: [A, B], reports: [{ attempt: B }] });
     expect(fetchBundle).toHaveBeenCalledTimes(1);
+  });
+
+  it('delays reports briefly, and only while attempts wait in its queue', async () => {
+    await stream().send(runMap(A), runMap(B), runMap(C));
+    pool.queued = 1;
+    await finish(A);
+    await time.advance(LINGER_US);
+    await finish(B);
+    expect(stream().reports.map(({ attempt }) => attempt)).toEqual([A]);
+    pool.queued = 0;
+    await finish(C);
+    expect(stream().reports.map(({ attempt }) => attempt)).toEqual([A, B, C]);
   });
 
   it('ignores a deposed master, also on a new stream', async () => {
@@ -194,7 +208,9 @@ describe('a worker', () => {
   it('keeps small map outputs in memory, up to a total size', async () => {
     await stream().send(runMap(A));
     const inline = Buffer.alloc(INLINE_LIMITS.totalBytes, 'abc').toString('base64');
-    started.get(A)?.end({ kind: 'finished', counters: {}, skipped: [], run: { offsets: [0, 1, 3], digest: '', inline } });
+    started
+      .get(A)
+      ?.end({ kind: 'finished', counters: {}, skipped: [], run: { offsets: [0, 1, 3], digest: '', inline } });
     await time.settle();
     expect(outputs.locate(A, { start: 1, end: 2 })).toEqual(Buffer.from('bc'));
     await stream().send(runMap(B));

@@ -14,7 +14,7 @@ import type { ExecutorPool } from './pool/executor-pool';
 export interface WorkerParts {
   readonly timers: Timers;
   readonly log: Log;
-  readonly pool: Pick<ExecutorPool, 'run' | 'stop' | 'recall' | 'release' | 'progress'>;
+  readonly pool: Pick<ExecutorPool, 'run' | 'stop' | 'recall' | 'release' | 'progress' | 'queued'>;
   readonly outputs: MapOutputs;
   readonly files: JobFiles;
   readonly fetchBundle: (master: string, sha256: Buffer) => Promise<Buffer>;
@@ -114,7 +114,11 @@ export class Worker {
   private report(attempt: AttemptId, end: AttemptEnd): void {
     const report = reportOf(attempt, end);
     const leaves = this.parts.outputs.find(attempt) === undefined ? 'nothing' : 'map-output';
-    if (this.ledger.ended(attempt, report, leaves)) this.ledger.session?.send({ report });
+    if (!this.ledger.ended(attempt, report, leaves)) return;
+    // While every slot has further attempts in the queue, the worker does not need the master's answer yet.
+    if (end.kind === 'finished' && this.parts.pool.queued >= this.identity.slots)
+      this.ledger.session?.sendSoon({ report });
+    else this.ledger.session?.send({ report });
   }
 
   private halt(attempt: AttemptId): void {

@@ -38,10 +38,11 @@ describe('a job', () => {
 
   it('journals the tasks that finish between two ticks in one transaction', async () => {
     const worker = await bench.addWorker('w1');
+    writeFileSync(bench.at('in/long'), 'x'.repeat(200));
     await first.submit({ splitBytes: 1 });
     const sent = jest.spyOn(bench.coordination, 'transaction');
     for (let round = 0; round < 3; round++) {
-      worker.finish();
+      worker.finish(1);
       await bench.time.settle();
     }
     await bench.time.advance(SECOND_US);

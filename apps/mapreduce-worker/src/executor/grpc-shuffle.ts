@@ -37,7 +37,7 @@ export function grpcShuffle(channels: GrpcChannels, token?: string): ShuffleClie
         for await (const { sourceIndex, data, batch, file, last, missing } of pieces) {
           const local = file ? { path: file.path, start: Number(file.start), end: Number(file.end) } : undefined;
           for (const [at, bytes] of (batch.length > 0 ? batch : [data]).entries())
- yield { index: sourceIndex + at, data: bytes, file: local, last, missing };
+            yield { index: sourceIndex + at, data: bytes, file: local, last, missing };
           silentMs = 0;
         }
       } catch (error) {

@@ -12,6 +12,8 @@ export interface Session {
   readonly master: string;
   readonly open: boolean;
   send(message: WorkerMessage): void;
+  /** Sends a message together with the next `send`, but within `LINGER_US`. Messages keep their order. */
+  sendSoon(message: WorkerMessage): void;
 }
 
 interface LinkPorts {
@@ -24,6 +26,8 @@ interface LinkPorts {
 
 /** Delay before a new stream replaces a broken stream. A master keeps the worker's tasks for one second. */
 const REDIAL = { minUs: 50_000, jitterUs: 200_000 };
+/** Maximum time for which a message waits for others. One write to a stream costs both ends more than a tiny task costs. */
+export const LINGER_US = 50_000;
 /** Delay after a refusal, which lasts until an operator upgrades the worker or the master. */
 const REFUSED_US = 5_000_000;
 
@@ -55,7 +59,7 @@ export class MasterLinks {
   }
 
   private dial(master: string): void {
-    const { transport, random, log } = this.ports;
+    const { transport, timers, random, log } = this.ports;
     const close = (): void => {
       session.open = false;
       connection.close();
@@ -73,12 +77,23 @@ export class MasterLinks {
       },
       closed: (reason) => replace(reason),
     });
+    const unsent: WorkerMessage[] = [];
+    let cancelFlush: Cancel = () => undefined;
+    const flush = (): void => {
+      cancelFlush();
+      // The master would wait forever for a dropped report. The registration on a new stream repeats the report.
+      for (const message of unsent.splice(0))
+        if (session.open && !connection.send(message)) replace('its queue is full');
+    };
     const session = {
       master,
       open: true,
       send: (message: WorkerMessage): void => {
-        // The master would wait forever for a dropped report. The registration on a new stream repeats the report.
-        if (session.open && !connection.send(message)) replace('its queue is full');
+        unsent.push(message);
+        flush();
+      },
+      sendSoon: (message: WorkerMessage): void => {
+        if (unsent.push(message) === 1) cancelFlush = timers.after(LINGER_US, flush);
       },
     };
     this.links.set(master, close);

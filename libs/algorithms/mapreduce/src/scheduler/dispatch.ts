@@ -10,8 +10,10 @@ import { hasData } from './policies/partition-sizes';
 import { backupsMax, isStraggler } from './policies/stragglers';
 import type { Worker } from './roster';
 
-/** Expected duration below which a task may queue behind a busy slot. The slot then does not idle for a round trip to the master. */
-const TINY_TASK_MS = 30;
+/** Expected duration of the tasks that may queue behind a busy slot. Tiny tasks then travel in batches, and need no round trip each. */
+const QUEUE_MS = 90;
+/** Maximum number of attempts that queue behind one slot. */
+export const QUEUED_MAX = 31;
 /** Limit on the map outputs and jobs that one step examines. The next step continues, so a huge job never stalls the master. */
 const STEP_WORK_MAX = 100_000;
 /** Number of pending journal writes at which assignments pause. Bounds the memory of a master that cannot reach its journal. */
@@ -39,8 +41,9 @@ export function fillSlots<P extends Payloads>(
     // Tasks may queue only if no other job waits. Otherwise a job of tiny tasks would never leave a slot free.
     const contested = offers.size > 1;
     for (const [job, { task, worker }] of offers) {
-      const mayQueue = !contested && job.state.table(task.kind).pace.expectedMs(task.inputBytes) < TINY_TASK_MS;
-      if (loadOf(worker) >= (mayQueue ? 2 : 1)) offers.delete(job);
+      const expectedMs = job.state.table(task.kind).pace.expectedMs(task.inputBytes);
+      const queuedMax = contested ? 0 : Math.min(QUEUED_MAX, Math.floor(QUEUE_MS / expectedMs));
+      if (loadOf(worker) >= 1 + queuedMax) offers.delete(job);
     }
     const job = offers.size === 0 ? undefined : nextInTurn(offers.keys(), jobs.values());
     const offer = job && offers.get(job);
@@ -70,12 +73,13 @@ export function backUpStraggler<P extends Payloads>(job: Job<P>): void {
   }
 }
 
-function assign<P extends Payloads>(job: Job<P>, task: Task<P>, { worker, node, busy }: Worker): void {
+function assign<P extends Payloads>(job: Job<P>, task: Task<P>, { worker, node, busy, slots }: Worker): void {
   const { context, state } = job;
   const { kind, index, blame } = task;
   job.lastTurn = ++context.counter;
   const id = formatAttemptId({ job: state.id, kind, index, epoch: context.epoch, counter: context.counter });
-  state.table(kind).start({ id, task, worker, node, startedMs: context.nowMs, adopted: false, fraction: 0 });
+  const ahead = Math.floor(busy.size / slots);
+  state.table(kind).start({ id, task, worker, node, ahead, startedMs: context.nowMs, adopted: false, fraction: 0 });
   busy.add(id);
   const assignment = {
     worker,

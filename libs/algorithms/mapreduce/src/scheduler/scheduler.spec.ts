@@ -1,5 +1,5 @@
 import { aResult, TestMaster } from '../testing/test-master';
-import { BACKLOG_MAX } from './dispatch';
+import { BACKLOG_MAX, QUEUED_MAX } from './dispatch';
 import { HISTORY_JOBS_MAX } from './history';
 
 const SUCCEEDED = { outcome: { kind: 'succeeded' } };
@@ -97,9 +97,17 @@ describe('the fair queue', () => {
 
   it('queues tiny tasks behind a busy slot, but only while no other job waits', () => {
     const instantly = { kind: 'finished', result: aResult() } as const;
-    const master = new TestMaster().register('a').submit(9).report(instantly);
-    expect(master.open.size).toBe(2);
-    expect(turns(master.submit(1, { job: 'k' }).report(instantly).report(instantly))).toMatch(/^jjjk/);
+    const master = new TestMaster().register('a').submit(99).report(instantly);
+    expect(master.open.size).toBe(1 + QUEUED_MAX);
+    master.submit(1, { job: 'k' });
+    for (let task = 0; task <= QUEUED_MAX; task++) master.report(instantly);
+    expect(turns(master).indexOf('k')).toBe(2 + QUEUED_MAX);
+  });
+
+  it('sizes the queue of a slot by the pace of the tasks, without their time in the queue', () => {
+    const master = new TestMaster().register('a').submit(99);
+    for (let task = 0; task < 50; task++) master.tick(20).report({ kind: 'finished', result: aResult() });
+    expect(master.open.size).toBe(5);
   });
 
   it('moves a tiny task from behind a stuck attempt as soon as another worker is free', () => {

@@ -73,7 +73,10 @@ export function adopt<P extends Payloads>(job: Job<P>, { worker, node }: WorkerN
     const task = currentTask(job, id);
     if (task?.running.some((attempt) => attempt.id === id) === true) continue;
     if (task === undefined || task.done || !hasRoom(job, task)) effects.emit({ kind: 'stop', worker, attempt: id });
-    else job.state.table(task.kind).start({ id, task, worker, node, startedMs: nowMs, adopted: true, fraction: 0 });
+    else
+      job.state
+        .table(task.kind)
+        .start({ id, task, worker, node, ahead: 0, startedMs: nowMs, adopted: true, fraction: 0 });
   }
 }
 

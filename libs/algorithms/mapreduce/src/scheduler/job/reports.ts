@@ -18,7 +18,8 @@ export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, r
   const attempt = table.running.get(report.attempt);
   if (attempt !== undefined) table.drop(attempt);
   if (report.kind === 'finished') {
-    if (attempt?.adopted === false) table.pace.record(task.inputBytes, nowMs - attempt.startedMs);
+    if (attempt?.adopted === false)
+      table.pace.record(task.inputBytes, (nowMs - attempt.startedMs) / (1 + attempt.ahead));
     return finish(job, task, from, report);
   }
   if (task.done) return;

@@ -10,6 +10,8 @@ export interface Attempt<P extends Payloads = Payloads> extends WorkerName {
   readonly task: Task<P>;
   /** Time of the assignment, or of the adoption by this master. */
   readonly startedMs: number;
+  /** Number of attempts that had to finish in the slot before this attempt could start. 0 after an adoption. */
+  readonly ahead: number;
   readonly adopted: boolean;
   /** Processed share of the input, from 0 to 1. */
   fraction: number;
