@@ -87,6 +87,7 @@ export abstract class SpillingTable<Options extends SpillOptions> {
     this.options.progress?.();
     if (this.table.bytes < this.memoryBytes) return;
     this.spill();
+    this.spillFile.flush();
     this.table.clear();
   }
 }
