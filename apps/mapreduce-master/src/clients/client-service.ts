@@ -35,12 +35,14 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
   function unary<Request, Response, Answer>(
     method: CalledMethod<NoInfer<Request>, Response>,
     answer: (requests: JobRequests, request: Request) => Answer | Promise<Answer>,
+    forwarded: (response: Response, leader: string) => Response = (response) => response,
   ) {
     return async (request: Request, context: CallContext, permit: Permit): Promise<Answer | Response> => {
       const to = await route(context, permit);
       if (to instanceof JobRequests) return answer(to, request);
       const { signal, unlink } = either(context.signal, to.ended);
-      return channels.callUnary(to.address, method, request, { deadlineMs: FORWARD_MS, signal }).finally(unlink);
+      const response = channels.callUnary(to.address, method, request, { deadlineMs: FORWARD_MS, signal });
+      return forwarded(await response.finally(unlink), to.address);
     };
   }
 
@@ -63,7 +65,13 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
   return guardedService(guard, SERVICE, {
     SubmitJob: {
       admits: ['submitter'],
-      handle: trusted(unary(methods.SubmitJob, (to, request) => to.submit(request))),
+      handle: trusted(
+        unary(
+          methods.SubmitJob,
+          (to, request) => to.submit(request),
+          (response, leader) => ({ ...response, leader }),
+        ),
+      ),
     },
     RetryJob: { admits: ['submitter'], handle: trusted(unary(methods.RetryJob, (to, request) => to.retry(request))) },
     CancelJob: { admits: VIEWERS, handle: trusted(unary(methods.CancelJob, (to, request) => to.cancel(request))) },

@@ -93,7 +93,13 @@ export class OutputFolder {
   /** Removes the staging folder. */
   async release(): Promise<void> {
     // After a commit without failed attempts, the folder is empty.
-    if (await rmdir(this.staging).then(() => true, () => false)) return;
+    if (
+      await rmdir(this.staging).then(
+        () => true,
+        () => false,
+      )
+    )
+      return;
     // After the rename, no late attempt can add a file, and no late commit can publish a half-removed result.
     const removed = `${this.staging}.removed`;
     await rename(this.staging, removed).catch(ignore('ENOENT'));

@@ -33,12 +33,26 @@ describe('a job', () => {
       ['in', 'out'],
       ['part-00000', 'part-00001'],
     ]);
+    await bench.time.advance(SECOND_US);
     expect(await bench.journalKeys()).toEqual([`scheduler/ended/${id}/view`, 'scheduler/roster']);
+  });
+
+  it('with a tiny input takes three transactions, and keeps its duration if the master dies before the next', async () => {
+    const worker = await bench.addWorker('w1');
+    const sent = jest.spyOn(bench.coordination, 'transaction');
+    const id = await first.submit({ splitBytes: 0, reducers: 0 });
+    await first.runToEnd(id, () => worker.finish());
+    await bench.time.settle();
+    expect(sent).toHaveBeenCalledTimes(3);
+    await first.kill();
+    await bench.time.advance(10 * SECOND_US);
+    const second = await bench.addMaster('master1');
+    await second.runToEnd(id);
+    expect(await second.job(id)).toMatchObject({ ...SUCCEEDED, elapsedMs: 0, counters: { tasks: 2 } });
   });
 
   it('journals the tasks that finish between two ticks in one transaction', async () => {
     const worker = await bench.addWorker('w1');
-    writeFileSync(bench.at('in/long'), 'x'.repeat(200));
     await first.submit({ splitBytes: 1 });
     const sent = jest.spyOn(bench.coordination, 'transaction');
     for (let round = 0; round < 3; round++) {

@@ -221,9 +221,14 @@ export class Leader {
     if (write.kind === 'put') journal.put(SCHEDULER + write.key, JSON.stringify(write.entry));
     else journal.erase(SCHEDULER + write.prefix);
     this.unflushed = position;
-    // Finished tasks wait for the next tick, so that many share one transaction. Their workers keep the reports until then.
-    // A phase's last task does not wait, because the entry that begins the next phase follows at once.
-    if (write.kind === 'erase' || write.entry.kind !== 'completed') this.flush();
+    if (write.kind === 'put' && this.isUrgent(write.entry)) this.flush();
+  }
+
+  /** Reports whether a job is waiting for an entry. Other writes join the next transaction, at the next tick at the latest. */
+  private isUrgent(entry: JournalEntry<JobPayloads>): boolean {
+    if (entry.kind === 'reduces-planned') return this.scheduler.plan(entry.job)?.earlyReduce !== true;
+    // The last task of a phase is not delayed, because the entry that begins the next phase follows at once.
+    return entry.kind !== 'completed' && entry.kind !== 'ended';
   }
 
   private flush(): void {

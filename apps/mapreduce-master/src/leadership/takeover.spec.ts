@@ -108,8 +108,10 @@ describe('the next leader', () => {
     await first.submit(spec, 'r').catch((error: unknown) => expect(error).toMatchObject({ kind: 'outcome-unknown' }));
     await bench.until(() => {
       worker.finish();
-      return next.epoch === 2;
+      return next.epoch === 2 || first.master.leader?.state.views()[0]?.outcome !== undefined;
     });
+    await bench.time.advance(SECOND_US); // The last transaction waits for a tick.
+    expect(next.epoch).toBe(2);
     const id = await next.submit(spec, 'r');
     await next.runToEnd(id, () => worker.finish());
     expect(await next.job(id)).toMatchObject({ state: 'JOB_STATE_SUCCEEDED', counters: { tasks: 5 } });
@@ -118,6 +120,7 @@ describe('the next leader', () => {
       ['in', 'out'],
       ['part-00000', 'part-00001'],
     ]);
+    await bench.time.advance(SECOND_US);
     expect(await bench.journalKeys()).toEqual([`scheduler/ended/${id}/view`, 'scheduler/roster']);
   });
 

@@ -43,6 +43,15 @@ describe('the plan of a job', () => {
     }
   });
 
+  it.each([
+    [true, {}],
+    [false, { splitBytes: 2 }],
+    [false, { reducers: 2 }],
+    [false, { output: { kind: 'store', prefix: '' } }],
+  ] as const)('sets earlyReduce to %s for a tiny input with %j', async (earlyReduce, change) => {
+    expect(await plan('tiny.txt', 'a\nb\n', change)).toMatchObject({ earlyReduce });
+  });
+
   it('keeps a gzip file whole', async () => {
     const { input, splitBytes } = await plan('rows.csv.gz', 'a\nb\n', { splitBytes: 2 });
     expect([splitBytes, describeSplit(input, 0)]).toEqual([[24], 'bytes 0 to 24 of rows.csv.gz']);

@@ -13,6 +13,8 @@ export type Plan = JobPlan<JobPayloads>;
 const JOB_BYTES_MAX = 128 * 2 ** 20;
 /** Typical size of the journal entry of a finished task, without the one byte for each partition. */
 const COMPLETION_BYTES = 500;
+/** Maximum input of a tiny job. The tasks of a tiny job take less time than a write to the journal. */
+const TINY_JOB_BYTES = 64 * 1024;
 
 /** Reports whether files can be planned while the client waits, because no file must be read in full. */
 export function isQuickToPlan(spec: JobSpec, input: InputFiles, slots: number): boolean {
@@ -55,13 +57,13 @@ async function planOf(spec: JobSpec, splits: readonly SizedSplit[], sample: () =
   checkSplitCount(splits.length);
   const { program, output, settings, reducers } = spec;
   const splitBytes = splits.map(({ bytes }) => bytes);
-  const partitions = partitionsFor(
-    spec,
-    splitBytes.reduce((sum, bytes) => sum + bytes, 0),
-  );
-  const byRange = program.kind === 'built-in' && program.name === 'sort' && partitions > 1;
+  const inputBytes = splitBytes.reduce((sum, bytes) => sum + bytes, 0);
   const writesFiles = output.kind === 'folder';
   const callsOut = settings.asynchronous || settings.rate !== undefined;
+  const tiny = splits.length === 1 && inputBytes <= TINY_JOB_BYTES && !callsOut;
+  const earlyReduce = tiny && writesFiles && !settings.mapOnly && (reducers ?? 1) === 1;
+  const partitions = earlyReduce ? 1 : partitionsFor(spec, inputBytes);
+  const byRange = program.kind === 'built-in' && program.name === 'sort' && partitions > 1;
   const plan: Plan = {
     input: {
       splits: splits.map(({ split }) => split),
@@ -70,6 +72,7 @@ async function planOf(spec: JobSpec, splits: readonly SizedSplit[], sample: () =
     splitBytes,
     partitions,
     reduceStarts: reducers === undefined ? 'by-size' : Array.from({ length: partitions }, (_, index) => index),
+    earlyReduce,
     deterministic: settings.deterministic,
     // A backup would repeat calls to other systems, or take the store's fence away from the running attempt.
     backups: { map: !callsOut && (writesFiles || !settings.mapOnly), reduce: writesFiles },

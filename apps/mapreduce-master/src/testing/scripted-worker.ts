@@ -44,9 +44,9 @@ export class ScriptedWorker {
     this.stream?.closed('reset');
   }
 
-  /** Finishes the running attempts. A part file receives the worker's node id. */
-  finish(): void {
-    for (const { attempt, outputFile, program } of [...this.running.values()]) {
+  /** Finishes the running attempts, or the oldest `count`. A part file receives the worker's node id. */
+  finish(count = Infinity): void {
+    for (const { attempt, outputFile, program } of [...this.running.values()].slice(0, count)) {
       if (outputFile === '') this.outputs.push(attempt);
       else writeFileSync(outputFile, this.nodeId);
       const outputBytes = Array.from({ length: program?.partitions ?? 0 }, () => 10);

@@ -22,6 +22,8 @@ interface Session {
   worker?: { readonly id: WorkerId; readonly address: string };
   /** Time since the last message. Counted in ticks, so a pause of the master does not count as silence of the worker. */
   silentMs: number;
+  /** Acknowledgements that wait for the next message or tick. They only free memory, so they need not wake the worker. */
+  readonly unsent: MasterMessage[];
   readonly logReaders: Map<number, (logs: readonly mapreduceV1.AttemptLog[]) => void>;
 }
 
@@ -39,7 +41,7 @@ export class WorkerSessions {
   }
 
   accept(connection: Connection<MasterMessage>): ConnectionHandler<WorkerMessage> {
-    const session: Session = { connection, silentMs: 0, logReaders: new Map() };
+    const session: Session = { connection, silentMs: 0, unsent: [], logReaders: new Map() };
     let first = true;
     return {
       receive: (message) => {
@@ -63,10 +65,11 @@ export class WorkerSessions {
     for (const session of this.greeted) this.drop(session);
   }
 
-  /** Gives up silent workers. The leader calls this method every `TICK_MS`. */
+  /** Sends delayed messages, and gives up silent workers. The leader calls this method every `TICK_MS`. */
   tick(): void {
     const { sessionTimeoutMs } = this.ports;
     for (const session of this.greeted) {
+      this.flush(session);
       session.silentMs += TICK_MS;
       if (session.silentMs <= sessionTimeoutMs) continue;
       this.drop(session);
@@ -76,10 +79,9 @@ export class WorkerSessions {
 
   send(worker: WorkerId, message: MasterMessage): void {
     const session = this.registered.get(worker);
-    if (session === undefined || session.connection.send(message)) return;
-    // A lost message could leave a task unfinished forever. The next registration shows which messages have arrived.
-    session.connection.close();
-    this.ports.timers.after(0, () => this.disconnect(session, 'its queue is full'));
+    if (session === undefined) return;
+    session.unsent.push(message);
+    if (!message.acknowledge) this.flush(session);
   }
 
   /** Yields the logs of a job from each connected worker in turn. */
@@ -94,6 +96,13 @@ export class WorkerSessions {
       this.send(worker, { readLogs: { request, jobId } });
       yield* await logs.finally(() => session.logReaders.delete(request));
     }
+  }
+
+  private flush(session: Session): void {
+    if (session.unsent.splice(0).every((message) => session.connection.send(message))) return;
+    // A lost message could leave a task unfinished forever. The next registration shows which messages have arrived.
+    session.connection.close();
+    this.ports.timers.after(0, () => this.disconnect(session, 'its queue is full'));
   }
 
   private greet(session: Session, { hello, register }: WorkerMessage): void {

@@ -49,12 +49,13 @@ export class SimJob {
   ) {
     const { random } = world;
     const harsh = climate === 'harsh';
-    const tiny = !harsh && id === 'j0' && random.chance(1, 2);
-    const splits = tiny ? 2 * STUCK_SPLIT : random.between(0, 6);
-    const partitions = random.pick([0, 2, 4]);
-    this.recordMsMax = tiny ? 2 : 100;
     this.target = random.pick(['files', 'store']);
-    this.nondeterministic = harsh && partitions > 0 && random.chance(1, 5);
+    const tiny = !harsh && id === 'j0' && random.chance(1, 2);
+    this.recordMsMax = tiny ? 2 : 100;
+    const earlyReduce = !tiny && this.target === 'files' && random.chance(1, 4);
+    const splits = earlyReduce ? 1 : tiny ? 2 * STUCK_SPLIT : random.between(0, 6);
+    const partitions = earlyReduce ? 1 : random.pick([0, 2, 4]);
+    this.nondeterministic = harsh && partitions > 1 && random.chance(1, 5);
     if (harsh && splits > 0 && random.chance(1, 2)) {
       const task = partitions > 0 && random.chance(1, 3) ? 'reduce' : 'map';
       this.bug = {
@@ -68,7 +69,8 @@ export class SimJob {
       input: id,
       splitBytes: new Array<number>(splits).fill(100),
       partitions,
-      reduceStarts: random.chance(1, 2) ? 'by-size' : [0, 1],
+      earlyReduce,
+      reduceStarts: earlyReduce || random.chance(1, 2) ? 'by-size' : [0, 1],
       deterministic: true,
       backups: { map: harsh && (toFiles || partitions > 0), reduce: harsh && toFiles },
       skipsMax: this.bug?.kind !== 'hiccup' && random.chance(3, 4) ? 1 : 0,

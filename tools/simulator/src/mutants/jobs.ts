@@ -63,6 +63,16 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     seed: 8,
   },
   {
+    name: 'early-reduce-on-any-worker',
+    area: 'jobs',
+    breaks: 'Until the result of a map is durable, only the worker of the map may run the reduce.',
+    file: 'libs/algorithms/mapreduce/src/scheduler/job/job.ts',
+    find: 'maps.doneBy.has(worker))',
+    replace: 'true)',
+    killedBy: ['finished-work-is-kept'],
+    seed: 1,
+  },
+  {
     name: 'new-master-does-not-wait',
     area: 'jobs',
     breaks: 'A new master assigns old tasks only after the known workers have registered.',

@@ -20,10 +20,7 @@ const STEP_WORK_MAX = 100_000;
 export const BACKLOG_MAX = 4_096;
 
 /** Assigns idle tasks to the least loaded workers, sharing the slots fairly between jobs. */
-export function fillSlots<P extends Payloads>(
-  jobs: ReadonlyMap<JobId, Job<P>>,
-  { roster, effects, nowMs }: Context<P>,
-): void {
+export function fillSlots<P extends Payloads>(jobs: ReadonlyMap<JobId, Job<P>>, { roster, effects }: Context<P>): void {
   if (effects.backlog >= BACKLOG_MAX) return;
   const workers = [...roster.connected.values()];
   for (let work = 0; work < STEP_WORK_MAX; work += jobs.size) {
@@ -34,7 +31,7 @@ export function fillSlots<P extends Payloads>(
       const table = job.startable();
       const task = table?.nextIdle();
       if (table === undefined || task === undefined) continue;
-      const eligible = job.penalties.eligible(workers, nowMs);
+      const eligible = job.eligible(workers);
       const worker = eligible === workers ? idlest : leastLoaded(eligible);
       if (worker !== undefined) offers.set(job, { task, worker });
     }
@@ -65,7 +62,7 @@ export function backUpStraggler<P extends Payloads>(job: Job<P>): void {
     // Careful mode is slow on every worker.
     if (task.running.length > 1 || task.blame?.next === 'careful') continue;
     if (!isStraggler(nowMs - startedMs, fraction, table.pace.expectedMs(task.inputBytes))) continue;
-    const eligible = job.penalties.eligible([...roster.connected.values()], nowMs);
+    const eligible = job.eligible([...roster.connected.values()]);
     const worker = leastLoaded(eligible.filter((other) => other.worker !== slow));
     if (worker === undefined || loadOf(worker) >= 1) continue;
     job.backupCount++;
@@ -81,6 +78,7 @@ function assign<P extends Payloads>(job: Job<P>, task: Task<P>, { worker, node, 
   const ahead = Math.floor(busy.size / slots);
   state.table(kind).start({ id, task, worker, node, ahead, startedMs: context.nowMs, adopted: false, fraction: 0 });
   busy.add(id);
+  job.involved.add(worker);
   const assignment = {
     worker,
     job: state.id,

@@ -42,7 +42,7 @@ export type JobEntry<P extends Payloads = Payloads> = { readonly job: JobId } & 
   | { readonly kind: 'blamed'; readonly task: TaskKind; readonly index: number; readonly blame: Blame<P> }
   | { readonly kind: 'completed'; readonly task: TaskKind; readonly index: number; readonly completion: Completion<P> }
   | { readonly kind: 'commit-begun' }
-  | { readonly kind: 'decided'; readonly outcome: JobOutcome<P> }
+  | { readonly kind: 'decided'; readonly outcome: JobOutcome<P>; readonly atMs: number }
 );
 
 /** Fact that must survive the master. Plain JSON. Assignments and lost outputs are not journaled: the next master asks the workers. */

@@ -20,6 +20,11 @@ export interface JobPlan<P extends Payloads = Payloads> {
   readonly partitions: number;
   /** Either `by-size`, or the first partition of each reduce task in ascending order, beginning with 0. */
   readonly reduceStarts: 'by-size' | readonly number[];
+  /**
+   * Whether the reduce may start before the map's result is durable. Only for a job with one map and one partition that writes files: every
+   * master then plans the same reduce task, and a lost attempt leaves no results.
+   */
+  readonly earlyReduce?: boolean;
   /** Whether two attempts of one map must have the same output. Ignored for a job without a reduce phase. */
   readonly deterministic: boolean;
   /** Whether a slow task may get a second, concurrent attempt. */

@@ -33,6 +33,17 @@ describe('a job', () => {
     expect(master.seen('commit')).toMatchObject([{ parts: ['j-m00000.1.1', 'j-m00001.1.3'] }]);
   });
 
+  it('with an early reduce runs on one worker without waiting for the journal, and disturbs no other worker', () => {
+    const master = new TestMaster().register('a').submit(1, { job: 'other', partitions: 0 }).register('b');
+    master.submit(1, { earlyReduce: true }).finish().flush(0).finish();
+    expect(master.seen('assign-reduce')).toMatchObject([{ worker: 'b' }]);
+    expect(master.finish().seen('commit')).toMatchObject([{ job: 'other' }]);
+    expect(master.flush().seen('forget-job')).toMatchObject([
+      { worker: 'a', job: 'other' },
+      { worker: 'b', job: 'j' },
+    ]);
+  });
+
   it('frees its slots when it is cancelled', () => {
     const master = new TestMaster()
       .register('a')

@@ -209,6 +209,7 @@ export class Scheduler<P extends Payloads = Payloads> {
         for (const attempt of holdings.running) from.busy.delete(attempt);
         this.effects.emitWhenDurable({ kind: 'forget-job', worker: from.worker, job: id });
       } else {
+        job.involved.add(from.worker);
         adopt(job, from, holdings);
         for (const output of holdings.outputs) discardIfUnused(job, from, output);
       }

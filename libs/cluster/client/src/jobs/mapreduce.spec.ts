@@ -102,6 +102,14 @@ describe('running a job', () => {
     expect(asked).toEqual([asked[0], asked[0]]);
   });
 
+  it('bypasses a forwarding standby only if the leader has a known address', async () => {
+    const leader = await master({ SubmitJob: () => ({ jobId: 'direct' }) });
+    const standby = await master({ SubmitJob: () => ({ jobId: 'forwarded', leader }) });
+    const twice = async (jobs: MapReduceClient) => [await jobs.submit(request), await jobs.submit(request)];
+    expect(await twice(client(standby, leader))).toEqual(['forwarded', 'direct']);
+    expect(await twice(client(standby))).toEqual(['forwarded', 'forwarded']);
+  });
+
   it('follows the hint of a standby, and remembers the leader', async () => {
     const hint = await master({ SubmitJob: () => ({ jobId: 'j' }) });
     const SubmitJob = jest.fn(() => Promise.reject(new SynodError('not-leader', 'standby', { hint })));

@@ -69,8 +69,11 @@ export class MapReduceClient {
    * answers; `outcome-unknown` if the job may be running
    */
   async submit(request: JobRequest, signal?: AbortSignal): Promise<string> {
-    const message = { requestId: randomUUID(), spec: jobSpec(request) };
-    return (await this.call(this.methods.SubmitJob, message, CHANGE, signal)).jobId;
+    const submission = { requestId: randomUUID(), spec: jobSpec(request) };
+    const { jobId, leader } = await this.call(this.methods.SubmitJob, submission, CHANGE, signal);
+    // An unknown address may be out of this client's reach.
+    if (this.masters.addresses().includes(leader)) this.masters.preferred = leader;
+    return jobId;
   }
 
   /** Starts a failed or cancelled job again. Returns the id of the new job, and a sentence that names the repeated work. */

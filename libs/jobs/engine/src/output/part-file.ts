@@ -73,7 +73,7 @@ export class PartFile implements ResultSink {
   }
 }
 
-/** Creates only the last folder of a path. If the parent folder is gone, the job may have ended, and nothing may be written. */
+/** Creates a file, but never its folder. If the folder is gone, the job may have ended, and nothing may be written. */
 function createFile(name: string): number {
   try {
     return openSync(name, 'wx');

@@ -11,7 +11,7 @@ const COUNTER_VALUE_BYTES = 10;
 /** Stage in the life of a job. A job never returns to an earlier stage. */
 export type Stage<P extends Payloads> =
   | { readonly kind: 'planning' | 'running' | 'committing' }
-  | { readonly kind: 'releasing'; readonly outcome: JobOutcome<P> };
+  | { readonly kind: 'releasing'; readonly outcome: JobOutcome<P>; readonly decidedMs: number };
 
 /** State of a job that follows from its journal entries. The live path and the replay after a takeover share `apply`. */
 export class JobState<P extends Payloads> {
@@ -68,7 +68,7 @@ export class JobState<P extends Payloads> {
         return;
       case 'decided':
         invariant(this.stage.kind !== 'releasing', 'job-outcome-is-final', () => this.id);
-        this.stage = { kind: 'releasing', outcome: entry.outcome };
+        this.stage = { kind: 'releasing', outcome: entry.outcome, decidedMs: entry.atMs };
         return;
       default:
         return unreachable(entry);

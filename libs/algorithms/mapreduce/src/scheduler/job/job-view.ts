@@ -16,13 +16,14 @@ import type { Task, TaskTable } from './task-table';
 export function jobView<P extends Payloads>(job: Job<P>): JobView<P> {
   const { state, context } = job;
   const { owner, spec, atMs } = state.submitted;
+  const untilMs = state.stage.kind === 'releasing' ? state.stage.decidedMs : context.nowMs;
   return {
     job: state.id,
     owner,
     spec,
     phase: phaseOf(state),
     submittedMs: atMs,
-    elapsedMs: Math.max(0, Math.round(context.nowMs - atMs)),
+    elapsedMs: Math.max(0, Math.round(untilMs - atMs)),
     inputBytes: sum(state.maps, (task) => task.inputBytes),
     ...estimateProgress(state, context.nowMs),
     maps: taskCounts(state, state.maps),

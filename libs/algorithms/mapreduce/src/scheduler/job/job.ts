@@ -1,11 +1,12 @@
-import { unreachable } from '@synod/invariant';
+import { invariant, unreachable } from '@synod/invariant';
+import type { WorkerId } from '../../ids';
 import { parseAttemptId } from '../attempt-id';
 import type { JobEntry } from '../journal';
 import type { JobOutcome, JobPlan, Payloads } from '../model';
 import type { EffectQueue } from '../effect-queue';
 import { joinPartitions } from '../policies/partition-sizes';
 import { Penalties } from '../policies/penalties';
-import type { Roster } from '../roster';
+import type { Roster, Worker } from '../roster';
 import type { MachineFault } from '../views';
 import type { JobState } from './job-state';
 import { completionOf, type TaskTable } from './task-table';
@@ -35,11 +36,13 @@ const COUNTERS_MAX = 128;
 export class Job<P extends Payloads> {
   readonly penalties = new Penalties();
   readonly faults: MachineFault[] = [];
+  /** Workers that may hold attempts or files of the job. */
+  readonly involved = new Set<WorkerId>();
   faultCount = 0;
   backupCount = 0;
   lastTurn = 0;
-  /** Number of journal writes that must become durable before the next task of each kind starts. */
-  private readonly blockers = { map: 0, reduce: 0 };
+  /** Number of journal writes that must become durable before the next task of each kind starts, and before the shuffle. */
+  private readonly blockers = { map: 0, reduce: 0, shuffle: 0 };
   /** State of the job's final output. Only maps that feed reduces may start earlier (invariant `output-opens-before-use`). */
   private output: 'closed' | 'opening' | 'open' = 'closed';
 
@@ -71,7 +74,17 @@ export class Job<P extends Payloads> {
     if (!maps.allDone)
       return this.blockers.map === 0 && maps.running.size < (plan?.mapsRunningMax ?? Infinity) ? maps : undefined;
     for (const holder of maps.doneBy.keys()) if (!roster.connected.has(holder)) return undefined;
+    if (this.blockers.shuffle > 0 && plan?.earlyReduce !== true) return undefined;
     return this.blockers.reduce === 0 ? reduces : undefined;
+  }
+
+  /** Returns the workers that may get the job's next task. */
+  eligible(workers: readonly Worker[]): readonly Worker[] {
+    const { maps } = this.state;
+    const healthy = this.penalties.eligible(workers, this.context.nowMs);
+    const early = maps.allDone && this.blockers.shuffle > 0;
+    // The next master can adopt an early reduce only if the same registration brings the map's report (invariant `finished-work-is-kept`).
+    return early ? healthy.filter(({ worker }) => maps.doneBy.has(worker)) : healthy;
   }
 
   /** Applies an entry and writes it to the journal. */
@@ -87,6 +100,10 @@ export class Job<P extends Payloads> {
   }
 
   planned(plan: JobPlan<P>): void {
+    invariant(
+      plan.earlyReduce !== true || (plan.splitBytes.length === 1 && plan.partitions === 1),
+      'finished-work-is-kept',
+    );
     this.record({ kind: 'planned', job: this.state.id, plan });
     this.proceed();
   }
@@ -97,7 +114,7 @@ export class Job<P extends Payloads> {
   }
 
   decide(outcome: JobOutcome<P>): void {
-    this.record({ kind: 'decided', job: this.state.id, outcome });
+    this.record({ kind: 'decided', job: this.state.id, outcome, atMs: this.context.nowMs });
     this.proceed();
   }
 
@@ -172,17 +189,17 @@ export class Job<P extends Payloads> {
     for (const table of [maps, reduces]) for (const attempt of table.running.values()) table.drop(attempt);
     for (const { worker, busy } of roster.connected.values()) {
       for (const attempt of busy) if (parseAttemptId(attempt)?.job === job) busy.delete(attempt);
-      effects.emit({ kind: 'forget-job', worker, job });
+      if (this.involved.has(worker)) effects.emit({ kind: 'forget-job', worker, job });
     }
     effects.emit({ kind: 'release', job });
   }
 }
 
-/** Returns the kind of task whose assignments are made from an entry. */
-function dependentTasks(entry: JobEntry): 'map' | 'reduce' | undefined {
+/** Returns the work that must wait until an entry is durable. */
+function dependentTasks(entry: JobEntry): 'map' | 'reduce' | 'shuffle' | undefined {
   if (entry.kind === 'planned') return 'map';
   if (entry.kind === 'blamed') return entry.task;
-  if (entry.kind === 'reduces-planned') return 'reduce';
-  if (entry.kind === 'completed' && entry.task === 'map') return 'reduce';
+  if (entry.kind === 'reduces-planned') return 'shuffle';
+  if (entry.kind === 'completed' && entry.task === 'map') return 'shuffle';
   return undefined;
 }
