@@ -149,8 +149,8 @@ async function submitDigits(name: string, code: string, options = ''): Promise<s
 }
 
 /** Submits a job, and waits until three maps are finished and a further map is held at the gate. */
-async function halfWay(name: string): Promise<Job> {
-  const jobId = await submitDigits(name, 'if (n >= 3) { note("pids", process.pid); await gate(); }');
+async function halfWay(name: string, code = ''): Promise<Job> {
+  const jobId = await submitDigits(name, `${code} if (n >= 3) { note("pids", process.pid); await gate(); }`);
   return until(jobId, ({ maps }) => maps?.completed === 3 && linesOf(`${name}.pids`).length > 0);
 }
 
@@ -158,10 +158,10 @@ const openGate = (name: string): void => writeFileSync(pathOf(`${name}.gate`), '
 const holderOf = (job: Job): string => job.workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId ?? '';
 
 /** Checks that a job of `submitDigits` ends with the exact output and counter, and without any error of user code. */
-async function unharmed({ jobId, output }: Job): Promise<Job> {
+async function unharmed({ jobId, output }: Job, ...furtherLines: string[]): Promise<Job> {
   const job = await ended(jobId);
   expect(job).toMatchObject({ reason: '', counters: { seen: '6' }, maps: { failures: 0 }, reduces: { failures: 0 } });
-  expect(outputOf(output).sort()).toEqual(DIGITS.map((digit) => `${digit}\t1`));
+  expect(outputOf(output).sort()).toEqual([...DIGITS.map((digit) => `${digit}\t1`), ...furtherLines]);
   return job;
 }
 
@@ -218,10 +218,11 @@ describe('a job on three workers', () => {
   });
 
   it("survives the loss of a worker's map outputs and program", async () => {
-    const job = await halfWay('deleted');
+    // Only a large map output has a file.
+    const job = await halfWay('deleted', 'emit("x".repeat(20_000), 1);');
     rmSync(pathOf(`${holderOf(job)}/scratch/${job.jobId}`), { recursive: true });
     openGate('deleted');
-    expect((await unharmed(job)).mapsRerun).toBeGreaterThan(0);
+    expect((await unharmed(job, `${'x'.repeat(20_000)}\t6`)).mapsRerun).toBeGreaterThan(0);
   });
 });
 

@@ -70,7 +70,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'maps.doneBy.has(worker))',
     replace: 'true)',
     killedBy: ['finished-work-is-kept'],
-    seed: 1,
+    seed: 55,
   },
   {
     name: 'new-master-does-not-wait',
