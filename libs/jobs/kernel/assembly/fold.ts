@@ -2,9 +2,9 @@
 import { BlockReader } from './block';
 import { equal, hashBytes, mix } from './bytes';
 import { allocate, allocateCopy, allocateZeroed, input, Region, resetMemory } from './memory';
-import { PREFETCH_COUNT } from './prefetch';
+import { prefetch, PREFETCH_COUNT } from './prefetch';
 import { ITEM_BYTES, setItem } from './sort';
-import { copyValue, createTable, hashKey, prefetchSlot, SHORT_KEY_BYTES_MAX, Value, valuesOf } from './table';
+import { copyValue, createTable, firstSlot, hashKey, SHORT_KEY_BYTES_MAX, Value, valuesOf } from './table';
 
 /** Same order as `FOLDS` in `../src/table.ts`. */
 export const enum Fold {
@@ -20,6 +20,8 @@ export const enum Fold {
 /** Pair that waits for its slot. A lookup usually misses the cache, so the slots of a whole queue are prefetched together. */
 @unmanaged
 class QueuedPair {
+  /** Address to prefetch, computed early: a shorter loop lets the processor wait for more cache misses at once. */
+  slot: usize;
   keyHash: u32;
   key: usize;
   keySize: usize;
@@ -104,7 +106,7 @@ export function addLine(line: usize, size: usize): void {
 export function foldQueue(): void {
   const end = queueEnd;
   queueEnd = queue;
-  for (let at = queue; at < end; at += QUEUED_BYTES) prefetchSlot(changetype<QueuedPair>(at).keyHash);
+  for (let at = queue; at < end; at += QUEUED_BYTES) prefetch(changetype<QueuedPair>(at).slot);
   for (let at = queue; at < end; at += QUEUED_BYTES) {
     const pair = changetype<QueuedPair>(at);
     const values = valuesOf(pair.key, pair.keySize, pair.keyHash);
@@ -133,6 +135,7 @@ function addLoose(key: usize, size: usize): void {
 
 function enqueue(keyHash: u64, key: usize, keySize: usize, value: usize, valueSize: usize, repeats: u32): void {
   const pair = changetype<QueuedPair>(queueEnd);
+  pair.slot = firstSlot(u32(keyHash));
   pair.keyHash = u32(keyHash);
   pair.key = key;
   pair.keySize = keySize;

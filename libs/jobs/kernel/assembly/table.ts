@@ -1,7 +1,6 @@
 // A hash table from keys to lists of values, with linear probing (Knuth, TAOCP vol. 3, §6.4, algorithm L).
 import { equal, hashBytes, hashVector, loadPrefix } from './bytes';
 import { allocateCopy, allocateZeroed, recycle } from './memory';
-import { prefetch } from './prefetch';
 
 const SLOT_BYTES: u32 = 32;
 const CACHE_LINE_BYTES: u32 = 64;
@@ -89,8 +88,9 @@ export function hashKey(key: usize, size: usize): u64 {
   return size > SHORT_KEY_BYTES_MAX ? hashBytes(key, size) : hashVector(0, shortKey(key, size));
 }
 
-export function prefetchSlot(hash: u32): void {
-  prefetch(changetype<usize>(slotAt(firstIndex(hash))));
+/** Returns the address at which the lookup of a hash starts. */
+export function firstSlot(hash: u32): usize {
+  return slots + firstIndex(hash) * SLOT_BYTES;
 }
 
 /** Returns the list of a key's values, and inserts the key if it is new. The result is valid until the next call. */
