@@ -14,53 +14,76 @@ interface Phase {
   readonly program: ProgramName;
   readonly output: Output;
   readonly maps?: number;
-  /** Time of the fault. The gate holds a task in mid-work. The other moments last only milliseconds, so a fault may come a little late. */
-  readonly moment: 'submitted' | 'at the gate' | 'maps done' | 'reduces done';
+  readonly reducers?: number;
+  /** Time of the fault. The gate holds a task in mid-work. The first and the last moment last only milliseconds, so a fault may come a little late. */
+  readonly moment: 'submitted' | 'at the gate' | 'in the shuffle' | 'reduces done';
 }
 
 const PHASES: Readonly<Record<string, Phase>> = {
   planning: { program: 'gatedMap', output: 'store', moment: 'submitted' },
   'a map': { program: 'gatedMap', output: 'folder', moment: 'at the gate' },
-  'the shuffle': { program: 'gatedMap', output: 'store', moment: 'maps done' },
+  'a spill': { program: 'gatedSpill', output: 'folder', maps: 1, moment: 'at the gate' },
+  'the shuffle': { program: 'gatedMap', output: 'store', moment: 'in the shuffle' },
+  'a merge': { program: 'gatedMerge', output: 'folder', reducers: 1, moment: 'at the gate' },
   'a reduce into a folder': { program: 'gatedReduce', output: 'folder', moment: 'at the gate' },
   'a reduce into the store': { program: 'gatedReduce', output: 'store', moment: 'at the gate' },
   'a backfill': { program: 'gatedBackfill', output: 'store', maps: 2, moment: 'at the gate' },
   'the commit': { program: 'gatedReduce', output: 'folder', moment: 'reduces done' },
 };
 
-describe.each(Object.entries(PHASES))('during %s, a job survives', (_, { program, output, maps, moment }) => {
+describe.each(Object.entries(PHASES))('during %s, a job survives', (_, { program, output, moment, ...sizes }) => {
   it.each(Object.keys(FAULTS))('%s', async (fault) => {
-    const { processes } = cluster;
+    const { processes, machines } = cluster;
     const [consensusLeader, shardLeader] = [
       await processes.victim('consensus'),
       await processes.victim('storage-shard'),
     ];
-    const id = await cluster.submit(program, output, { maps });
+    const id = await cluster.submit(program, output, sizes);
     const gate = moment === 'submitted' ? undefined : await cluster.atGate();
     const executors = gate === undefined ? [] : [seen(gate.executor)];
     const worker = processes.all('mapreduce-worker').find(({ pid }) => pid === (gate?.worker ?? pid))!;
-    if (moment !== 'at the gate') cluster.openGate();
-    const before = await cluster.until(id, ({ state }) => {
-      if (moment === 'maps done') return state !== 'JOB_STATE_MAPPING';
-      return moment !== 'reduces done' || state !== 'JOB_STATE_REDUCING';
-    });
+    if (moment === 'in the shuffle') await cluster.inShuffle();
+    else if (moment !== 'at the gate') cluster.openGate();
+    const before = await cluster.until(id, ({ state }) => moment !== 'reduces done' || state !== 'JOB_STATE_REDUCING');
     const master = processes.all().find((each) => each.id === before.master)!;
 
-    await FAULTS[fault]!({ processes, master, worker, consensusLeader, shardLeader });
+    await FAULTS[fault]!({ processes, machines, master, worker, consensusLeader, shardLeader });
     cluster.openGate();
     const job = await cluster.until(id);
     // Frozen executors wake before their worker, which would kill them at once.
     signalAll(descendantsOf(worker.pid), 'SIGCONT');
     await cluster.expectExact(job);
 
-    await processes.heal();
+    await cluster.heal();
     await msUntilGone(executors);
     await cluster.expectClean(id);
     await cluster.expectExact(await cluster.until(id));
+    if (moment === 'in the shuffle' && fault === 'a cut between the workers')
+      expect(job.lastFault).toContain('worker 127.0.0.1');
+    if (fault === 'a jump of two clocks') expect(job.mapsRerun).toBe(0);
     if (moment !== 'at the gate') return;
+    if (fault === 'a cut around the master') expect(job.master).not.toBe(master.id);
     if (/killed (executors|worker)/.test(fault)) expect(job.lastFault).toContain(worker.id);
-    if (/(killed|frozen) master/.test(fault)) expect(job).toMatchObject({ mapsRerun: 0, machineFaults: 0 });
+    if (/(killed|frozen|around the) master/.test(fault)) expect(job).toMatchObject({ mapsRerun: 0, machineFaults: 0 });
   });
+});
+
+it.each([
+  ['a map', 'EROFS'],
+  ['a map', 'ENOSPC'],
+  ['a spill', 'ENOSPC'],
+  ['a merge', 'ENOSPC'],
+  ['a reduce into a folder', 'ENOSPC'],
+] as const)('if all disks fail in %s, a job shows %s and waits for the repair', async (phase, code) => {
+  const { program, output, ...sizes } = PHASES[phase]!;
+  const id = await cluster.submit(program, output, sizes);
+  await cluster.atGate();
+  for (const worker of cluster.processes.all('mapreduce-worker')) cluster.machines.failWrites(worker.id, code);
+  cluster.openGate();
+  await cluster.until(id, ({ machineFaults, lastFault }) => machineFaults > 3 && lastFault.includes(code));
+  await cluster.heal();
+  await cluster.expectExact(await cluster.until(id));
+  await cluster.expectClean(id);
 });
 
 it.each(Object.keys(DAMAGES))('a map runs again if its output is %s', async (damage) => {

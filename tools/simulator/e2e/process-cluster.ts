@@ -39,16 +39,22 @@ export class ProcessCluster {
   private readonly supervisor: Supervisor;
   private coordinatorFaults = 0;
 
-  private constructor(plan: ClusterPlan) {
+  private constructor(
+    readonly plan: ClusterPlan,
+    environment: Readonly<Record<string, string>>,
+  ) {
     const programs = path.join(WORKSPACE, 'dist/apps');
     const report = (event: SupervisorEvent): void => void this.crashes.push(event);
-    this.supervisor = new Supervisor({ plan, folder: this.folder, programs, restart: false, report });
+    this.supervisor = new Supervisor({ plan, folder: this.folder, programs, restart: false, environment, report });
     this.endpoints = addressesOf(plan, 'consensus');
   }
 
-  static async plan(counts: Partial<ClusterShape> = {}): Promise<ProcessCluster> {
+  static async plan(
+    counts: Partial<ClusterShape> = {},
+    environment: Readonly<Record<string, string>> = {},
+  ): Promise<ProcessCluster> {
     const shape = { ...SHAPE, ...counts };
-    return new ProcessCluster(planCluster(shape, listedPorts(await freePorts(portCount(shape)))));
+    return new ProcessCluster(planCluster(shape, listedPorts(await freePorts(portCount(shape)))), environment);
   }
 
   /** Starts or resumes every process, and waits until all are ready. */
@@ -62,9 +68,9 @@ export class ProcessCluster {
     await this.channels.callUnary(this.endpoints[0] ?? '', CHANGE_SETTINGS, { retentionMs }, CALL);
   }
 
-  /** Stops and starts one process after another, as an operator would. */
-  async rollingRestart(): Promise<void> {
-    for (const { id } of this.all()) {
+  /** Stops and starts one process after another, as an operator would. Begins with the processes in `first`. */
+  async rollingRestart(first: readonly RunningProcess[] = []): Promise<void> {
+    for (const id of new Set([...first, ...this.all()].map((each) => each.id))) {
       await this.supervisor.restart([id]);
       await this.supervisor.ready(READY_MS, [id]);
     }

@@ -3,17 +3,21 @@ import path from 'node:path';
 import { descendantsOf, type Seen } from '@synod/harness';
 import type { RunningProcess } from '@synod/launcher';
 import type { ProcessCluster } from '../process-cluster';
+import type { Machines } from './machines';
+
+const HOUR_MS = 3_600_000;
 
 /** Processes on which a job depends. A test chooses the processes ahead, so that a fault can hit a short phase. */
 export interface Targets {
   readonly processes: ProcessCluster;
+  readonly machines: Machines;
   readonly master: RunningProcess;
   readonly worker: RunningProcess;
   readonly consensusLeader: RunningProcess;
   readonly shardLeader: RunningProcess;
 }
 
-/** Faults of processes. A killed or frozen process stays so until the job has ended, unless the job cannot end without the process. */
+/** Faults of processes and machines. A fault lasts until the job has ended, unless the job could not end with the fault. */
 export const FAULTS: Readonly<Record<string, (targets: Targets) => Promise<void> | void>> = {
   'killed executors': ({ worker }) => signalAll(descendantsOf(worker.pid), 'SIGKILL'),
   'a killed worker': ({ processes, worker }) => processes.signal([worker], 'SIGKILL'),
@@ -29,7 +33,22 @@ export const FAULTS: Readonly<Record<string, (targets: Targets) => Promise<void>
     await crash(processes, 'mapreduce-master');
   },
   'a crash of the whole cluster': ({ processes }) => crash(processes),
-  'a rolling restart': ({ processes }) => processes.rollingRestart(),
+  'a rolling restart': ({ processes, master, worker }) => processes.rollingRestart([master, worker]),
+  'a cut between a worker and the masters': ({ machines, worker }) =>
+    machines.setLinks('cut', worker.id, 'mapreduce-master'),
+  'a cut between the workers': ({ machines, worker }) => machines.setLinks('cut', worker.id, 'mapreduce-worker'),
+  'a cut around the master': ({ machines, master }) => machines.setLinks('cut', master.id),
+  'a one-way link to the masters': ({ machines, worker }) =>
+    machines.setLinks('one-way', worker.id, 'mapreduce-master'),
+  'a one-way link between the workers'({ machines, worker }) {
+    for (const link of machines.links(worker.id, 'mapreduce-worker')) if (link.to === worker.id) link.state = 'one-way';
+  },
+  'a reset of all connections': ({ machines }) => machines.links('').forEach((link) => link.reset()),
+  'a full disk': ({ machines, worker }) => machines.failWrites(worker.id, 'ENOSPC'),
+  'a jump of two clocks'({ machines, master, worker }) {
+    machines.shiftClock(master.id, HOUR_MS);
+    machines.shiftClock(worker.id, -HOUR_MS);
+  },
 };
 
 /** Kinds of damage to the file of a map output. */

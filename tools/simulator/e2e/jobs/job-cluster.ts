@@ -9,6 +9,7 @@ import { jobRowKey, type mapreduceV1, serviceDefinition } from '@synod/messages'
 import { GrpcChannels } from '@synod/rpc';
 import { type CalledMethod, mayResend, SynodError } from '@synod/runtime';
 import { ProcessCluster } from '../process-cluster';
+import { Machines } from './machines';
 import { FANOUT, type PROGRAMS, RECORDS } from './programs';
 
 export type ProgramName = keyof typeof PROGRAMS;
@@ -36,20 +37,29 @@ export class JobCluster {
 
   private constructor(
     readonly processes: ProcessCluster,
+    readonly machines: Machines,
     readonly client: SynodClient,
   ) {}
 
   static async start(): Promise<JobCluster> {
-    const processes = await ProcessCluster.plan({ 'mapreduce-master': 2, 'mapreduce-worker': 2 });
+    const machines = new Machines();
+    const processes = await ProcessCluster.plan({ 'mapreduce-master': 2, 'mapreduce-worker': 2 }, machines.environment);
+    await machines.connect(processes.plan);
     await processes.heal();
     const client = await connect({ endpoints: processes.endpoints });
     await Promise.all(NUMBERS.map((number) => client.kv.put(`in/${number}`, number)));
-    return new JobCluster(processes, client);
+    return new JobCluster(processes, machines, client);
+  }
+
+  /** Ends all faults. */
+  async heal(): Promise<void> {
+    this.machines.repair();
+    await this.processes.heal();
   }
 
   /** Removes the traces of the previous test. */
   async reset(): Promise<void> {
-    await this.processes.heal();
+    await this.heal();
     for (const { jobId, state } of (await this.ask(JOBS.ListJobs, {})).jobs)
       if (!hasEnded({ state })) await this.cancel(jobId);
     for (const folder of [this.signals, this.outputs]) {
@@ -97,6 +107,17 @@ export class JobCluster {
       '.',
     );
     return { executor: Number(executor), worker: Number(worker) };
+  }
+
+  /** Opens the gate, and waits until a map output is on its way between the workers. Slow links make the transfer last. */
+  async inShuffle(): Promise<void> {
+    const links = this.machines.links('mapreduce-worker', 'mapreduce-worker');
+    for (const link of links) {
+      link.state = 'slow';
+      link.deliveredBytes = 0;
+    }
+    this.openGate();
+    await eventually('the shuffle', () => links.some(({ deliveredBytes }) => deliveredBytes > 50_000));
   }
 
   openGate(): void {
@@ -155,6 +176,7 @@ export class JobCluster {
     this.client.close();
     this.channels.close();
     await this.processes.remove();
+    this.machines.remove();
     rmSync(this.folder, { recursive: true });
   }
 

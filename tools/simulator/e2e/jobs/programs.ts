@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { appendFileSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { JobDefinition, JobRecord } from '@synod/engine';
 
@@ -16,16 +17,38 @@ const limits = { recordSeconds: 600 };
 const copy = ({ value, emit }: JobRecord): void => emit(value, 1);
 let calls = 0;
 
+/** Job whose pairs exceed the table of one task. A table gets an eighth of `memoryMb`. */
+const SPILLING = {
+  map: ({ value, emit }) => emit(value, value.padEnd(300_000)),
+  reduce: (key, values, emit, count) => fanOut(key, [...values].length, { emit, count }),
+  limits: { ...limits, memoryMb: 400 },
+} satisfies JobDefinition;
+
 export const PROGRAMS = {
-  /** Waits at the gate in one map call. */
+  /** Waits at the gate in one map call. The values are long, so that the shuffle takes some time. */
   gatedMap: (folder) => ({
     map(record) {
       if (record.value === '150') waitAtGate(folder);
-      // Tests damage the files of map outputs, and only a large output has a file.
-      record.emit(record.value, '.'.repeat(20_000));
+      record.emit(record.value, record.value.padEnd(10_000));
     },
     reduce: (key, values, emit, count) => fanOut(key, [...values].length, { emit, count }),
     limits,
+  }),
+  /** Waits at the gate while a spill is half written. The combiner runs for each key of a spill. */
+  gatedSpill: (folder) => ({
+    ...SPILLING,
+    combine(key, values, emit) {
+      if (++calls === GATED_CALL && hasSpilled()) waitAtGate(folder);
+      for (const value of values) emit(key, value);
+    },
+  }),
+  /** Waits at the gate while a reduce task merges its spills. */
+  gatedMerge: (folder) => ({
+    ...SPILLING,
+    reduce(key, values, emit, count) {
+      if (++calls === GATED_CALL && hasSpilled()) waitAtGate(folder);
+      SPILLING.reduce(key, values, emit, count);
+    },
   }),
   gatedReduce: (folder) => ({
     map: copy,
@@ -77,6 +100,10 @@ export const PROGRAMS = {
 function fanOut(record: string, value: number, { emit, count }: Pick<JobRecord, 'emit' | 'count'>): void {
   for (let index = 0; index < FANOUT; index++) emit(`${record}.${index}#${randomUUID()}`, value);
   count('fanned');
+}
+
+function hasSpilled(): boolean {
+  return readdirSync(tmpdir()).some((name) => name.endsWith('.spills') && statSync(path.join(tmpdir(), name)).size > 0);
 }
 
 function waitAtGate(folder: string): void {
