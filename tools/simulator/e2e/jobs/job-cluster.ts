@@ -97,6 +97,7 @@ export class JobCluster {
   until(jobId: string, holds: (job: Job) => boolean = hasEnded): Promise<Job> {
     return eventually(`a state of job ${jobId}`, async () => {
       const { job } = await this.ask(JOBS.GetJob, { jobId });
+      if (job !== null && hasEnded(job) && !holds(job)) throw new Error(`the job ended early: ${JSON.stringify(job)}`);
       return job !== null && holds(job) && job;
     });
   }
