@@ -20,6 +20,7 @@ describe('synod', () => {
     ['an empty key', ['kv', 'put', '', 'v'], 'error: the key is empty; a key has 1 to 1,024 bytes\n'],
     ['a negative limit', ['kv', 'scan', 'a', '--limit', '-1'], /^error: .*'-1' is invalid.*; see --help\n$/],
     ['a malformed address', ['status', '--endpoints', 'here'], /^error: --endpoints: "here" is not an address;.*\n$/],
+    ['a glob without quotes', ['mr', 'run', 'sort', '--input', 'a', 'b'], /argument b; put a glob in quotes/],
     ['a missing option', ['mr', 'run', 'sort'], 'error: sort names no input; add --input\n'],
     ['two consensus members', ['up', '--data', '/nowhere', '--consensus', '2'], /'2' is invalid.*; see --help\n$/],
     ['a malformed port', ['up', '--data', '/nowhere', '--port-base', 'x'], /'x' is invalid.*; see --help\n$/],

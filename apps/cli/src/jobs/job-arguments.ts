@@ -17,6 +17,11 @@ export interface JobFlags {
 export function withJobArguments(command: Command): Command {
   return command
     .argument('<program>', 'wordcount, index, grep, sort, or a TypeScript file that default-exports a job')
+    .allowExcessArguments()
+    .hook('preAction', ({ args }) => {
+      if (args.length > 1)
+        throw new UsageError(`unexpected argument ${args[1]}; put a glob in quotes, as in --input '*.txt'`);
+    })
     .option('--input <glob>', "files, a folder, or store:PREFIX (default: the job's own)")
     .option('--output <place>', "a new folder, or store:PREFIX (default: the job's own)")
     .option('--reducers <count>', 'number of reduce tasks and output files (default: by size)', parseCount)

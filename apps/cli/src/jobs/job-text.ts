@@ -34,7 +34,7 @@ export function jobDetails(job: JobProgress): string {
     ['state', ended ? job.state : statusText({ ...job, lastFault: '' })],
     ['reason', job.reason],
     ['output', job.output],
-    ['time', durationText(job.elapsedMs)],
+    ['time', secondsText(job.elapsedMs)],
     ['skipped', String(job.skipped)],
     ['machine faults', String(job.machineFaults)],
     ['last fault', job.lastFault],
@@ -56,7 +56,7 @@ export function jobTable(jobs: readonly JobProgress[]): string {
     program,
     `${maps.completed}/${maps.total}`,
     `${reduces.completed}/${reduces.total}`,
-    `${(elapsedMs / 1_000).toFixed(1)} s`,
+    secondsText(elapsedMs),
     output,
     owner,
   ]);
@@ -64,4 +64,8 @@ export function jobTable(jobs: readonly JobProgress[]): string {
     [...['job', 'state', 'program', 'maps', 'reduces', 'time', 'output'].map(bold), ownerHeading],
     ...rows,
   ]);
+}
+
+function secondsText(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`;
 }

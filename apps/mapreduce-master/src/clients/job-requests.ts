@@ -147,7 +147,8 @@ export class JobRequests {
 
   private describe(view: View): mapreduceV1.Job {
     const master = this.parts.nodeId;
-    const obstacle = this.leader.obstacleOf(view.job);
+    const lacksWorkers = (view.phase === 'mapping' || view.phase === 'reducing') && this.leader.slots === 0;
+    const obstacle = this.leader.obstacleOf(view.job) ?? (lacksWorkers ? 'no worker is connected' : undefined);
     return {
       ...jobMessage(view),
       master,

@@ -1,12 +1,11 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import { type JobSettings, parseSettings } from '@synod/engine';
+import { BUNDLE_BYTES_MAX, type JobSettings, parseSettings } from '@synod/engine';
 import { KEY_BYTES_MAX, type mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import { type Base64, BUILT_IN_PROGRAMS, type JobSpec, type Program } from '../job';
 import { PARTITIONS_MAX } from '../planning/sizes';
 
-const BUNDLE_BYTES_MAX = 3 * 1024 * 1024;
 const NAME_LENGTH_MAX = 255;
 const SETTINGS_LENGTH_MAX = 8_192;
 /** Maximum length of a path or glob, as in Linux. */

@@ -51,6 +51,12 @@ describe('findFiles', () => {
     expect(check).toHaveBeenCalledTimes(3); // The prefix, `a` and `a/b`.
   });
 
+  it.each(['', '/*', '/page'])('takes a folder with escaped wildcards literally before "%s"', async (rest) => {
+    mkdirSync(path.join(folder, '[id]{'), { recursive: true });
+    writeFileSync(path.join(folder, '[id]{/page'), '');
+    expect(await find(String.raw`\[id\]\{${rest}`)).toEqual(['page']);
+  });
+
   it('stops at an abort', async () => {
     await expect(findFiles(folder, anyPath, AbortSignal.abort())).rejects.toMatchObject({ kind: 'unavailable' });
   });

@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { fileStamp, growingFileStamp } from '@synod/engine';
-import { everythingBelow, type Glob, type GlobSegment, parseGlob } from '@synod/mapreduce';
+import { everythingBelow, type Glob, type GlobSegment, parseGlob, unescapeGlob } from '@synod/mapreduce';
 import { SynodError } from '@synod/runtime';
 import { isTransient } from '../waiting';
 import type { PathCheck } from './job-folders';
@@ -67,9 +67,10 @@ async function stampFiles(folder: Buffer, documents: readonly Buffer[]): Promise
 async function globOf(pattern: string, check: PathCheck): Promise<Glob> {
   try {
     const glob = parseGlob(pattern);
-    await check(Buffer.from(glob.plain ? pattern : glob.prefix));
-    if (!glob.plain || !(await isFolder(Buffer.from(pattern)))) return glob;
-    return everythingBelow(pattern);
+    const root = glob.plain ? unescapeGlob(pattern) : glob.prefix;
+    await check(Buffer.from(root));
+    if (!glob.plain || !(await isFolder(Buffer.from(root)))) return glob;
+    return everythingBelow(root);
   } catch (error) {
     if (error instanceof SyntaxError)
       throw new SynodError('invalid-argument', `${pattern} is not a glob: ${error.message}`);

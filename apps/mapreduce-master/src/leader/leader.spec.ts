@@ -51,6 +51,14 @@ describe('a job', () => {
     expect(await second.job(id)).toMatchObject({ ...SUCCEEDED, elapsedMs: 0, counters: { tasks: 2 } });
   });
 
+  it('shows that it waits for a worker', async () => {
+    const id = await first.submit();
+    await bench.time.advance(SECOND_US);
+    expect(await first.job(id)).toMatchObject({ lastFault: 'master1: no worker is connected' });
+    await bench.addWorker('w1');
+    expect((await first.job(id))?.lastFault).toBeFalsy();
+  });
+
   it('journals the tasks that finish between two ticks in one transaction', async () => {
     const worker = await bench.addWorker('w1');
     await first.submit({ splitBytes: 1 });

@@ -122,7 +122,7 @@ export class Leader {
     return this.originMs + this.parts.clock.monotonicUs() / 1_000;
   }
 
-  private get slots(): number {
+  get slots(): number {
     return this.scheduler.workers().reduce((sum, { slots }) => sum + slots, 0);
   }
 

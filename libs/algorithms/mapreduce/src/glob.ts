@@ -11,13 +11,14 @@ export interface Glob {
   readonly prefix: string;
   /** Patterns after brace expansion: `a{b,c}` becomes `ab` and `ac`. A file must match one of them. */
   readonly alternatives: readonly (readonly GlobSegment[])[];
-  /** Whether the pattern has no special characters and therefore names exactly one file or folder. */
+  /** Whether the pattern has no wildcards and therefore names exactly one file or folder. */
   readonly plain: boolean;
 }
 
 /** Maximum number of patterns after brace expansion. Each pair of braces multiplies the number. */
 const ALTERNATIVES_MAX = 256;
-const SPECIAL = /[*?[\]{}\\]/;
+const SPECIAL = /[*?[\]{}\\]/g;
+const ESCAPED = /\\([*?[\]{}\\])/g;
 
 /**
  * Parses a glob pattern with the syntax of shells: `*` and `?` within a name, `[a-z]`, `[!a-z]`, `{a,b}`, `**` for any number of folders,
@@ -26,16 +27,26 @@ const SPECIAL = /[*?[\]{}\\]/;
  */
 export function parseGlob(pattern: string): Glob {
   const names = pattern.split('/');
-  let fixed = names.findIndex((name) => SPECIAL.test(name));
+  let fixed = names.findIndex((name) => name.replace(ESCAPED, '').search(SPECIAL) >= 0);
   const plain = fixed < 0;
   if (plain) fixed = names.length - 1;
-  const prefix = names.slice(0, fixed).join('/');
+  const prefix = unescapeGlob(names.slice(0, fixed).join('/'));
   const rest = names.slice(fixed).join('/');
   return {
     prefix: fixed === 0 ? '' : `${prefix}/`,
     alternatives: expandBraces(rest).map((alternative) => segmentsOf(alternative)),
     plain,
   };
+}
+
+/** Returns the pattern that matches only the given path. */
+export function escapeGlob(path: string): string {
+  return path.replace(SPECIAL, '\\$&');
+}
+
+/** Returns the path that a plain pattern names. */
+export function unescapeGlob(pattern: string): string {
+  return pattern.replace(ESCAPED, '$1');
 }
 
 /** Returns a glob that matches every file in a folder and its subfolders, hidden files included. */

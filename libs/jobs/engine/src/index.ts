@@ -19,4 +19,4 @@ export type { FetchedPiece, LocalFile, PartitionRange, ShuffleClient } from './s
 export type { RowPage, StorePort } from './tasks/store-port';
 export type { Checkpoint, ResultSink } from './output/result-sink';
 // Bundling of a user's program, for the client.
-export { type PreparedProgram, prepareProgram } from './bundle/prepare-program';
+export { type PreparedProgram, BUNDLE_BYTES_MAX, prepareProgram } from './bundle/prepare-program';

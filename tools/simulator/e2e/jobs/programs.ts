@@ -25,11 +25,11 @@ const SPILLING = {
 } satisfies JobDefinition;
 
 export const PROGRAMS = {
-  /** Waits at the gate in one map call. The values are long, so that the shuffle takes some time. */
+  /** Waits at the gate in one map call. The values are long, so that each map output has a file and the shuffle takes time. */
   gatedMap: (folder) => ({
     map(record) {
       if (record.value === '150') waitAtGate(folder);
-      record.emit(record.value, record.value.padEnd(10_000));
+      record.emit(record.value, record.value.padEnd(20_000));
     },
     reduce: (key, values, emit, count) => fanOut(key, [...values].length, { emit, count }),
     limits,

@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { type JobSettings, type PreparedProgram, prepareProgram } from '@synod/engine';
+import { escapeGlob } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 
@@ -67,7 +68,7 @@ export function jobSpec(request: JobRequest): mapreduceV1.JobSpec {
       : { user: { name: program.name, bundle: program.bundle } }),
     ...('store' in input
       ? { store: { prefix: Buffer.from(input.store) } }
-      : { files: { glob: path.resolve(input.files) } }),
+      : { files: { glob: path.resolve(escapeGlob(process.cwd()), input.files) } }),
     ...('store' in output
       ? { storeOutput: { prefix: Buffer.from(output.store) } }
       : { output: path.resolve(output.folder) }),

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers } from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
-import type { JobRequest } from './job-request';
+import { type JobRequest, jobSpec } from './job-request';
 import { MapReduceClient } from './mapreduce';
 
 type Handlers = ServiceHandlers<'synod.mapreduce.v1.MapReduce'>;
@@ -195,6 +195,12 @@ describe('running a job', () => {
       await expect(client().submit({ ...request, ...wrong })).rejects.toMatchObject({ kind: 'invalid-argument' });
     },
   );
+});
+
+it('the working folder is not read as a glob', () => {
+  const cwd = jest.spyOn(process, 'cwd').mockReturnValue('/app/[id]');
+  cleanups.push(() => cwd.mockRestore());
+  expect(jobSpec(request).files?.glob).toBe(String.raw`/app/\[id\]/in/*`);
 });
 
 it('a watch leaves silent masters, and finally reports that the job may still run', async () => {

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
 import type * as Esbuild from 'esbuild';
 import { SynodError } from '@synod/runtime';
 
@@ -35,6 +36,8 @@ export async function bundleProgram(file: string): Promise<Uint8Array> {
       platform: 'node',
       format: 'cjs',
       target: 'node20',
+      // CommonJS has no `import.meta`, but many packages pass the URL to `createRequire`.
+      define: { 'import.meta.url': JSON.stringify(pathToFileURL(file).href) },
       plugins: [jobsModule],
       // With a source map, errors show lines of the user's source file.
       sourcemap: 'inline',
@@ -51,6 +54,9 @@ export async function bundleProgram(file: string): Promise<Uint8Array> {
 function compileError(file: string, error: unknown): string {
   const [first] = (error as Partial<Esbuild.BuildFailure>).errors ?? [];
   if (first === undefined) return `${file} cannot be bundled: ${(error as Error).message}`;
-  const { location, text } = first;
+  const { location } = first;
+  const text = first.text.startsWith('Top-level await')
+    ? 'a job cannot await at the top level; await the promise in an async map'
+    : first.text;
   return location === null ? `${file}: ${text}` : `${location.file}:${location.line}:${location.column + 1}: ${text}`;
 }

@@ -36,10 +36,20 @@ describe('prepareProgram', () => {
   it.each([
     ['const a = ;', /job\.ts:2:11: Unexpected ";"$/],
     ['\nthrow new Error("a\\nb");', /job\.ts: the program does not load: Error: a b \(.*job\.ts:3:7\)$/],
+    ['await 1;', /job\.ts:2:1: a job cannot await at the top level/],
     ['process.exit(3);', /exited with code 3$/],
     ['export const job = defineJob({ map() {} });', /the default export has no map function/],
   ])('refuses %j in one line', async (source, message) => {
     await expect(prepare(source)).rejects.toThrow(message);
+  });
+
+  it('gives a program its URL', async () => {
+    const { input } = await prepare('export default defineJob({ map() {}, input: { files: import.meta.url } });');
+    expect(input).toEqual({ files: expect.stringMatching(/^file:.*job\.ts$/) as string });
+  });
+
+  it('refuses a program that is too large for the journal', async () => {
+    await expect(prepare(`export default '${'x'.repeat(3.2e6)}';`)).rejects.toThrow('more than 3145728');
   });
 
   it('refuses a program that never finishes loading', async () => {

@@ -6,6 +6,8 @@ import { outlineOf } from './outline';
 
 /** Time limit for the top-level code of a program. */
 const LOAD_TIMEOUT_MS = 20_000;
+/** Maximum size of a bundle with its source map. The masters keep each bundle in their journal. */
+export const BUNDLE_BYTES_MAX = 3 * 2 ** 20;
 
 /** User program that is ready for submission. */
 export interface PreparedProgram extends JobDescription {
@@ -21,6 +23,10 @@ export interface PreparedProgram extends JobDescription {
  */
 export async function prepareProgram(file: string, loadTimeoutMs = LOAD_TIMEOUT_MS): Promise<PreparedProgram> {
   const bundle = await bundleProgram(file);
+  if (bundle.length > BUNDLE_BYTES_MAX) {
+    const size = `${bundle.length} bytes with its imports, more than ${BUNDLE_BYTES_MAX}`;
+    throw new SynodError('invalid-argument', `${file} has ${size}; import less, and read large data from a file`);
+  }
   try {
     return { name: path.basename(file), bundle, ...describeJob(await outlineOf(bundle, loadTimeoutMs)) };
   } catch (error) {
