@@ -175,6 +175,13 @@ describe('a job on three workers', () => {
     expect(job).toMatchObject({ mapsRerun: 0, counters: { 'map-input-bytes': job.inputBytes } });
   });
 
+  it('writes every part if there are more reducers than keys', async () => {
+    writeFileSync(pathOf('one-word'), 'word');
+    const spec = { builtIn: 'BUILT_IN_PROGRAM_WORDCOUNT', files: { glob: pathOf('one-word') }, reducers: 5 } as const;
+    const { output } = await ended(await submit('sparse', spec));
+    expect([readdirSync(output).length, outputOf(output)]).toEqual([5, ['word\t1']]);
+  });
+
   it('survives kill -9 of the master, and repeats no call', async () => {
     const job = await halfWay('master');
     await master.end('SIGKILL');

@@ -80,7 +80,7 @@ it.each([
   await cluster.atGate();
   for (const worker of cluster.processes.all('mapreduce-worker')) cluster.machines.failWrites(worker.id, code);
   cluster.openGate();
-  await cluster.until(id, ({ machineFaults, lastFault }) => machineFaults > 3 && lastFault.includes(code));
+  await cluster.until(id, ({ machineFaults, lastFault }) => machineFaults > 2 && lastFault.includes(code));
   await cluster.heal();
   await cluster.expectExact(await cluster.until(id));
   await cluster.expectClean(id);

@@ -57,6 +57,10 @@ describe('findFiles', () => {
     expect(await find(String.raw`\[id\]\{${rest}`)).toEqual(['page']);
   });
 
+  it('lists a file once, however many patterns match the file', async () => {
+    expect(await find('{top,t*,./top}.md')).toEqual(['top.md']);
+  });
+
   it('stops at an abort', async () => {
     await expect(findFiles(folder, anyPath, AbortSignal.abort())).rejects.toMatchObject({ kind: 'unavailable' });
   });

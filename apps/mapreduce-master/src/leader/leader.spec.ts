@@ -53,7 +53,7 @@ describe('a job', () => {
 
   it('shows that it waits for a worker', async () => {
     const id = await first.submit();
-    await bench.time.advance(SECOND_US);
+    while ((await first.job(id))?.state === 'JOB_STATE_PLANNING') await bench.time.settle();
     expect(await first.job(id)).toMatchObject({ lastFault: 'master1: no worker is connected' });
     await bench.addWorker('w1');
     expect((await first.job(id))?.lastFault).toBeFalsy();
