@@ -169,6 +169,6 @@ async function inParallel<T, R>(items: readonly T[], work: (item: T) => Promise<
   const worker = async (): Promise<void> => {
     for (let at = next++; at < items.length; at = next++) results[at] = await work(items[at] as T);
   };
-  await Promise.all(Array.from({ length: STATS_AT_ONCE }, worker));
+  await Promise.all(Array.from({ length: Math.min(STATS_AT_ONCE, items.length) }, worker));
   return results;
 }

@@ -64,7 +64,8 @@ export class OutputFolder {
   async prepare(): Promise<void> {
     await this.refuseExisting();
     await makeFolder(this.staging);
-    await makeFolder(this.result);
+    await mkdir(this.result).catch(ignore('EEXIST'));
+    await Promise.all([this.parent, this.staging].map(syncFolder));
   }
 
   /** Returns the output path of an attempt. */
@@ -117,12 +118,14 @@ export class OutputFolder {
   }
 }
 
-/** Creates a folder and its parents durably. The recursive `mkdir` of Node.js would loop forever below /proc. */
+/** Creates a folder. Missing parents are created durably. The recursive `mkdir` of Node.js would loop forever below /proc. */
 async function makeFolder(folder: string): Promise<void> {
   const parent = path.dirname(folder);
-  if (!(await exists(parent))) await makeFolder(parent);
+  if (!(await exists(parent))) {
+    await makeFolder(parent);
+    await syncFolder(path.dirname(parent));
+  }
   await mkdir(folder).catch(ignore('EEXIST'));
-  await syncFolder(parent);
 }
 
 async function moveOnce(from: string, to: string): Promise<void> {
