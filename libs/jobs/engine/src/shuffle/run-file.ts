@@ -90,7 +90,7 @@ export function* readBlocks(file: number, { start, end }: Extent, name: string):
 }
 
 /** Checks and returns the blocks in bytes of a run file. @throws {SynodError} `corrupt` if a block is damaged or incomplete */
-export function* decodeBlocks(bytes: Uint8Array, name: string): Generator<Buffer> {
+export function* decodeBlocks(bytes: Uint8Array, name: string): Generator<Buffer, void> {
   const decoder = new BlockDecoder(name);
   decoder.extend(bytes.length).set(bytes);
   yield* decoder.blocks();
