@@ -1,9 +1,11 @@
 import { invariant } from '@synod/invariant';
+import { type AttemptId, parseAttemptId } from '@synod/mapreduce';
 import type { SeedFault, SeedResult } from '../seed-result';
 import { runSeed, type SeedOptions } from '../seed-run';
 import { JobWorld, promise } from './job-world';
 import { SimJob } from './sim-job';
 import { SimJournal, SimMaster } from './sim-master';
+import type { SimSession } from './sim-session';
 import { SimWorker, type Site } from './sim-worker';
 
 /** Rare states that the simulations of jobs must reach. */
@@ -68,6 +70,15 @@ class JobsArea implements Site {
 
   committing(job: SimJob): void {
     if (this.climate === 'harsh' && this.world.strikes(8)) this.world.later(0, () => cancel(job, this.elect()));
+  }
+
+  /** Sometimes lets the repeat of the map fail, and the next master arrive before the order does. */
+  discarding(output: AttemptId, session: SimSession): void {
+    const name = parseAttemptId(output);
+    if (name === undefined || this.climate === 'gentle' || !this.world.strikes(4)) return;
+    this.job(name.job).addHiccup(name.index);
+    session.stall(500);
+    this.world.later(this.world.random.below(300), () => this.elect());
   }
 
   go(): Promise<void> {

@@ -61,7 +61,8 @@ export class SimAttempt {
     const record = this.input[this.at.cursor];
     if (record === undefined) return this.finish();
     const listed = order.skip.includes(record);
-    const bug = listed ? undefined : job.meetBug(this.name.kind, record);
+    const bug = !listed && job.bug?.record === record && job.bug.task === this.name.kind ? job.bug.kind : undefined;
+    if (bug === 'hiccup') job.bug = undefined;
     if (bug === 'crash' || (bug !== undefined && job.plan.skipsMax === 0)) {
       const named = bug !== 'crash' || order.careful;
       return this.executor.end({

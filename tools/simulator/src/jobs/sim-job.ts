@@ -40,6 +40,7 @@ export class SimJob {
   private readonly output: number[] = [];
   private committedParts: string | undefined;
   private executions = 0;
+  private flawless: boolean;
 
   /** @param climate `gentle` if only masters and sessions fail, so that no task may run twice */
   constructor(
@@ -64,6 +65,7 @@ export class SimJob {
         record: random.below(splits * SPLIT_RECORDS),
       };
     }
+    this.flawless = this.bug === undefined;
     const toFiles = this.target === 'files';
     this.plan = {
       input: id,
@@ -73,7 +75,7 @@ export class SimJob {
       reduceStarts: earlyReduce || random.chance(1, 2) ? 'by-size' : [0, 1],
       deterministic: true,
       backups: { map: harsh && (toFiles || partitions > 0), reduce: harsh && toFiles },
-      skipsMax: this.bug?.kind !== 'hiccup' && random.chance(3, 4) ? 1 : 0,
+      skipsMax: !this.flawless && this.bug?.kind !== 'hiccup' && random.chance(3, 4) ? 1 : 0,
       mapsRunningMax: random.chance(1, 8) ? 1 : undefined,
     };
   }
@@ -82,15 +84,10 @@ export class SimJob {
     return Array.from({ length: SPLIT_RECORDS }, (_, offset) => index * SPLIT_RECORDS + offset);
   }
 
-  /** Returns the bug that strikes at a record, if any. A hiccup may spare the first attempts, and strike in the repeat of a finished map. */
-  meetBug(task: TaskKind, record: number): Bug['kind'] | undefined {
-    const { bug } = this;
-    if (bug?.task !== task || bug.record !== record) return undefined;
-    if (bug.kind === 'hiccup') {
-      if (this.world.random.chance(1, 2)) return undefined;
-      this.bug = undefined;
-    }
-    return bug.kind;
+  /** Makes the next attempt at a split throw once, if the job has never had a bug. */
+  addHiccup(split: number): void {
+    if (this.flawless) this.bug = { kind: 'hiccup', task: 'map', record: split * SPLIT_RECORDS };
+    this.flawless = false;
   }
 
   taskStarted(): void {

@@ -118,8 +118,11 @@ export class SimMaster {
 
   private obey(effect: SchedulerEffect): void {
     if ('worker' in effect) {
-      for (const [worker, session] of this.sessions)
-        if (worker.id === effect.worker) session.toWorker(() => worker.receive(session, effect));
+      for (const [worker, session] of this.sessions) {
+        if (worker.id !== effect.worker) continue;
+        if (effect.kind === 'discard') this.site.discarding(effect.attempt, session);
+        session.toWorker(() => worker.receive(session, effect));
+      }
       return;
     }
     if (effect.kind === 'journal') return void this.unwritten.push(effect);

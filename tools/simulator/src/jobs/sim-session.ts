@@ -27,6 +27,11 @@ export class SimSession {
     this.send(this.worker, receive);
   }
 
+  /** Delays the next messages to the worker. */
+  stall(forMs: number): void {
+    this.arrivalMs.set(this.worker, Math.max(this.arrivalMs.get(this.worker) ?? 0, this.world.nowMs + forMs));
+  }
+
   private send(to: SimProcess, receive: () => void): void {
     const { world } = this;
     const arrivalMs = Math.max(this.arrivalMs.get(to) ?? 0, world.nowMs + world.random.between(1, 30));

@@ -13,6 +13,8 @@ export interface Site {
   job(id: string): SimJob;
   /** Notifies the run that a master starts a commit, so that faults can aim at that moment. */
   committing(job: SimJob): void;
+  /** Notifies the run that a master is about to order the deletion of a map output. */
+  discarding(output: AttemptId, session: SimSession): void;
 }
 
 /** One worker process around the production `WorkerLedger`. */

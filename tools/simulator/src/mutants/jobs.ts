@@ -20,7 +20,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'accepted'",
     replace: "emit({ kind: 'accepted'",
     killedBy: ['accepted-job-is-kept'],
-    seed: 8,
+    seed: 6,
   },
   {
     name: 'report-acknowledged-before-journal',
@@ -40,7 +40,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'commit'",
     replace: "emit({ kind: 'commit'",
     killedBy: ['one-committed-attempt-per-task', 'only-success-has-files', 'no-write-after-the-end'],
-    seed: 2,
+    seed: 3,
   },
   {
     name: 'job-released-before-journal',
@@ -50,7 +50,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'effects.whenDurable(() => this.release())',
     replace: 'this.release()',
     killedBy: ['job-outcome-is-final', 'no-write-after-the-end', 'output-equals-sequential'],
-    seed: 247,
+    seed: 215,
   },
   {
     name: 'task-assigned-before-journal',
@@ -60,7 +60,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'if (blocked === undefined) return;',
     replace: 'return;',
     killedBy: ['output-equals-sequential', 'results-are-written-once', 'finished-work-is-kept', 'counters-are-exact'],
-    seed: 8,
+    seed: 11,
   },
   {
     name: 'early-reduce-on-any-worker',
@@ -70,7 +70,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'maps.doneBy.has(worker))',
     replace: 'true)',
     killedBy: ['finished-work-is-kept'],
-    seed: 55,
+    seed: 133,
   },
   {
     name: 'new-master-does-not-wait',
@@ -90,7 +90,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'compareRanks(name, task.blame.obsolete) <= 0',
     replace: 'false',
     killedBy: ['machine-faults-fail-no-job'],
-    seed: 67,
+    seed: 7,
   },
   {
     name: 'repeated-map-counted-twice',
@@ -100,7 +100,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'this.addToSums(task.completion, -1);',
     replace: ';',
     killedBy: ['counters-are-exact', 'replay-equals-state', 'machine-faults-fail-no-job'],
-    seed: 5,
+    seed: 9,
   },
   {
     name: 'map-digests-not-compared',
@@ -125,7 +125,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'recallQueued(job);',
     replace: '',
     killedBy: ['jobs-end'],
-    seed: 1,
+    seed: 15,
   },
   {
     name: 'output-opened-before-journal',
@@ -135,7 +135,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'open'",
     replace: "emit({ kind: 'open'",
     killedBy: ['only-durable-jobs-open-outputs'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'output-used-before-open',
@@ -145,7 +145,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: '!shuffles || maps.allDone',
     replace: 'false',
     killedBy: ['output-opens-before-use'],
-    seed: 1,
+    seed: 8,
   },
   {
     name: 'given-up-map-stays-done',
@@ -154,8 +154,8 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/mapreduce/src/scheduler/job/adoption.ts',
     find: 'failedLater || ',
     replace: '',
-    killedBy: ['jobs-end'],
-    seed: 1,
+    killedBy: ['obsolete-outputs-stay-lost'],
+    seed: 1082,
   },
   {
     name: 'worker-obeys-deposed-master',
@@ -165,7 +165,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'if (epoch < this.epoch) return undefined;',
     replace: '',
     killedBy: ['workers-obey-the-newest-master'],
-    seed: 30,
+    seed: 18,
   },
   {
     name: 'fence-ignores-holder',
@@ -175,7 +175,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'compareRanks(row.holder, last.holder) !== 0',
     replace: 'false',
     killedBy: ['output-equals-sequential', 'results-are-written-once'],
-    seed: 215,
+    seed: 134,
   },
   {
     name: 'fence-repeats-batch',
@@ -185,7 +185,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'row.batches > last.batches',
     replace: 'false',
     killedBy: ['output-equals-sequential', 'results-are-written-once'],
-    seed: 9,
+    seed: 8,
   },
   {
     name: 'fence-ignores-end',
@@ -195,6 +195,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: '!open || row === undefined',
     replace: 'row === undefined',
     killedBy: ['no-write-after-the-end'],
-    seed: 78,
+    seed: 81,
   },
 ];

@@ -1,4 +1,4 @@
-import { unreachable } from '@synod/invariant';
+import { invariant, unreachable } from '@synod/invariant';
 import type { AttemptId } from '../../ids';
 import { compareRanks, parseAttemptId } from '../attempt-id';
 import type { Completion, WorkerName } from '../journal';
@@ -59,11 +59,13 @@ export function complete<P extends Payloads>(job: Job<P>, task: Task<P>, complet
 
 /** Deletes a map output, unless the output is the result of its task. Final outputs are deleted with the job's staging folder. */
 export function discardIfUnused<P extends Payloads>(job: Job<P>, { worker }: WorkerName, attempt: AttemptId): void {
-  if (!job.state.shuffles || parseAttemptId(attempt)?.kind !== 'map') return;
+  const name = parseAttemptId(attempt);
+  if (!job.state.shuffles || name?.kind !== 'map') return;
   const { effects } = job.context;
   effects.whenDurable(() => {
-    const task = currentTask(job, attempt);
+    const task = job.state.maps.tasks[name.index];
     if (task?.done !== true || task.completion?.attempt !== attempt) effects.emit({ kind: 'discard', worker, attempt });
+    else invariant(currentTask(job, attempt) === task, 'obsolete-outputs-stay-lost', () => attempt);
   });
 }
 
