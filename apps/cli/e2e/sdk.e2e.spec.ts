@@ -180,7 +180,8 @@ describe('jobs', () => {
 
     const leaving = await connect({ endpoints: cluster.endpoints });
     const watchAndClose = async (): Promise<void> => {
-      for await (const _ of (await leaving.jobs.get(id)).progress()) await leaving.close();
+      for await (const { state } of (await leaving.jobs.get(id)).progress())
+        if (state === 'mapping') await leaving.close();
     };
     await expect(watchAndClose()).rejects.toThrow('may still be running; the client is closed');
 
