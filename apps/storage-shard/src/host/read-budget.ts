@@ -4,10 +4,13 @@ import { SynodError, type Timers } from '@synod/runtime';
 const TURN_BYTES_MAX = 64 << 20;
 /** Number of bytes read before a timer is set to reset the read budget. Saves setting a timer for every small read. */
 const CARRY_BYTES_MAX = 1 << 20;
+/** Number of surveys that a node runs at the same time. Each survey holds up to 10,000 keys in memory. */
+const SURVEYS_MAX = 32;
 
-/** Limits the bytes that a node reads for its responses in one event-loop turn. Without a limit, one small request could load gigabytes. */
+/** Limits the memory that a node uses to answer reads. Without a limit, one small request could load gigabytes. */
 export class ReadBudget {
   private spentBytes = 0;
+  private surveys = 0;
 
   constructor(private readonly timers: Timers) {}
 
@@ -24,5 +27,20 @@ export class ReadBudget {
     const resetScheduled = this.spentBytes > CARRY_BYTES_MAX;
     this.spentBytes += value?.length ?? 0;
     if (!resetScheduled && this.spentBytes > CARRY_BYTES_MAX) this.timers.after(0, () => (this.spentBytes = 0));
+  }
+
+  /**
+   * Runs a survey, if the node has room for one more.
+   * @throws {SynodError} `overloaded` if too many surveys are in progress
+   */
+  async admitSurvey<T>(survey: () => Promise<T>): Promise<T> {
+    if (this.surveys >= SURVEYS_MAX)
+      throw new SynodError('overloaded', `this node is answering ${this.surveys} surveys; back off`);
+    this.surveys++;
+    try {
+      return await survey();
+    } finally {
+      this.surveys--;
+    }
   }
 }

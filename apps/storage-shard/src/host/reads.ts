@@ -103,7 +103,8 @@ export class ShardReads {
   /** Divides a range into pieces. The sizes are estimates, so a survey waits for no write. */
   async survey({ start, end, limit, pieceBytes }: Request<'survey'>): Promise<StorageResponse> {
     this.leadership.current();
-    const pieces = await this.state.rows.survey({ start, end: end.length === 0 ? undefined : end, limit, pieceBytes });
+    const options = { start, end: end.length === 0 ? undefined : end, limit, pieceBytes };
+    const pieces = await this.budget.admitSurvey(() => this.state.rows.survey(options));
     return { kind: 'surveyed', pieces };
   }
 
