@@ -90,3 +90,15 @@ it('a job may use its own rows, but its owner and other jobs may not', () => {
     expect(['a', 'ab', undefined].filter((job) => allows(request, permitOf(job)))).toStrictEqual(['a']);
   expect(allows(scanOf(0, own, '', 1n), permitOf('a'))).toBe(false);
 });
+
+it('the right to write all keys does not cover the rows of another job', () => {
+  const row = '\0synod/jobs/{a}/m00001';
+  const permitOf = (job: string | undefined) =>
+    new Permit({ kind: 'user', name: 'root', rights: Rights.ALL, job }, () => undefined);
+  for (const request of [
+    commit({ writes: { [row]: 'v' } }, 'root'),
+    mutate({ kind: 'put', key: Buffer.from(row), value: undefined }),
+  ])
+    expect(['a', 'ab', undefined].filter((job) => allows(request, permitOf(job)))).toStrictEqual(['a']);
+  expect(allows(readOf(0, [row], 1n), permitOf(undefined))).toBe(true);
+});

@@ -1,4 +1,4 @@
-import { type Footprint, jobRowKey } from '@synod/messages';
+import { type Footprint, isJobRowKey, jobRowKey } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import { ownedTxnId } from './ownership';
@@ -23,9 +23,15 @@ export class Permit {
     this.user = principal.kind === 'user' ? principal : undefined;
   }
 
-  /** @throws {SynodError} `permission-denied` */
+  /**
+   * Checks that the user may use a key. Only a job may write the rows that hold its progress; no role grants that right.
+   * @throws {SynodError} `permission-denied`
+   */
   checkKey(use: KeyUse, key: Uint8Array): void {
-    if (this.user?.rights.allows(use, key) === false && !this.jobRights().allows(use, key))
+    if (this.user === undefined) return;
+    if (use === 'write' && isJobRowKey(key) && !this.jobRights().allows(use, key))
+      this.deny('write a key that is reserved for the progress of a job', 'choose another prefix');
+    if (!this.user.rights.allows(use, key) && !this.jobRights().allows(use, key))
       this.deny(`${use} a key of this request`, grantHint(`--${use} PREFIX`));
   }
 
