@@ -44,6 +44,16 @@ describe('MessageReader', () => {
     expect(bytes).toBeLessThan(1_000_000);
   });
 
+  it('allocates about 2 MiB for a trusted header, and grows for a larger message', () => {
+    const reader = new MessageReader(16 << 20, 'identity', { bytesLeft: Infinity, trusting: true });
+    const stream = framed(Buffer.alloc(8 << 20, 'abc'));
+    expect(retainedBytes(() => push(reader, stream.subarray(0, 5)))).toBeLessThan(3 << 20);
+    const intact: boolean[] = [];
+    for (let at = 5; at < stream.length; at += 1 << 20)
+      reader.push(stream.subarray(at, at + (1 << 20)), (message) => intact.push(message.equals(stream.subarray(5))));
+    expect(intact).toEqual([true]);
+  });
+
   it('refuses a message by what its header announces, before the rest has come', () => {
     const reader = new MessageReader(BYTES_MAX, 'identity');
     expect(push(reader, framed(Buffer.alloc(BYTES_MAX)))).toHaveLength(1);

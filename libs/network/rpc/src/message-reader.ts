@@ -3,11 +3,13 @@ import { StatusError } from './error-table';
 
 /** Size of a gRPC message header: a 1-byte compression flag and a 4-byte length. */
 const MESSAGE_HEADER_BYTES = 5;
+/** Memory that a trusting reader allocates for a message before the bytes arrive. Enough for one page of a scan. */
+const ADVANCE_BYTES_MAX = 2 << 20;
 
 /** Memory for partly received messages. The calls of one connection share a budget. */
 export interface PartialBudget {
   bytesLeft: number;
-  /** True to allocate the announced size of a message at once. A server must not do so: five bytes could claim megabytes. */
+  /** True to allocate memory for a message as soon as its header arrives. A server must not do so: five bytes could claim megabytes. */
   readonly trusting?: boolean;
 }
 
@@ -73,7 +75,8 @@ export class MessageReader {
     const size = this.bytes + chunk.length;
     let buffer = beginning;
     if (buffer.length < size) {
-      const room = this.budget.trusting === true ? this.wanted : Math.min(this.wanted, 2 * size);
+      const advance = this.budget.trusting === true ? ADVANCE_BYTES_MAX : 0;
+      const room = Math.min(this.wanted, Math.max(advance, 2 * size));
       buffer = Buffer.allocUnsafeSlow(Math.max(size, room));
       beginning.copy(buffer, 0, 0, this.bytes);
     }
