@@ -6,6 +6,10 @@ import { LevelStore } from '../level/level-store';
 import { bisect, totalBytes } from './pieces';
 import { Versions } from './versions';
 
+/** Returns a measure for which each key has one megabyte. */
+const measureOf = (keys: readonly Buffer[]) => async (from: Buffer, to: Buffer | undefined) =>
+  1e6 * keys.filter((key) => key.compare(from) >= 0 && (to === undefined || key.compare(to) < 0)).length;
+
 it('the pieces of any range ascend within the range, and their sizes add up', async () => {
   const aKey = fc.array(fc.constantFrom(0, 1, 0x80, 0xff), { maxLength: 3 }).map((digits) => Buffer.from(digits));
   const property = fc.asyncProperty(
@@ -13,8 +17,7 @@ it('the pieces of any range ascend within the range, and their sizes add up', as
     fc.option(aKey, { nil: undefined }),
     fc.array(aKey),
     async (start, end, keys) => {
-      const measure = async (from: Buffer, to: Buffer | undefined) =>
-        1e6 * keys.filter((key) => key.compare(from) >= 0 && (to === undefined || key.compare(to) < 0)).length;
+      const measure = measureOf(keys);
       const pieces = await bisect(start, end, 2e6, measure);
       const cuts = pieces.slice(1).map((piece) => piece.start);
       expect(
@@ -24,6 +27,17 @@ it('the pieces of any range ascend within the range, and their sizes add up', as
     },
   );
   await fc.assert(property, { numRuns: 40 });
+});
+
+const longKey = (last: number): Buffer => Buffer.concat([Buffer.alloc(1_023, 1), Buffer.of(last)]);
+
+it.each([
+  ['keys above ff ff', Buffer.of(), undefined, [1, 2, 3].map((last) => Buffer.of(0xff, 0xff, last)), [1, 1, 1]],
+  ['keys after a start of the greatest length', longKey(1), Buffer.of(9), [Buffer.of(2), Buffer.of(3)], [1, 1]],
+  ['keys beside an indivisible piece', longKey(0), longKey(8), [1, 1, 1, 5, 6].map(longKey), [3, 1, 1]],
+])('bisection separates %s', async (_, start, end, keys, megabytes) => {
+  const pieces = await bisect(start, end, 1e6, measureOf(keys));
+  expect(pieces.map(({ bytes }) => bytes / 1e6).filter((size) => size > 0)).toEqual(megabytes);
 });
 
 it.each([100, 600])('a survey that reads 100 of 12,000 rows of %i bytes finds even pieces', async (valueBytes) => {

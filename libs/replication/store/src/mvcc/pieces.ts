@@ -23,11 +23,18 @@ export async function bisect(
   measure: Measure,
 ): Promise<Piece[]> {
   const pieces: Piece[] = [{ start, bytes: await measure(start, end) }];
-  while (pieces.length <= HALVINGS_MAX) {
-    const largest = pieces.reduce((a, b) => (b.bytes > a.bytes ? b : a));
+  const indivisible = new Set<Piece>();
+  const wanted = Math.max(pieceBytes, RESOLUTION_BYTES);
+  for (let halvings = 0; halvings < HALVINGS_MAX; halvings++) {
+    const candidates = pieces.filter((piece) => piece.bytes > wanted && !indivisible.has(piece));
+    if (candidates.length === 0) break;
+    const largest = candidates.reduce((a, b) => (b.bytes > a.bytes ? b : a));
     const at = pieces.indexOf(largest);
-    const middle = keyBetween(largest.start, pieces[at + 1]?.start ?? end ?? Buffer.of(0xff, 0xff));
-    if (middle === undefined || largest.bytes <= Math.max(pieceBytes, RESOLUTION_BYTES)) break;
+    const middle = keyBetween(largest.start, pieces[at + 1]?.start ?? end);
+    if (middle === undefined) {
+      indivisible.add(largest);
+      continue;
+    }
     // A compaction may change the sizes between two measurements.
     const bytes = Math.min(largest.bytes, await measure(largest.start, middle));
     pieces.splice(at, 1, { start: largest.start, bytes }, { start: middle, bytes: largest.bytes - bytes });
@@ -52,11 +59,15 @@ export function totalBytes(pieces: readonly Piece[]): number {
   return pieces.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** Returns the mean of two keys, read as fractions in base 256. Returns undefined unless the mean lies strictly between the keys. */
-function keyBetween(low: Buffer, high: Buffer): Buffer | undefined {
-  const digits = 2 * (Math.max(low.length, high.length) + 1);
+/**
+ * Returns the mean of two keys, read as fractions in base 256. Returns undefined unless the mean lies strictly between the keys.
+ * @param high undefined for the fraction 1, which is above all keys
+ */
+function keyBetween(low: Buffer, high: Buffer | undefined): Buffer | undefined {
+  const digits = 2 * (Math.max(low.length, high?.length ?? 0) + 1);
   const numberOf = (key: Buffer): bigint => BigInt(`0x${key.toString('hex').padEnd(digits, '0')}`);
-  const padded = Buffer.from(((numberOf(low) + numberOf(high)) / 2n).toString(16).padStart(digits, '0'), 'hex');
-  const middle = padded.at(-1) === 0 ? padded.subarray(0, -1) : padded;
-  return middle.length <= BOUND_BYTES_MAX && low.compare(middle) < 0 && middle.compare(high) < 0 ? middle : undefined;
+  const top = high === undefined ? 16n ** BigInt(digits) : numberOf(high);
+  const padded = Buffer.from(((numberOf(low) + top) / 2n).toString(16).padStart(digits, '0'), 'hex');
+  const middle = (padded.at(-1) === 0 ? padded.subarray(0, -1) : padded).subarray(0, BOUND_BYTES_MAX);
+  return low.compare(middle) < 0 && (high === undefined || middle.compare(high) < 0) ? middle : undefined;
 }
