@@ -4,6 +4,7 @@ import path from 'node:path';
 import { type MutantBuilder, WORKSPACE } from './mutant-builder';
 import type { Mutant } from './mutants';
 import { runSeeds } from './seed-pool';
+import type { SeedFault } from './seed-result';
 import type { RunSeed } from './sound-seeds';
 
 /** Maximum number of simulations in which `hunt` looks for one planted bug. */
@@ -11,7 +12,7 @@ const SEEDS_MAX = 1_000;
 
 export interface Verdict {
   readonly caught: boolean;
-  readonly by: 'invariant' | 'history' | undefined;
+  readonly by: SeedFault['by'] | undefined;
   /** Text that explains how the planted bug was found, or why the search failed. */
   readonly how: string;
 }
@@ -46,8 +47,9 @@ export async function hunt(
     for await (const result of runSeeds(program, mutant.area, seeds, pool)) {
       tried++;
       if (result.fault === undefined) continue;
-      if (result.fault.by !== 'invariant' && result.fault.by !== 'history') continue;
       if (!mutant.killedBy.includes(result.fault.name)) {
+        // Many planted bugs also stall or crash a run. That proves nothing about the expected checks.
+        if (result.fault.by !== 'invariant' && result.fault.by !== 'history') continue;
         return missed(
           `seed ${result.seed}: caught by ${result.fault.name}, which is not an expected check: ${result.fault.message}`,
         );
