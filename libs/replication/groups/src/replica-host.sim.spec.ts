@@ -1,5 +1,6 @@
 import { Wal } from '@synod/wal';
 import { VALUE_BYTES_MAX } from './api';
+import { DEFAULT_TIMES } from './options';
 import { GROUPS, NODES, WordCluster } from './testing/word-cluster';
 
 describe('ReplicaHost', () => {
@@ -25,6 +26,21 @@ describe('ReplicaHost', () => {
     const records = append.mock.calls[0]?.[0];
     append.mockRestore();
     expect(records).toMatchObject([{ group: 'g0' }, { group: 'g3' }]);
+  });
+
+  it.each([
+    [5, 'applied'],
+    [15, 'unknown'],
+  ])('with an election timeout of 10 s, a proposal that waits %i s for its followers is %s', async (seconds, kind) => {
+    const cluster = new WordCluster(1, { times: { ...DEFAULT_TIMES, electionTimeoutUs: 10_000_000 } });
+    await cluster.awaitLeaders();
+    await cluster.write(0, 'first');
+    const followers = cluster.nodes.slice(1);
+    for (const node of followers) node.pause();
+    const proposed = cluster.leaderOf(0)!.propose(Buffer.from('second'));
+    await cluster.world.run(cluster.world.now + seconds * 1_000_000);
+    for (const node of followers) node.resume();
+    expect(await cluster.settle(proposed)).toMatchObject({ kind });
   });
 
   it('peers exchange protobuf messages', async () => {

@@ -206,6 +206,7 @@ export class ReplicaHost {
       tailBytes,
       messaging,
       behindBytes,
+      electionTicks: Math.round(this.times.electionTimeoutUs / this.times.tickUs),
       // A lease lasts at most one election timeout. When the other members replace a silent leader, that leader's lease has therefore
       // expired.
       leases: leases && leaseTerms(this.times.electionTimeoutUs, leases.maxClockDriftPpm),

@@ -2,7 +2,14 @@ import { calmBut, type NetworkShape, type NodePorts, type SimNode, World } from 
 import { type Disk, prefixEnd, type StoreReader, type StoreTransaction } from '@synod/runtime';
 import type { GroupBootstrap, Group, StateMachine } from '../api';
 import { peerProtocol } from '../peer-codec';
-import { DEFAULT_LOG_LIMITS, type LeaseOptions, type LogLimits, type ReplicationObserver } from '../options';
+import {
+  DEFAULT_LOG_LIMITS,
+  DEFAULT_TIMES,
+  type LeaseOptions,
+  type LogLimits,
+  type ReplicationTimes,
+  type ReplicationObserver,
+} from '../options';
 import { ReplicaHost } from '../replica-host';
 
 /** State machine that stores a list of words. `apply` appends a word and returns the new number of words. */
@@ -53,6 +60,7 @@ export class WordCluster {
   readonly world: World;
   readonly nodes: readonly SimNode<TestHost>[];
   private readonly logLimits: LogLimits;
+  private readonly times: ReplicationTimes;
   /** Lease options of the members. A member reads these options only when it starts. */
   leases: LeaseOptions | undefined;
   /** Called when the host of a member fails. By default, this fails the test. */
@@ -65,14 +73,17 @@ export class WordCluster {
     {
       network = {},
       logLimits = DEFAULT_LOG_LIMITS,
+      times = DEFAULT_TIMES,
       leases,
     }: {
       readonly network?: Partial<NetworkShape>;
       readonly logLimits?: LogLimits;
+      readonly times?: ReplicationTimes;
       readonly leases?: LeaseOptions;
     } = {},
   ) {
     this.logLimits = logLimits;
+    this.times = times;
     this.leases = leases;
     this.world = new World({ seed, shape: calmBut(network) });
     this.nodes = NODES.map((name) => this.world.addNode<TestHost>(name, (ports) => this.makeHost(name, ports)));
@@ -87,6 +98,7 @@ export class WordCluster {
       peerProtocol: peerProtocol(),
       walFolder: 'wal',
       logLimits: this.logLimits,
+      times: this.times,
       ...(this.leases === undefined ? {} : { leases: this.leases }),
       failed: (error) => this.failed(name, error),
       observer: {
