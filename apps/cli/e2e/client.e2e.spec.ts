@@ -1,9 +1,10 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import {
   eventually,
   type Finished,
+  processesNaming,
   type RunOptions,
   whereInstalled,
   finished as runToEnd,
@@ -219,6 +220,36 @@ describe('synod mr run', () => {
     const args = ['mr', 'run', program, '--input', `${input()}/one.txt`, '--output', output('failed')];
     expect(await failure(args, 1)).toMatch(/map task 0 failed .*boo.*; see ".*synod mr logs \S+"/);
     expect(readdirSync(place.folder)).not.toContain('failed');
+  });
+
+  it.concurrent('cancels its job at Ctrl-C, and "mr retry" runs the job again', async () => {
+    const [program, started, gate] = [output('gated.ts'), output('gated.started'), output('gated.open')];
+    writeFileSync(
+      program,
+      `import { existsSync, writeFileSync } from 'node:fs';
+       import { setTimeout } from 'node:timers/promises';
+       import { defineJob } from 'synod/jobs';
+       export default defineJob({
+         async map({ emit }) {
+           writeFileSync(${JSON.stringify(started)}, '');
+           while (!existsSync(${JSON.stringify(gate)})) await setTimeout(10);
+           emit('records', 1);
+         },
+         reduce: 'sum',
+       });`,
+    );
+    const run = failure(['mr', 'run', program, '--input', `${input()}/one.txt`, '--output', output('gated')], 1);
+    await eventually('a map call', () => existsSync(started));
+    for (const pid of processesNaming(program)) process.kill(pid, 'SIGINT');
+    expect(await run).toBe('error: cancelled by a client\n');
+    expect(existsSync(output('gated'))).toBe(false);
+
+    writeFileSync(gate, '');
+    const [, cancelled = ''] = /^(\S+) +cancelled +gated/m.exec((await printed(['mr', 'list'])).toString()) ?? [];
+    const { code, out, err } = await place.synod(['mr', 'retry', cancelled]);
+    expect({ code, err }).toEqual({ code: 0, err: expect.stringContaining('runs the same code') as string });
+    await printed(['mr', 'watch', out.toString().trim()]);
+    expect(partsOf('gated')).toBe('records\t2\n');
   });
 });
 

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { connect, type SynodClient } from '@synod/client';
 import { type PreparedProgram, prepareProgram } from '@synod/engine';
 import { eventually } from '@synod/harness';
+import type { ClusterShape } from '@synod/launcher';
 import { jobRowKey, type mapreduceV1, serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
 import { type CalledMethod, mayResend, SynodError } from '@synod/runtime';
@@ -41,9 +42,10 @@ export class JobCluster {
     readonly client: SynodClient,
   ) {}
 
-  static async start(): Promise<JobCluster> {
+  static async start(counts: Partial<ClusterShape> = {}): Promise<JobCluster> {
     const machines = new Machines();
-    const processes = await ProcessCluster.plan({ 'mapreduce-master': 2, 'mapreduce-worker': 2 }, machines.environment);
+    const shape = { 'mapreduce-master': 2, 'mapreduce-worker': 2, ...counts };
+    const processes = await ProcessCluster.plan(shape, machines.environment);
     await machines.connect(processes.plan);
     await processes.heal();
     const client = await connect({ endpoints: processes.endpoints });
