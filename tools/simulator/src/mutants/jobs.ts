@@ -122,7 +122,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     area: 'jobs',
     breaks: 'A task that waits behind a stuck attempt moves to a free slot.',
     file: 'libs/algorithms/mapreduce/src/scheduler/scheduler.ts',
-    find: 'recallQueued(job);',
+    find: 'recallQueued(job, this.jobs.values());',
     replace: '',
     killedBy: ['jobs-end'],
     seed: 15,

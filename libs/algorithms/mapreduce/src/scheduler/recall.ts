@@ -5,10 +5,10 @@ import type { Payloads } from './model';
 const QUEUED_MS_MAX = 500;
 
 /**
- * Takes back attempts that wait behind a slow attempt, if another worker has a free slot (invariant `no-task-waits-behind-a-stuck-one`).
- * A worker ignores the recall of an attempt that has started, so a recall never repeats work.
+ * Takes back attempts that wait behind a slow attempt, if a slot is free or another job competes for slots
+ * (invariant `no-task-waits-behind-a-stuck-one`). A worker ignores the recall of an attempt that has started, so a recall never repeats work.
  */
-export function recallQueued<P extends Payloads>(job: Job<P>): void {
+export function recallQueued<P extends Payloads>(job: Job<P>, jobs: Iterable<Job<P>>): void {
   const { roster, effects, nowMs } = job.context;
   const { maps, reduces } = job.state;
   const overdue = [...maps.running.values(), ...reduces.running.values()].filter(({ worker, startedMs, firstSeen }) => {
@@ -17,7 +17,11 @@ export function recallQueued<P extends Payloads>(job: Job<P>): void {
     return hasQueue && firstSeen === undefined && nowMs - startedMs > QUEUED_MS_MAX;
   });
   if (overdue.length === 0) return;
-  const eligible = job.penalties.eligible([...roster.connected.values()], nowMs);
-  if (eligible.every(({ busy, slots }) => busy.size >= slots)) return;
+  const workers = [...roster.connected.values()];
+  const hasFreeSlot = job.penalties.eligible(workers, nowMs).some(({ busy, slots }) => busy.size < slots);
+  // A competing job takes each slot as soon as the slot is free. Recalled tasks take turns with that job, and do not queue again.
+  const competes = (other: Job<P>): boolean =>
+    other !== job && other.startable()?.nextIdle() !== undefined && other.eligible(workers).length > 0;
+  if (!hasFreeSlot && ![...jobs].some(competes)) return;
   for (const { worker, id } of overdue) effects.emit({ kind: 'recall', worker, attempt: id });
 }

@@ -130,6 +130,16 @@ describe('the fair queue', () => {
     expect(master.report({ kind: 'stopped' }, queued).next('b').index).toBe(queued?.index);
   });
 
+  it('recalls queued tasks on a busy cluster, so that another job gets the next slot', () => {
+    const master = new TestMaster().register('a').submit(99).report({ kind: 'finished', result: aResult() });
+    const [, ...queued] = master.open.values();
+    master.step({ ...master.next(), kind: 'progress', fraction: 0 });
+    expect(master.tick(1_000).seen('recall')).toEqual([]);
+    expect(master.submit(1, { job: 'k' }).tick(100).seen('recall')).toHaveLength(QUEUED_MAX);
+    for (const attempt of queued) master.report({ kind: 'stopped' }, attempt);
+    expect(master.finish().next().job).toBe('k');
+  });
+
   it('runs no more maps at once than a rate-limited job allows', () => {
     const master = new TestMaster().register('a', { slots: 8 }).submit(9, { mapsRunningMax: 2 });
     expect([master.open.size, master.finish().open.size]).toEqual([2, 2]);

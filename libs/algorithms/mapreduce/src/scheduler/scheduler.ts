@@ -65,7 +65,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     if (event.kind !== 'progress') fillSlots(this.jobs, this.context);
     if (event.kind === 'tick') {
       for (const job of this.jobs.values()) {
-        recallQueued(job);
+        recallQueued(job, this.jobs.values());
         backUpStraggler(job);
       }
     }
