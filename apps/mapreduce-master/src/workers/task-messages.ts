@@ -34,7 +34,7 @@ export function messageOf(effect: WorkerEffect<JobPayloads>, jobs: Jobs): Master
 
 /** Converts a worker's report for the scheduler. */
 export function reportOf(report: mapreduceV1.AttemptReport__Output): AttemptReport<JobPayloads> {
-  const { attempt, finished, userError, inputError, machineFault, fetchFailed } = report;
+  const { attempt, finished, userError, inputError, pathError, machineFault, fetchFailed } = report;
   if (finished) {
     const counters = Object.fromEntries(
       Object.entries(finished.counters).map(([name, value]) => [name, Number(value)]),
@@ -50,6 +50,7 @@ export function reportOf(report: mapreduceV1.AttemptReport__Output): AttemptRepo
     return { attempt, kind: 'user-error', reason, record: record === null || record.id === '' ? undefined : record };
   }
   if (inputError) return { attempt, kind: 'input-error', reason: inputError.reason };
+  if (pathError) return { attempt, kind: 'path-error', reason: pathError.reason };
   if (machineFault) return { attempt, kind: 'machine-fault', reason: machineFault.reason };
   if (fetchFailed) return { attempt, kind: 'fetch-failed', reason: fetchFailed.reason, sources: fetchFailed.sources };
   return { attempt, kind: 'stopped' };

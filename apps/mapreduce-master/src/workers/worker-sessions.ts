@@ -133,7 +133,7 @@ export class WorkerSessions {
       this.term.step({ kind: 'progress', worker, attempt, fraction });
     if (logs) session.logReaders.get(logs.request)?.(logs.logs);
     if (!report) return;
-    const fault = report.machineFault ?? report.fetchFailed;
+    const fault = report.machineFault ?? report.pathError ?? report.fetchFailed;
     if (fault) this.ports.log.warn('an attempt failed', { attempt: report.attempt, worker, reason: fault.reason });
     this.term.step({ kind: 'report', worker, report: reportOf(report) });
   }

@@ -3,7 +3,7 @@ import type { AttemptId } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import type { AttemptEnd } from '../pool/assignment';
 
-const FAILURE_FIELDS = { user: 'userError', input: 'inputError', machine: 'machineFault' } as const;
+const FAILURE_FIELDS = { user: 'userError', input: 'inputError', path: 'pathError', machine: 'machineFault' } as const;
 
 /** Converts the end of an attempt into the report for the master. */
 export function reportOf(attempt: AttemptId, end: AttemptEnd): mapreduceV1.AttemptReport {

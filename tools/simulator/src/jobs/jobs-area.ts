@@ -182,6 +182,11 @@ class JobsArea implements Site {
         world.later(world.random.below(100), () => this.elect());
       },
       'depose-master': () => void this.elect(),
+      'break-mount': () => {
+        // A job may fail if all workers with a good mount are lost. A gentle run always keeps the first two workers.
+        const third = this.workers.get('w3');
+        if (third !== undefined && this.climate === 'gentle') third.ailment = 'bad-mount';
+      },
       'break-sessions': () => {
         for (const session of this.anyMaster()?.sessions.values() ?? []) session.broken ||= world.random.chance(2, 3);
       },

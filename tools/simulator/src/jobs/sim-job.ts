@@ -42,7 +42,7 @@ export class SimJob {
   private executions = 0;
   private flawless: boolean;
 
-  /** @param climate `gentle` if only masters and sessions fail, so that no task may run twice */
+  /** @param climate `gentle` if only masters, sessions and mounts fail, so that no task may run twice */
   constructor(
     private readonly world: JobWorld,
     readonly id: string,

@@ -22,7 +22,7 @@ export class SimWorker {
   readonly process: SimProcess;
   readonly outputs = new Map<AttemptId, Partitions>();
   /** Trouble of the machine. Has no effect after the faults have ended. */
-  ailment: 'full-disk' | 'slow' | 'unreachable' | 'cut-off' | 'none' = 'none';
+  ailment: 'full-disk' | 'bad-mount' | 'slow' | 'unreachable' | 'cut-off' | 'none' = 'none';
   private readonly ledger = new WorkerLedger<SimSession, AttemptReport>();
   private readonly running = new Set<AttemptId>();
   private readonly queue = new Map<AttemptId, Order>();
@@ -110,6 +110,7 @@ export class SimWorker {
   private start(order: Order): void {
     const { attempt } = order;
     const job = this.site.job(order.job);
+    if (this.suffers('bad-mount')) return this.end({ kind: 'path-error', attempt, reason: 'no such file' });
     job.taskStarted();
     this.queue.delete(attempt);
     this.running.add(attempt);

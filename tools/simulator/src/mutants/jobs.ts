@@ -93,6 +93,16 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     seed: 7,
   },
   {
+    name: 'one-bad-mount-fails-job',
+    area: 'jobs',
+    breaks: 'A missing file fails a job only after every worker has reported a missing file.',
+    file: 'libs/algorithms/mapreduce/src/scheduler/job/reports.ts',
+    find: 'withAccess(roster.names())',
+    replace: 'withAccess([from])',
+    killedBy: ['machine-faults-fail-no-job'],
+    seed: 1,
+  },
+  {
     name: 'repeated-map-counted-twice',
     area: 'jobs',
     breaks: 'Counters include one attempt of each task.',

@@ -55,6 +55,8 @@ export type AttemptReport<P extends Payloads = Payloads> = { readonly attempt: A
   | { readonly kind: 'user-error'; readonly reason: string; readonly record?: P['record'] | undefined }
   /** The job cannot succeed: for example, an input file is invalid, or the attempt alone would exceed `skipsMax`. */
   | { readonly kind: 'input-error'; readonly reason: string }
+  /** An input file or the staging folder is missing or forbidden. The cause may be a bad mount on one worker. */
+  | { readonly kind: 'path-error'; readonly reason: string }
   /** The attempt failed through no fault of the job: for example, the disk is full, or a newer attempt has claimed the output. */
   | { readonly kind: 'machine-fault'; readonly reason: string }
   /** A reduce attempt could not fetch the map outputs in `sources`. */

@@ -4,7 +4,7 @@ import { createGunzip } from 'node:zlib';
 import { type ByteRange, type RecordChunk, recordChunks, RecordTooLongError, type Separators } from '@synod/mapreduce';
 import { fileFormat } from '../settings/file-formats';
 import type { JobSettings } from '../settings/settings';
-import { badInput } from '../tasks/failure';
+import { badInput, badPath, PATH_ERRORS } from '../tasks/failure';
 import type { FileRange } from '../tasks/orders';
 import { type Block, BLOCK_BYTES, Document, RECORD_BYTES_MAX } from './block';
 import { CsvScanner } from './csv';
@@ -13,8 +13,8 @@ import { byteOrderMarkSize, takePreamble } from './preamble';
 import { type LastRecordEnd, streamRecords } from './stream-records';
 
 const GZIP_MAGIC = Buffer.of(0x1f, 0x8b, 0x08);
-/** Codes of the errors that would occur on every machine: a missing or forbidden file, or corrupt gzip data. */
-const INPUT_ERRORS = ['ENOENT', 'ENOTDIR', 'EISDIR', 'ELOOP', 'EACCES', 'Z_DATA_ERROR', 'Z_BUF_ERROR'];
+/** Codes of the errors for corrupt gzip data. */
+const GZIP_ERRORS = ['Z_DATA_ERROR', 'Z_BUF_ERROR'];
 
 /** Reads the records that start in one range of a file. */
 export class FileInput {
@@ -122,7 +122,8 @@ export class FileInput {
 
   private classified(error: unknown): unknown {
     const { code = '', message } = error as NodeJS.ErrnoException;
-    if (!(error instanceof RecordTooLongError) && !INPUT_ERRORS.includes(code)) return error;
+    if (PATH_ERRORS.includes(code)) return badPath(`cannot read ${this.document.name}: ${message}`);
+    if (!(error instanceof RecordTooLongError) && !GZIP_ERRORS.includes(code)) return error;
     return badInput(`cannot read ${this.document.name}${code.startsWith('Z_') ? ' as gzip' : ''}: ${message}`);
   }
 }

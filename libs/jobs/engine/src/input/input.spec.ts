@@ -50,8 +50,14 @@ describe('text input', () => {
     });
   });
 
+  it('reports a missing file as a failure of the path', async () => {
+    const ranges = [{ document: Buffer.from('gone'), start: 0, end: 99 }];
+    await expect(runJob(values, { a: 'x' }, { ranges })).rejects.toMatchObject({
+      failure: { kind: 'path', message: expect.stringContaining('cannot read gone: ENOENT') as string },
+    });
+  });
+
   it.each([
-    ['gone', 'cannot read gone: ENOENT'],
     ['a', 'a became shorter'],
     ['a.csv', 'a.csv became shorter'],
   ])('fails the job if the planned bytes of the file %s are missing', async (name, message) => {

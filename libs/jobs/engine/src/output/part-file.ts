@@ -3,13 +3,11 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { Format } from '../api/job';
 import type { JobSettings } from '../settings/settings';
-import { badInput } from '../tasks/failure';
+import { badPath, PATH_ERRORS } from '../tasks/failure';
 import { LINE_FORMATS, type LineFormat } from './line-formats';
 import type { ResultSink } from './result-sink';
 
 const BUFFER_BYTES = 256 * 1024;
-/** Codes of the errors that would occur on every machine: the staging folder is missing or forbidden. */
-const FOLDER_ERRORS = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM'];
 
 /** Output file of one attempt, with one line for each pair. Users see the file only after the master has moved it. */
 export class PartFile implements ResultSink {
@@ -79,8 +77,8 @@ function createFile(name: string): number {
     return openSync(name, 'wx');
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
-    if (!FOLDER_ERRORS.includes(code)) throw error;
-    throw badInput(`cannot write the output: ${message}; choose a folder that every worker can write to`);
+    if (!PATH_ERRORS.includes(code)) throw error;
+    throw badPath(`cannot write the output: ${message}; choose a folder that every worker can write to`);
   }
 }
 

@@ -53,11 +53,11 @@ it.each<[string, string, string, Scenario]>([
   });
 });
 
-it('a missing staging folder fails the job', () =>
+it('a missing staging folder is a failure of the path', () =>
   inTemporaryFolder(async (folder) => {
     expect(() => new PartFile(`${folder}/gone/m0/part`, DEFAULT_SETTINGS)).toThrow(
       expect.objectContaining({
-        failure: { kind: 'input', message: expect.stringContaining('ENOENT') as string },
+        failure: { kind: 'path', message: expect.stringContaining('ENOENT') as string },
       }) as Error,
     );
   }));

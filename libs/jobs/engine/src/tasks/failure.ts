@@ -12,8 +12,11 @@ export interface Place {
 
 /** Cause of a failed attempt. */
 export interface Failure {
-  /** Kind of fault. A `user` failure is repeated once, a `machine` failure is retried elsewhere, and an `input` failure ends the job. */
-  readonly kind: 'user' | 'machine' | 'input';
+  /**
+   * Kind of fault. A `user` failure is repeated once, a `machine` failure is retried elsewhere, and an `input` failure ends the job.
+   * A `path` failure ends the job only after every worker has had such a failure.
+   */
+  readonly kind: 'user' | 'machine' | 'input' | 'path';
   /** Complete description in one line, including the place and the source position. */
   readonly message: string;
   readonly place?: Place | undefined;
@@ -50,4 +53,12 @@ export function badRecord(place: Place, cause: string, source?: string): BadReco
 /** Returns the error for a cause that no further attempt can avoid. */
 export function badInput(message: string): AttemptError {
   return new AttemptError({ kind: 'input', message });
+}
+
+/** Codes of the errors for a missing or forbidden path. The cause may be the job, or a bad mount on one worker. */
+export const PATH_ERRORS: readonly string[] = ['ENOENT', 'ENOTDIR', 'EISDIR', 'ELOOP', 'EACCES', 'EPERM'];
+
+/** Returns the error for a file that this worker cannot open. */
+export function badPath(message: string): AttemptError {
+  return new AttemptError({ kind: 'path', message });
 }

@@ -51,6 +51,27 @@ it('bad input fails the job without a repeat', () => {
   expect(master.view()?.outcome).toMatchObject({ cause: 'input', reason: 'not gzip' });
 });
 
+describe('a missing file or folder', () => {
+  const missing = { kind: 'path-error', reason: 'ENOENT' } as const;
+  const twoWorkers = () => new TestMaster().register('a').register('b').submit(1);
+
+  it('on one worker counts as a machine fault', () => {
+    expect(twoWorkers().report(missing).finishAll().view()).toMatchObject({ outcome: { kind: 'succeeded' }, faultCount: 1 });
+  });
+
+  it('fails the job after one attempt on each worker, even if the attempts are slow', () => {
+    const master = twoWorkers().register('c');
+    for (const worker of ['a', 'b', 'c']) master.tick(10_000).report(missing, master.next(worker));
+    expect(master.view()?.outcome).toMatchObject({ cause: 'input', reason: 'ENOENT' });
+  });
+
+  it('fails the job only after the other worker has had time to reconnect', () => {
+    const master = twoWorkers().step({ kind: 'worker-disconnected', worker: 'b' }).report(missing);
+    expect(master.view()?.outcome).toBeUndefined();
+    expect(master.tick(5_000).report(missing).view()?.outcome).toMatchObject({ cause: 'input' });
+  });
+});
+
 describe('a machine fault', () => {
   it('moves the task to another worker at once', () => {
     expect(new TestMaster().register('a').register('b').submit(1).report(FULL_DISK).next().worker).toBe('b');

@@ -28,6 +28,8 @@ export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, r
       return blameUser(job, task, report);
     case 'input-error':
       return job.decide({ kind: 'failed', cause: 'input', reason: report.reason, attempt: report.attempt });
+    case 'path-error':
+      return blamePath(job, from, report);
     case 'machine-fault':
       job.penalties.faulted(from.worker, nowMs);
       return job.noteFault(from.node, report.reason);
@@ -131,6 +133,15 @@ function blameUser<P extends Payloads>(
   job.record({ kind: 'blamed', job: job.state.id, task: task.kind, index: task.index, blame });
   stopAttempts(job, task);
   job.proceed();
+}
+
+/** Moves a job away from a worker that cannot open the job's files. Fails the job if no other worker is left. */
+function blamePath<P extends Payloads>(job: Job<P>, from: WorkerName, { attempt, reason }: AttemptReport<P> & { kind: 'path-error' }): void {
+  const { roster, nowMs } = job.context;
+  job.penalties.pathFailed(from.worker, nowMs);
+  // Workers that may still reconnect count too, because the faulty worker may be the first to reach a new master.
+  if (job.penalties.withAccess(roster.names()).length > 0) job.noteFault(from.node, reason);
+  else job.decide({ kind: 'failed', cause: 'input', reason, attempt });
 }
 
 /** Gives up a map output that a reduce could not fetch, so that the map runs again. */

@@ -17,9 +17,16 @@ export class Penalties {
   private readonly waiting = new Map<WorkerId, Penalty>();
   /** Workers whose map outputs could not be fetched. A success does not clear this penalty, because their maps do succeed. */
   private readonly avoided = new Map<WorkerId, Penalty>();
+  /** Workers that could not open a file of the job. The penalty never ends, so a file that is missing everywhere is tried on every worker. */
+  private readonly withoutAccess = new Set<WorkerId>();
 
   faulted(worker: WorkerId, nowMs: number): void {
     this.paused.set(worker, escalate(this.paused.get(worker), BACK_OFF, nowMs));
+  }
+
+  pathFailed(worker: WorkerId, nowMs: number): void {
+    this.withoutAccess.add(worker);
+    this.faulted(worker, nowMs);
   }
 
   fetchFailed(worker: WorkerId, nowMs: number): void {
@@ -35,13 +42,20 @@ export class Penalties {
     this.waiting.delete(worker);
   }
 
+  /** Returns the workers that have never failed to open a file of the job. */
+  withAccess<W extends { readonly worker: WorkerId }>(workers: readonly W[]): readonly W[] {
+    return workers.filter(({ worker }) => !this.withoutAccess.has(worker));
+  }
+
   /** Returns the workers that may get a task now. If the job avoids all healthy workers, uses the worker whose penalty ends first. */
   eligible<W extends { readonly worker: WorkerId }>(workers: readonly W[], nowMs: number): readonly W[] {
-    const { paused, waiting, avoided } = this;
-    if (paused.size + waiting.size + avoided.size === 0) return workers;
+    const { paused, waiting, avoided, withoutAccess } = this;
+    if (paused.size + waiting.size + avoided.size + withoutAccess.size === 0) return workers;
     const endOf = (penalties: typeof paused, { worker }: W): number => penalties.get(worker)?.untilMs ?? 0;
+    const withAccess = this.withAccess(workers);
+    const candidates = withAccess.length > 0 ? withAccess : workers;
     // Waiting workers count as healthy. Otherwise, lost maps would return at once to the worker that nobody can reach.
-    const healthy = workers.filter((worker) => endOf(paused, worker) <= nowMs);
+    const healthy = candidates.filter((worker) => endOf(paused, worker) <= nowMs);
     const limitMs = Math.max(nowMs, Math.min(...healthy.map((worker) => endOf(avoided, worker))));
     return healthy.filter((worker) => endOf(avoided, worker) <= limitMs && endOf(waiting, worker) <= nowMs);
   }
