@@ -8,7 +8,7 @@ import { badInput, badPath, PATH_ERRORS } from '../tasks/failure';
 import type { FileRange } from '../tasks/orders';
 import { type Block, BLOCK_BYTES, Document, RECORD_BYTES_MAX } from './block';
 import { CsvScanner } from './csv';
-import { matchesStamp, stampedSize } from './file-stamp';
+import { compareWithStamp, stampedSize } from './file-stamp';
 import { byteOrderMarkSize, takePreamble } from './preamble';
 import { type LastRecordEnd, streamRecords } from './stream-records';
 
@@ -62,7 +62,11 @@ export class FileInput {
 
   private checkUnchanged(file: number): void {
     const { stamp = '' } = this.range;
-    if (stamp === '' || matchesStamp(file, stamp)) return;
+    const state = stamp === '' ? 'intact' : compareWithStamp(file, stamp);
+    if (state === 'intact') return;
+    if (state === 'grown-mid-line' && !this.gzip) {
+      throw badInput(`${this.document.name} is growing, and its last line was incomplete when the job began; run the job again when the file ends in a newline`);
+    }
     throw badInput(`${this.document.name} changed while the job ran; run the job again`);
   }
 

@@ -36,8 +36,12 @@ it('a task reads only the planned records of a file that has grown', async () =>
   expect(await readAfter(() => appendFileSync(file, 'new\n'))).toBe('old\n');
 });
 
-it('a task does not see the rest of a line that was half written at planning', async () => {
-  expect(await readAfter(() => appendFileSync(file, 'lf\n'), 'ha')).toBe('ha');
+it('a task refuses a grown file whose last line was half written at planning', async () => {
+  await expect(readAfter(() => appendFileSync(file, '345\n'), 'amount=12')).rejects.toThrow('last line was incomplete');
+});
+
+it('a task reads an unchanged file without a final newline', async () => {
+  expect(await readAfter(() => undefined, 'amount=12')).toBe('amount=12');
 });
 
 it('a task refuses a file that was rewritten or replaced', async () => {

@@ -7,6 +7,7 @@ type FileState = Pick<Stats, 'size' | 'mtimeMs'>;
 
 /** Number of final bytes whose checksum tells a grown file from a rewritten file. The inode cannot, because `cp` and `>` keep the inode. */
 const TAIL_BYTES = 4096;
+const NEWLINE = 0x0a;
 
 /** Returns the stamp for a file that must not change. */
 export function fileStamp({ size, mtimeMs }: FileState): string {
@@ -29,12 +30,13 @@ export function stampedSize(stamp: string): number {
   return parseInt(stamp, 10);
 }
 
-/** Reports whether an open file still has the planned content. */
-export function matchesStamp(file: number, stamp: string): boolean {
+/** Reports whether an open file still has the planned records. Growth is harmless only after a complete line. */
+export function compareWithStamp(file: number, stamp: string): 'intact' | 'grown-mid-line' | 'changed' {
   const [size = 0, mtimeMs, tailChecksum] = stamp.split(' ').map(Number);
   const now = fstatSync(file);
-  if (now.size <= size) return now.size === size && Math.floor(now.mtimeMs) === mtimeMs;
+  if (now.size <= size) return now.size === size && Math.floor(now.mtimeMs) === mtimeMs ? 'intact' : 'changed';
   const tail = Buffer.alloc(Math.min(size, TAIL_BYTES));
   readSync(file, tail, 0, tail.length, size - tail.length);
-  return crc32(tail) === tailChecksum;
+  if (crc32(tail) !== tailChecksum) return 'changed';
+  return size === 0 || tail.at(-1) === NEWLINE ? 'intact' : 'grown-mid-line';
 }
