@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { partName } from '@synod/mapreduce';
 import { OutputFolder } from './output-folder';
 
 const PARTS = ['a', 'b', 'c'];
@@ -29,6 +30,13 @@ describe('the commit of an output folder', () => {
     expect(contents()).toEqual(PARTS);
   });
 
+  it('succeeds again after a deposed master has recreated the result folder', async () => {
+    await output.commit(PARTS, '.csv');
+    mkdirSync(path.join(path.dirname(output.partFile('a')), 'result'));
+    await output.commit(PARTS, '.csv');
+    expect(contents()).toEqual(PARTS);
+  });
+
   it('shows nothing if it stops half-way, and can be continued', async () => {
     await expect(output.commit(['a', 'missing'], '')).rejects.toThrow('ENOENT');
     expect(contents).toThrow('ENOENT');
@@ -38,6 +46,8 @@ describe('the commit of an output folder', () => {
 
   it('does not take a foreign folder for its own', async () => {
     mkdirSync(out);
+    await expect(output.commit(['lost'], '')).rejects.toThrow('ENOENT');
+    writeFileSync(path.join(out, partName(0)), 'foreign');
     await expect(output.commit(PARTS, '')).rejects.toMatchObject({ kind: 'already-exists' });
   });
 

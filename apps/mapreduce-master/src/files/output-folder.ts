@@ -86,7 +86,7 @@ export class OutputFolder {
       await this.refuseExisting();
       await rename(this.result, this.folder);
     } catch (error) {
-      if (!(await this.published())) throw error;
+      if (!(await this.published(parts, extension))) throw error;
     }
     await syncFolder(this.parent);
   }
@@ -108,8 +108,12 @@ export class OutputFolder {
   }
 
   /** Reports whether this job's output is visible. Valid until `release`. */
-  async published(): Promise<boolean> {
-    return !(await exists(this.result)) && (await exists(this.staging)) && exists(this.folder);
+  async published([first]: readonly AttemptId[], extension: string): Promise<boolean> {
+    if (!(await exists(this.result))) return (await exists(this.staging)) && exists(this.folder);
+    // A deposed master's late `prepare` can create `result` again. The checks follow the first part in the order of its moves.
+    if (first === undefined || (await exists(this.partFile(first)))) return false;
+    const name = partName(0) + extension;
+    return !(await exists(path.join(this.result, name))) && exists(path.join(this.folder, name));
   }
 
   private async refuseExisting(): Promise<void> {

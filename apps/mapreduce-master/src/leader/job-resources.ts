@@ -68,12 +68,13 @@ export class JobResources {
   async commit(parts: readonly AttemptId[]): Answer {
     const { id, job, ports, term } = this;
     const folder = this.folder();
+    const extension = partExtension(job.settings);
     try {
-      await this.persist(term.ended, () => folder?.commit(parts, partExtension(job.settings)));
+      await this.persist(term.ended, () => folder?.commit(parts, extension));
     } catch (error) {
       const failure = this.failure('commit the output', error);
       // Invariant `only-success-has-files`.
-      const published = await this.persist(term.ended, () => folder?.published()).catch(() => false);
+      const published = await this.persist(term.ended, () => folder?.published(parts, extension)).catch(() => false);
       if (published !== true) return { kind: 'commit-failed', ...failure };
       ports.log.warn('the output of a job is visible, but could not be synced', failure);
     }
