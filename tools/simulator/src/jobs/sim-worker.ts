@@ -5,6 +5,9 @@ import { type Order, type Partitions, SimAttempt } from './sim-attempt';
 import type { SimJob } from './sim-job';
 import type { SimSession } from './sim-session';
 
+/** Largest input of an attempt that stays slow after the faults have ended. A longer attempt would look like a hang. */
+const STRAGGLER_RECORDS_MAX = 4;
+
 /** Parts of a run that masters and workers share. */
 export interface Site {
   readonly world: JobWorld;
@@ -116,8 +119,9 @@ export class SimWorker {
     this.running.add(attempt);
     const input = order.kind === 'assign-map' ? job.split(order.index) : this.fetch(order);
     if (input === undefined) return;
+    const straggles = job.climate === 'harsh' && this.site.world.strikes(12) && input.length <= STRAGGLER_RECORDS_MAX;
     new SimAttempt(this.site.world, job, order, input, {
-      work: (fraction, next) => this.work(order, fraction, next),
+      work: (fraction, next) => this.work(order, straggles, fraction, next),
       end: (report, output) => this.end(report, output),
     }).start();
   }
@@ -141,18 +145,19 @@ export class SimWorker {
     return undefined;
   }
 
-  private work(order: Order, fraction: number, next: () => void): void {
+  private work(order: Order, straggles: boolean, fraction: number, next: () => void): void {
     const { world, workers } = this.site;
     const { attempt } = order;
     const job = this.site.job(order.job);
+    const slow = straggles || this.suffers('slow');
     const resume = (): void => {
       if (!this.running.has(attempt)) return;
       if (this.suffers('full-disk')) return this.end({ kind: 'machine-fault', attempt, reason: 'no space left' });
-      if (this.suffers('slow')) this.ledger.session?.toMaster({ kind: 'progress', worker: this.id, attempt, fraction });
+      if (slow) this.ledger.session?.toMaster({ kind: 'progress', worker: this.id, attempt, fraction });
       if (workers.size > 1 && job.isStuck(order.index)) return world.later(100, resume, this.process);
       next();
     };
-    world.later(world.random.between(1, this.suffers('slow') ? 3_000 : job.recordMsMax), resume, this.process);
+    world.later(world.random.between(1, slow ? 3_000 : job.recordMsMax), resume, this.process);
   }
 
   private end(report: AttemptReport, output?: Partitions): void {
