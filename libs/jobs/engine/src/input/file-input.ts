@@ -65,7 +65,9 @@ export class FileInput {
     const state = stamp === '' ? 'intact' : compareWithStamp(file, stamp);
     if (state === 'intact') return;
     if (state === 'grown-mid-line' && !this.gzip) {
-      throw badInput(`${this.document.name} is growing, and its last line was incomplete when the job began; run the job again when the file ends in a newline`);
+      throw badInput(
+        `${this.document.name} is growing, and its last line was incomplete when the job began; run the job again when the file ends in a newline`,
+      );
     }
     throw badInput(`${this.document.name} changed while the job ran; run the job again`);
   }

@@ -56,7 +56,10 @@ describe('a missing file or folder', () => {
   const twoWorkers = () => new TestMaster().register('a').register('b').submit(1);
 
   it('on one worker counts as a machine fault', () => {
-    expect(twoWorkers().report(missing).finishAll().view()).toMatchObject({ outcome: { kind: 'succeeded' }, faultCount: 1 });
+    expect(twoWorkers().report(missing).finishAll().view()).toMatchObject({
+      outcome: { kind: 'succeeded' },
+      faultCount: 1,
+    });
   });
 
   it('fails the job after one attempt on each worker, even if the attempts are slow', () => {

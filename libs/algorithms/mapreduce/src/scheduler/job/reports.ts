@@ -136,7 +136,11 @@ function blameUser<P extends Payloads>(
 }
 
 /** Moves a job away from a worker that cannot open the job's files. Fails the job if no other worker is left. */
-function blamePath<P extends Payloads>(job: Job<P>, from: WorkerName, { attempt, reason }: AttemptReport<P> & { kind: 'path-error' }): void {
+function blamePath<P extends Payloads>(
+  job: Job<P>,
+  from: WorkerName,
+  { attempt, reason }: AttemptReport<P> & { kind: 'path-error' },
+): void {
   const { roster, nowMs } = job.context;
   job.penalties.pathFailed(from.worker, nowMs);
   // Workers that may still reconnect count too, because the faulty worker may be the first to reach a new master.
