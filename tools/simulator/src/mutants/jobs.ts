@@ -20,7 +20,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'accepted'",
     replace: "emit({ kind: 'accepted'",
     killedBy: ['accepted-job-is-kept'],
-    seed: 6,
+    seed: 2,
   },
   {
     name: 'report-acknowledged-before-journal',
@@ -40,7 +40,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'commit'",
     replace: "emit({ kind: 'commit'",
     killedBy: ['one-committed-attempt-per-task', 'only-success-has-files', 'no-write-after-the-end'],
-    seed: 3,
+    seed: 17,
   },
   {
     name: 'job-released-before-journal',
@@ -50,7 +50,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'effects.whenDurable(() => this.release())',
     replace: 'this.release()',
     killedBy: ['job-outcome-is-final', 'no-write-after-the-end', 'output-equals-sequential'],
-    seed: 215,
+    seed: 118,
   },
   {
     name: 'task-assigned-before-journal',
@@ -60,7 +60,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'if (blocked === undefined) return;',
     replace: 'return;',
     killedBy: ['output-equals-sequential', 'results-are-written-once', 'finished-work-is-kept', 'counters-are-exact'],
-    seed: 11,
+    seed: 35,
   },
   {
     name: 'early-reduce-on-any-worker',
@@ -70,7 +70,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'maps.doneBy.has(worker))',
     replace: 'true)',
     killedBy: ['finished-work-is-kept'],
-    seed: 133,
+    seed: 3607,
   },
   {
     name: 'new-master-does-not-wait',
@@ -90,7 +90,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'compareRanks(name, task.blame.obsolete) <= 0',
     replace: 'false',
     killedBy: ['machine-faults-fail-no-job'],
-    seed: 7,
+    seed: 94,
   },
   {
     name: 'one-bad-mount-fails-job',
@@ -100,7 +100,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'withAccess(roster.names())',
     replace: 'withAccess([from])',
     killedBy: ['machine-faults-fail-no-job'],
-    seed: 1,
+    seed: 51,
   },
   {
     name: 'repeated-map-counted-twice',
@@ -110,7 +110,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'this.addToSums(task.completion, -1);',
     replace: ';',
     killedBy: ['counters-are-exact', 'replay-equals-state', 'machine-faults-fail-no-job'],
-    seed: 9,
+    seed: 3,
   },
   {
     name: 'map-digests-not-compared',
@@ -125,7 +125,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
       'counters-are-exact',
       'machine-faults-fail-no-job',
     ],
-    seed: 76,
+    seed: 372,
   },
   {
     name: 'queued-task-not-recalled',
@@ -145,7 +145,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: "emitWhenDurable({ kind: 'open'",
     replace: "emit({ kind: 'open'",
     killedBy: ['only-durable-jobs-open-outputs'],
-    seed: 3,
+    seed: 2,
   },
   {
     name: 'output-used-before-open',
@@ -155,7 +155,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: '!shuffles || maps.allDone',
     replace: 'false',
     killedBy: ['output-opens-before-use'],
-    seed: 8,
+    seed: 10,
   },
   {
     name: 'given-up-map-stays-done',
@@ -165,7 +165,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'failedLater || ',
     replace: '',
     killedBy: ['obsolete-outputs-stay-lost'],
-    seed: 1082,
+    seed: 428,
   },
   {
     name: 'worker-obeys-deposed-master',
@@ -175,7 +175,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'if (epoch < this.epoch) return undefined;',
     replace: '',
     killedBy: ['workers-obey-the-newest-master'],
-    seed: 18,
+    seed: 43,
   },
   {
     name: 'fence-ignores-holder',
@@ -185,7 +185,7 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: 'compareRanks(row.holder, last.holder) !== 0',
     replace: 'false',
     killedBy: ['output-equals-sequential', 'results-are-written-once'],
-    seed: 134,
+    seed: 25,
   },
   {
     name: 'fence-repeats-batch',
@@ -205,6 +205,6 @@ export const JOBS_MUTANTS: readonly Mutant[] = [
     find: '!open || row === undefined',
     replace: 'row === undefined',
     killedBy: ['no-write-after-the-end'],
-    seed: 81,
+    seed: 311,
   },
 ];
