@@ -9,6 +9,7 @@ import type { Race } from './race';
 import type { SynodJobs } from './synod-jobs';
 
 const TINY_BYTES = 1_000;
+const USER_WORD_COUNT = path.join(PROGRAMS, 'wordcount-job.mjs');
 
 interface Setup {
   readonly synod: Synod;
@@ -41,17 +42,19 @@ export function jobRows({ synod, jobs, peers, folder, bytes }: Setup): Record<st
     const request = { ...wordCount(await text()), splitBytes: Math.ceil(bytes / FILES) };
     return { runners: [jobs.killing(request, chooseVictim), jobs.runner(request, 'no fault')] };
   };
-  const fromStore = async (valueBytes: number): Promise<Race> => {
+  const stored = new Set<string>();
+  const fromStore = async (valueBytes: number, jobOver = wordCount): Promise<Race> => {
     const [input, prefix] = [await text(), `text-${valueBytes}/`];
-    await storeText(synod, input, prefix, valueBytes);
-    const runners = [jobs.runner(wordCount(`store:${prefix}`)), jobs.runner(wordCount(input), 'files')];
+    if (!stored.has(prefix)) await storeText(synod, input, prefix, valueBytes);
+    stored.add(prefix);
+    const runners = [jobs.runner(jobOver(`store:${prefix}`)), jobs.runner(jobOver(input), 'files')];
     return { runners: runners.map((runner) => jobs.settled(runner)) };
   };
 
   return {
     'word count, user function': async () => {
       const input = await text();
-      const program = await prepareProgram(path.join(PROGRAMS, 'wordcount-job.mjs'));
+      const program = await prepareProgram(USER_WORD_COUNT);
       return { runners: [jobs.runner({ program, input }), ...peers.plainNode(input), ...(await peers.dask(input))] };
     },
     'word count, built in': () => againstDuckDb('wordcount'),
@@ -67,6 +70,10 @@ export function jobRows({ synod, jobs, peers, folder, bytes }: Setup): Record<st
     // These rows come last, because the store keeps compacting after a load.
     'store, 64 KB values': () => fromStore(64_000),
     'store, 1 KB values': () => fromStore(1_000),
+    'store, 1 KB, user function': async () => {
+      const program = await prepareProgram(USER_WORD_COUNT);
+      return fromStore(1_000, (input) => ({ program, input }));
+    },
   };
 }
 
