@@ -148,7 +148,7 @@ async function submitDigits(name: string, code: string, options = ''): Promise<s
   });
 }
 
-/** Submits a job, and waits until three maps are finished and a further map is held at the gate. */
+/** Submits a job, and waits until three maps have finished and another map is blocked in `gate()`. */
 async function halfWay(name: string, code = ''): Promise<Job> {
   const jobId = await submitDigits(name, `${code} if (n >= 3) { note("pids", process.pid); await gate(); }`);
   return until(jobId, ({ maps }) => maps?.completed === 3 && linesOf(`${name}.pids`).length > 0);

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { SynodError, type Timers } from '@synod/runtime';
 
-/** Pause between two tries of an action that has failed for a passing reason. */
+/** Pause before the retry of an action after a transient error. */
 export const RETRY_US = 200_000;
 
 const TRANSIENT_KINDS = ['unavailable', 'outcome-unknown', 'overloaded', 'conflict', 'no-space'];
@@ -37,7 +37,7 @@ export function pause(timers: Timers, delayUs: number, ...signals: AbortSignal[]
   });
 }
 
-/** Promise that its owner settles from outside. A rejection needs no listener. */
+/** Promise that its owner settles from outside. Never causes an unhandled rejection. */
 export class Deferred<T = void> {
   resolve: (value: T) => void = () => undefined;
   reject: (error: unknown) => void = () => undefined;
@@ -55,7 +55,10 @@ export function sharedController(): AbortController {
   return controller;
 }
 
-/** Returns a signal that aborts with the first of `signals`. Unlike `AbortSignal.any`, it leaves nothing on a long-lived signal after `unlink`. */
+/**
+ * Returns a signal that aborts when any of `signals` aborts. Unlike `AbortSignal.any`, offers `unlink` to avoid leaks on long-lived
+ * signals.
+ */
 export function either(...signals: AbortSignal[]): { signal: AbortSignal; unlink: () => void } {
   const controller = new AbortController();
   const abort = (): void => controller.abort();

@@ -28,7 +28,7 @@ function main(): void {
   send({ kind: 'ready' });
 }
 
-/** @param token secret of the job in a secure cluster. The token arrives with an order, because anybody can list a process's arguments. */
+/** @param token secret of the job in a secure cluster. Never passed on the command line, which any local user can read. */
 function createExecutor(token: string | undefined): Executor {
   const [consensus = '', credentialsFile = '', certsDir = ''] = process.argv.slice(2);
   const endpoints = consensus.split(',').filter((address) => address !== '');

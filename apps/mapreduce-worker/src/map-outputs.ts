@@ -1,7 +1,7 @@
 import type { LocalFile, PartitionRange } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 
-/** Limits on inline outputs, which stay in memory. Creating and removing a file costs more than a tiny task. */
+/** Limits on map outputs that stay in memory. For a tiny task, creating and removing a file would take longer than the task itself. */
 export const INLINE_LIMITS = { outputBytes: 16 * 1024, totalBytes: 16 * 2 ** 20 };
 
 /** Output of a finished map attempt on this worker. */
@@ -24,7 +24,7 @@ export class MapOutputs {
     return this.held.size;
   }
 
-  /** Size below which the output of a new attempt may stay in memory. Attempts that are already assigned can exceed the total limit. */
+  /** Size below which the output of a new attempt may stay in memory; 0 once the stored outputs have reached the memory limit. */
   get inlineBytes(): number {
     return this.memoryBytes < INLINE_LIMITS.totalBytes ? INLINE_LIMITS.outputBytes : 0;
   }

@@ -2,9 +2,9 @@
 export interface Caller {
   /** Address of the caller. */
   readonly peer: string;
-  /** Node that the caller's certificate names. */
+  /** Node identity from the caller's certificate. */
   readonly node?: { readonly role: string; readonly nodeId: string } | undefined;
-  /** User that the caller's certificate names. */
+  /** User name from the caller's certificate. */
   readonly commonName?: string | undefined;
   readonly token?: string | undefined;
 }

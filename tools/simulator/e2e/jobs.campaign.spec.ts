@@ -15,7 +15,10 @@ interface Phase {
   readonly output: Output;
   readonly maps?: number;
   readonly reducers?: number;
-  /** Time of the fault. The gate holds a task in mid-work. The first and the last moment last only milliseconds, so a fault may come a little late. */
+  /**
+   * Moment of the fault. `at the gate` means that a task is paused in mid-work. Faults at `submitted` and `reduces done` may come slightly
+   * late, because these phases last only milliseconds.
+   */
   readonly moment: 'submitted' | 'at the gate' | 'in the shuffle' | 'reduces done';
 }
 

@@ -19,7 +19,7 @@ export interface RemoteCaller {
   readonly certified?: () => string | undefined;
   /** Returns the address of the caller, as `host:port`. */
   readonly peer?: () => string;
-  /** Node that the caller's certificate names. */
+  /** Node identity from the caller's certificate. */
   readonly node?: NodeName | undefined;
 }
 

@@ -16,8 +16,8 @@ export interface PutOutcomes {
 }
 
 /**
- * Passes the puts of one stream to the host without promises. A waiting put then needs one small object. The host checks requests,
- * permissions and space as for a `Put` call.
+ * Passes the puts of one stream to the host. Avoids promises, so that a waiting put needs only one small object. The host makes the same
+ * checks as for a `Put` call.
  */
 export class DirectPuts {
   private readonly caller: RemoteCaller;
@@ -32,7 +32,7 @@ export class DirectPuts {
     this.needsLeader = wantsLeader(context);
   }
 
-  /** Whether puts may skip the `Put` handler now. The handler has further rules for secure clusters, learners and a missing leader. */
+  /** Whether puts may bypass the `Put` handler now. False in a secure cluster, on a learner, or if a required leader is missing. */
   get areAllowed(): boolean {
     const { host, isLearner } = this.member;
     return host.security === undefined && !isLearner && (!this.needsLeader || host.hasLeader);

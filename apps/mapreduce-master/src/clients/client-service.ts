@@ -8,7 +8,7 @@ import { either } from '../waiting';
 import { JobRequests, type RequestParts } from './job-requests';
 
 const SERVICE = 'synod.mapreduce.v1.MapReduce';
-/** Callers that may see and cancel jobs. `JobRequests` decides which jobs. */
+/** Callers that may see and cancel jobs. `JobRequests` decides which jobs each caller may access. */
 const VIEWERS = ['submitter', 'operator'] as const;
 /** Time limit for a forwarded unary call. The client's own deadline usually ends the call sooner. */
 const FORWARD_MS = 60_000;

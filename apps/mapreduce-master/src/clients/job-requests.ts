@@ -13,7 +13,7 @@ import { jobMessage, taskMessage } from './job-view';
 const REQUEST_ID_LENGTH_MAX = 128;
 /** Minimum time between two updates to a client that watches a job. */
 const WATCH_INTERVAL_US = 100_000;
-/** Maximum number of intervals between two updates. Regular updates let a client notice a frozen master. */
+/** Maximum number of intervals without an update to a watching client. Regular updates let the client notice a frozen master. */
 const QUIET_INTERVALS_MAX = 10;
 /** Maximum time for which a cancellation waits for the job's end. */
 const CANCEL_US = 5_000_000;

@@ -2,7 +2,7 @@ import type { JobView, TaskView } from '@synod/mapreduce';
 import type { mapreduceV1 } from '@synod/messages';
 import { bytesOf, type JobPayloads } from '../job';
 
-/** Causes of failure that the scheduler finds. Every other cause is already a kind of error. */
+/** Causes of job failure that the scheduler itself detects. All other causes are `SynodError` kinds. */
 const TASK_CAUSES = ['user', 'input', 'nondeterministic', 'too-many-skips'];
 
 const FINAL_STATES = {

@@ -26,11 +26,11 @@ export function totalBytes({ files }: InputFiles): number {
 }
 
 const FILES_MAX = 1_000_000;
-/** Maximum number of folders that one search reads. Symbolic links can lead to one folder on countless paths. */
+/** Maximum number of folders that one search reads. Symbolic links could otherwise make the search visit the same folder countless times. */
 const FOLDERS_MAX = 1_000_000;
 /** Maximum number of concurrent `stat` calls. */
 const STATS_AT_ONCE = 32;
-/** Number of the most recently changed files that may grow during a job. The stamp of such a file costs a read. */
+/** Maximum number of input files that may grow during a job; the most recently changed files are chosen. Each costs one extra read. */
 const GROWING_FILES_MAX = 100;
 
 /**

@@ -7,14 +7,14 @@ import { isDataFolder } from '@synod/service-kit';
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
 export type PathCheck = (file: Buffer) => Promise<void>;
 
-/** Refuses a path if no user is calling. */
+/** Substitute for a user's `Permit` when the caller is unidentified. */
 const NO_CALLER: Pick<Permit, 'deny'> = {
   deny(action, remedy) {
     throw new SynodError('permission-denied', `cannot ${action}; ${remedy} (see --job-folders)`);
   },
 };
 
-/** Part of a job folder's path that stands for the name of the submitter. */
+/** Placeholder for the submitter's name in the path of a job folder. */
 const USER = '{user}';
 
 /** Absolute path without symbolic links. Each character is one byte, because a file name need not be valid UTF-8. */

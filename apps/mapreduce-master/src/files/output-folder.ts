@@ -5,7 +5,7 @@ import { SynodError } from '@synod/runtime';
 import { isSystemError } from '../waiting';
 import { syncFolder } from './sync-folder';
 
-/** Number of characters of the output's name in the name of the staging folder. A file name has at most 255 bytes. */
+/** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;
 
 /** Reports whether a folder's name marks the uncommitted files of a job. */

@@ -66,7 +66,7 @@ export class ConsensusJournal implements Journal {
     this.writer.write({ kind: 'put', key: storeKey(key), value });
   }
 
-  /** Reads all keys. The pages fit together as long as the epoch lasts, because no other master can write. */
+  /** Reads all keys, page by page. The pages are consistent, because no other master can write during this epoch. */
   private async readAll(): Promise<Map<string, Buffer>> {
     const stored = new Map<string, Buffer>();
     const { key: first, rangeEnd } = prefixRange(jobKeys.journal);

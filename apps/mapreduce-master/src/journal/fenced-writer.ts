@@ -24,7 +24,7 @@ export function deposed(): SynodError {
  * once, and never after the next epoch has begun.
  */
 export class FencedWriter {
-  /** Reason why the latest transaction has failed, until a repeat succeeds. */
+  /** Reason why the latest transaction failed. Cleared when a retry succeeds. */
   obstacle: string | undefined;
   private readonly batches: GroupCommit<Operation>;
 

@@ -16,7 +16,7 @@ export class GroupCommit<Item> {
     this.items.push(item);
   }
 
-  /** Writes all items so far. The batch grows until the event-loop turn and the previous write have ended. */
+  /** Writes all queued items as one batch. The write starts after the current event-loop turn and the previous write have ended. */
   flush(): Promise<void> {
     if (this.scheduled || this.items.length === 0) return this.last;
     this.scheduled = true;

@@ -81,7 +81,10 @@ export class Admission {
     this.reserved.set(id, { owner, output, bytes: plan === undefined ? 0 : journalBytes(plan) });
   }
 
-  /** Sets the room that a job takes in the journal. @throws {SynodError} `overloaded` */
+  /**
+   * Sets the amount of journal space that is reserved for a job.
+   * @throws {SynodError} `overloaded`
+   */
   reserve(id: JobId, bytes: number): void {
     const own = this.reserved.get(id);
     if (own === undefined) return;

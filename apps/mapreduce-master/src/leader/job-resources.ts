@@ -22,9 +22,9 @@ export interface ResourcePorts extends Ports {
 
 /** Input, output, snapshot and token of a running job. Carries out the scheduler's effects `plan`, `open`, `commit` and `release`. */
 export class JobResources {
-  /** Error that keeps the master from going on with this job, until the next try succeeds. */
+  /** Error that currently blocks this job. Cleared when a retry succeeds. */
   obstacle: string | undefined;
-  /** Controller that aborts when the job has a plan or must wait. No quick refusal of the input can follow. */
+  /** Controller that aborts when planning has finished or is delayed. The submission then stops waiting for the plan. */
   readonly underway = sharedController();
   private readonly hold: { release(): void } | undefined;
   private readonly planning = new AbortController();

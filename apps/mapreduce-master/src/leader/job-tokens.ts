@@ -26,13 +26,13 @@ export class JobTokens {
     this.checkUntilTermEnds().catch(ports.fault);
   }
 
-  /** Makes a job's token valid, no later than the next journal entry becomes durable. */
+  /** Queues the write of a job's token. The token is valid by the time the next journal entry is durable. */
   grant(job: JobId, { owner: user, token }: AcceptedJob): void {
     if (token !== undefined)
       this.term.writer?.write({ kind: 'put', key: jobTokenKey(token), value: jobTokenCodec.encode({ user, job }) });
   }
 
-  /** Starts to check a token that has become valid. */
+  /** Adds a job's valid token to the periodic check. */
   watch(id: JobId, job: AcceptedJob): void {
     if (job.token !== undefined) this.watched.set(id, job);
   }
@@ -44,7 +44,7 @@ export class JobTokens {
     await this.term.writer?.flush();
   }
 
-  /** Revokes the inherited tokens that no watched job has. An earlier leader may have stopped between writing a token and its job. */
+  /** Revokes the tokens that belong to no running job. An earlier leader may have written a token and stopped before writing the job. */
   async revokeOrphans(): Promise<void> {
     const { writer, tokenKeys = [] } = this.term;
     const owned = new Set([...this.watched.values()].map(({ token }) => token && jobTokenKey(token).toString()));

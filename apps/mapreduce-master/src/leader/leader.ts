@@ -24,7 +24,7 @@ import { JobTokens } from './job-tokens';
 
 /** Prefix of the scheduler's entries in the journal. */
 const SCHEDULER = 'scheduler/';
-/** Maximum time for which a submission waits to learn whether its prefix has any keys. */
+/** Maximum time for which a submission waits to learn whether the job's input in the store is empty. */
 const SURVEY_US = 2_000_000;
 
 export interface LeaderParts extends ResourcePorts {
@@ -112,7 +112,7 @@ export class Leader {
     if (this.term.ended.aborted) throw deposed();
   }
 
-  /** Returns the error that keeps this master from going on with a job. */
+  /** Returns the error that currently blocks a job. */
   obstacleOf(id: JobId): string | undefined {
     const running = this.running.get(id);
     return running && (this.term.writer?.obstacle ?? running.resources.obstacle);
@@ -154,7 +154,10 @@ export class Leader {
     this.parts.log.info('a job was submitted', { job: id, user: owner });
   }
 
-  /** Waits briefly for the plan of a job over the store. Admission cannot look for keys, because only a durable job has a valid token. */
+  /**
+   * Waits briefly for a job's plan, and throws if the input in the store is empty. An earlier check is impossible: reading the store needs
+   * the job's token, which is valid only once the job is durable.
+   */
   private async refuseEmptyInput(id: JobId): Promise<void> {
     const running = this.running.get(id);
     if (running !== undefined && this.scheduler.plan(id) === undefined)
@@ -211,7 +214,7 @@ export class Leader {
     work.then((event) => this.step(event)).catch((error: unknown) => this.fail(error));
   }
 
-  /** Stops the process, unless the error only follows from the end of the term. */
+  /** Stops the process, unless the end of the term caused the error. */
   private fail(error: unknown): void {
     if (!(this.term.ended.aborted && error instanceof SynodError)) this.parts.fault(error);
   }
@@ -224,7 +227,7 @@ export class Leader {
     if (write.kind === 'put' && this.isUrgent(write.entry)) this.flush();
   }
 
-  /** Reports whether a job is waiting for an entry. Other writes join the next transaction, at the next tick at the latest. */
+  /** Reports whether an entry must be flushed at once, because a job waits for it. Other entries are flushed by the next tick. */
   private isUrgent(entry: JournalEntry<JobPayloads>): boolean {
     if (entry.kind === 'reduces-planned') return this.scheduler.plan(entry.job)?.earlyReduce !== true;
     // The last task of a phase is not delayed, because the entry that begins the next phase follows at once.

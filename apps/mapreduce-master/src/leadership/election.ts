@@ -65,7 +65,7 @@ export class Election {
     await pause(this.ports.timers, FAREWELL_US, answered.signal);
   }
 
-  /** Latest epoch that the mirror shows. */
+  /** Latest epoch in the local copy of the election's keys. */
   private get epoch(): number {
     return Number(this.mirror.get(jobKeys.epoch)?.version ?? 0n);
   }
@@ -84,7 +84,7 @@ export class Election {
     }
   }
 
-  /** Follows the leader of an epoch for as long as possible. Returns true if this master should take over. */
+  /** Monitors the leader of an epoch. Returns true if this master should take over. */
   private async leaderIsGone(epoch: number, changed: AbortSignal): Promise<boolean> {
     const entry = this.mirror.get(jobKeys.leader);
     const leader = entry && leaderCodec.decode(entry);

@@ -19,7 +19,7 @@ export interface Term {
   confirm(): Promise<void>;
 }
 
-/** The master, as the source of its terms sees it. */
+/** Callbacks that notify a master of leadership changes. */
 export interface Candidate {
   /** Starts to lead. @param entries contents of the journal at the start of the term */
   lead(term: Term, entries: ReadonlyMap<string, string>): void;

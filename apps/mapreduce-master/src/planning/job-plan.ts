@@ -13,10 +13,10 @@ export type Plan = JobPlan<JobPayloads>;
 const JOB_BYTES_MAX = 128 * 2 ** 20;
 /** Typical size of the journal entry of a finished task, without the one byte for each partition. */
 const COMPLETION_BYTES = 500;
-/** Maximum input of a tiny job. The tasks of a tiny job take less time than a write to the journal. */
+/** Maximum input size of a tiny job, whose tasks finish faster than one write to the journal. */
 const TINY_JOB_BYTES = 64 * 1024;
 
-/** Reports whether files can be planned while the client waits, because no file must be read in full. */
+/** Reports whether planning is quick enough for the client to wait. Planning is quick unless a file must be read in full. */
 export function isQuickToPlan(spec: JobSpec, input: InputFiles, slots: number): boolean {
   const splitBytes = splitBytesFor(spec, totalBytes(input), slots);
   return !input.files.some((file) => needsScan(file, spec.settings, splitBytes));

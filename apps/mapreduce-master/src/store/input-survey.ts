@@ -6,7 +6,7 @@ import type { InputRows } from './job-store';
 
 /** Number of rows that a shard counts before it estimates the rest. */
 const COUNTED_ROWS = 1_000;
-/** Size of a split below which shards count as many rows as they can. An estimate omits recent writes, and is too coarse for small splits. */
+/** Split size below which shards count as many rows as possible. Size estimates omit recent writes, and are too coarse for small splits. */
 const SMALL_SPLIT_BYTES = 1 << 20;
 /** Size that a shard is assumed to have during an upgrade. */
 const ASSUMED_BYTES = 1 << 20;
@@ -105,7 +105,7 @@ export class InputSurvey {
   }
 }
 
-/** Lays the pieces end to end, with a new group every `splitBytes`. Each piece belongs to the group that contains its middle. */
+/** Joins consecutive pieces into groups of about `splitBytes`. */
 function grouped(pieces: readonly Piece[], splitBytes: number): Piece[][] {
   const groups: Piece[][] = [[]];
   let [offset, index] = [0, 0];

@@ -6,11 +6,11 @@ import type { AcceptedJob, SizedSplit } from '../job';
 export interface InputRows {
   readonly prefix: Buffer;
   readonly readTs: bigint;
-  /** Token of the job. In a secure cluster, the master's own certificate does not open the store. */
+  /** Token of the job. In a secure cluster, the master's own certificate gives no access to the store. */
   readonly token: string | undefined;
 }
 
-/** The store, as far as the master needs it. The master repeats a call after a transient error and after a takeover. */
+/** Store operations that the master needs. The master repeats a call after a transient error and after a takeover. */
 export interface JobStore {
   /** Returns the timestamp of a new snapshot. The snapshot contains all writes that were acknowledged before this call. */
   openSnapshot(): Promise<bigint>;

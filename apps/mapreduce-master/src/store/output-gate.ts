@@ -6,8 +6,9 @@ import { SynodError } from '@synod/runtime';
 // Invariant `no-write-after-the-end`: each transaction of an attempt reads the job's row, and writes only if the row exists.
 
 /**
- * Creates the row of a job. A deposed master cannot reopen a closed output: if the closing precedes the read of the row, `confirm` fails.
- * If the closing follows the read, the commit conflicts or precedes the closing.
+ * Opens a job's output by creating the job's row. A deposed master cannot reopen an output that its successor closes:
+ * - If the output is closed before this transaction reads the row, `confirm` fails.
+ * - Otherwise, this transaction either conflicts or commits before the output is closed.
  * @param confirm throws if another master has taken over
  */
 export function openOutput(client: SynodClient, job: JobId, confirm: () => Promise<void>): Promise<void> {

@@ -22,7 +22,7 @@ interface Session {
   worker?: { readonly id: WorkerId; readonly address: string };
   /** Time since the last message. Counted in ticks, so a pause of the master does not count as silence of the worker. */
   silentMs: number;
-  /** Acknowledgements that wait for the next message or tick. They only free memory, so they need not wake the worker. */
+  /** Acknowledgements to send with the next message or tick. They are not urgent, because they only let the worker free memory. */
   readonly unsent: MasterMessage[];
   readonly logReaders: Map<number, (logs: readonly mapreduceV1.AttemptLog[]) => void>;
 }
@@ -65,7 +65,7 @@ export class WorkerSessions {
     for (const session of this.greeted) this.drop(session);
   }
 
-  /** Sends delayed messages, and gives up silent workers. The leader calls this method every `TICK_MS`. */
+  /** Sends delayed messages, and declares silent workers lost. The leader calls this method every `TICK_MS`. */
   tick(): void {
     const { sessionTimeoutMs } = this.ports;
     for (const session of this.greeted) {

@@ -7,13 +7,13 @@ import { framesIn } from './stack-frames';
 
 /** Size of the console output in one message. */
 const PRINT_BYTES_MAX = 64 * 1024;
-/** Depth of stack traces. User code may lie far below a library. */
+/** Maximum depth of stack traces. Large enough to show the user's code below many library frames. */
 const STACK_FRAMES = 100;
 
 type Send = (message: ExecutorMessage) => void;
 
 /**
- * Prepares this process for user code. The measures contain mistakes; they do not stop an attacker.
+ * Prepares this process for user code. Limits the damage from mistakes, but does not stop an attacker.
  * @param bundle returns the path of the user's program, if the executor has received one
  */
 export function containUserCode(send: Send, bundle: () => string | undefined): void {
@@ -59,7 +59,7 @@ function reportLastWords(send: Send, runningUserSource: () => string | undefined
   process.on('unhandledRejection', uncaught('unhandled rejection'));
 }
 
-/** Turns off the option `detached`, because the worker kills the executor's process group. */
+/** Turns off the option `detached`, so that child processes die when the worker kills the executor's process group. */
 function keepChildrenInGroup(): void {
   const prototype = ChildProcess.prototype as unknown as { spawn: (this: unknown, options: object) => unknown };
   const { spawn } = prototype;

@@ -6,7 +6,7 @@ import type { FetchedPiece, ShuffleClient } from '@synod/engine';
 
 /** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;
-/** Step in which silence is counted. A long spill blocks the reducer, and must not count as silence of the other workers. */
+/** Tick of the idle timeout. The timeout counts ticks instead of elapsed time, so that the reducer's own long spill cannot trigger it. */
 const TICK_MS = 500;
 
 /** Returns the interface for fetching map outputs from other workers over gRPC. A secure cluster requires the job's token. */

@@ -9,7 +9,7 @@ const settings: StackSettings = Error;
 /** Formatter of Node.js, which applies source maps. User code may install another formatter. */
 const DEFAULT_FORMAT = settings.prepareStackTrace;
 
-/** Returns the lines of the current stack trace whose code is in a bundle, innermost first. The lines name the bundle's source files. */
+/** Returns the frames of the current stack that belong to a bundle, innermost first. The frames show the original source files. */
 export function framesIn(bundle = ''): string[] {
   const sites = wholeStack((_, all) => all) as NodeJS.CallSite[];
   const lines = String(wholeStack(DEFAULT_FORMAT)).split('\n').slice(1);

@@ -8,11 +8,14 @@ const BUFFER_BYTES_MIN = 512;
 interface JobLog {
   readonly attempts: Map<AttemptId, Tail>;
   heldBytes: number;
-  /** Output of the attempts whose logs were evicted. */
+  /** Total size of the evicted logs, in bytes. */
   evictedBytes: number;
 }
 
-/** Console output of attempts, kept beyond the end of their jobs. Each limit drops the oldest output, because the newest explains a failure. */
+/**
+ * Console output of attempts, kept after their jobs end. At a size limit, the oldest output is dropped, because the newest explains a
+ * failure.
+ */
 export class TaskLogs {
   /** Jobs in the order of their latest output. */
   private readonly jobs = new Map<JobId, JobLog>();
@@ -31,7 +34,7 @@ export class TaskLogs {
     this.evict(job);
   }
 
-  /** Returns the logs of a job. The dropped bytes of the first log include all evicted logs. */
+  /** Returns the logs of a job. The size of all evicted logs is added to the first log's count of dropped bytes. */
   read(id: JobId): { attempt: AttemptId; text: string; droppedBytes: number }[] {
     const job = this.jobs.get(id);
     if (job === undefined) return [];

@@ -12,7 +12,7 @@ export interface Session {
   readonly master: string;
   readonly open: boolean;
   send(message: WorkerMessage): void;
-  /** Sends a message together with the next `send`, but within `LINGER_US`. Messages keep their order. */
+  /** Queues a message until the next `send`, or for at most `LINGER_US`. Messages keep their order. */
   sendSoon(message: WorkerMessage): void;
 }
 
@@ -24,11 +24,11 @@ interface LinkPorts {
   readonly directory: MasterDirectory;
 }
 
-/** Delay before a new stream replaces a broken stream. A master keeps the worker's tasks for one second. */
+/** Delay before reconnecting a broken stream. Must be short, because a master reassigns the worker's tasks after one second. */
 const REDIAL = { minUs: 50_000, jitterUs: 200_000 };
-/** Maximum time for which a message waits for others. One write to a stream costs both ends more than a tiny task costs. */
+/** Maximum time for which a message waits to be batched with other messages. A separate write would cost more than running a tiny task. */
 export const LINGER_US = 50_000;
-/** Delay after a refusal, which lasts until an operator upgrades the worker or the master. */
+/** Delay before reconnecting to a master that refused this worker. The delay is long, because only an upgrade ends the refusals. */
 const REFUSED_US = 5_000_000;
 
 /** Keeps a stream open to every master, so that a new leader reaches this worker without a search. */

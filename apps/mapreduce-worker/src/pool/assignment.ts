@@ -10,7 +10,7 @@ export type TaskOrder = Omit<MapOrder, ExecutorPaths> | Omit<ReduceOrder, Execut
 export interface Assignment {
   readonly job: JobId;
   readonly order: TaskOrder;
-  /** True if the executor must name each record in a file before user code sees the record. */
+  /** True if the executor must write each record's location to a file before user code sees the record. */
   readonly careful: boolean;
   /** Receiver of the attempt's console output. */
   readonly print: (text: string) => void;

@@ -14,7 +14,7 @@ interface Waiting extends Assignment {
   readonly resolve: (end: AttemptEnd) => void;
 }
 
-/** Maximum number of executors for each slot. Jobs that take turns in a slot would otherwise start a process for every task. */
+/** Maximum number of executors for each slot. With only one, jobs that alternate in a slot would start a new process for every task. */
 const EXECUTORS_PER_SLOT = 3;
 /** Delay before a spare executor starts. The start would otherwise compete with the commit of the job that has just ended. */
 const SPARE_DELAY_US = 30_000;

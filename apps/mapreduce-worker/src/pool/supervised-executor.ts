@@ -35,7 +35,7 @@ const IDLE_CHECK_US = 200_000;
 
 /** Executor that runs one attempt at a time under a `Supervisor`. A failed attempt kills the executor, because user code may still run. */
 export class SupervisedExecutor {
-  /** Job that has the executor to itself. User code leaves state behind, and a job's token must stay secret. */
+  /** Only job that may use this executor. Sharing would expose the job's token, and the state that user code leaves behind. */
   owner: JobId | undefined;
   private phase: 'starting' | 'ready' | 'dead' = 'starting';
   private running: Running | undefined;
@@ -74,7 +74,7 @@ export class SupervisedExecutor {
     return this.owner === job || this.running?.assignment.job === job;
   }
 
-  /** Reports whether the executor has the given memory limits. A process keeps its heap size, and memory from earlier attempts. */
+  /** Reports whether the executor was started with the given memory limits. The limits of a running process cannot change. */
   fits({ heapMb, memoryMb }: Limits): boolean {
     return heapMb === this.size.heapMb && memoryMb === this.size.memoryMb;
   }

@@ -10,7 +10,7 @@ export interface Probes {
   diskBytes(): Promise<number>;
   /** Returns the position of the running user code, or null if no user code is on the stack. */
   source(): Promise<string | null>;
-  /** Returns the record on which user code is running. Only an attempt in careful mode names its records. */
+  /** Returns the record on which user code is running. The record is known only in careful mode. */
   place(): Place | undefined;
 }
 
@@ -22,27 +22,27 @@ export interface Death {
   readonly stderr: string;
 }
 
-/** Interval between two checks. Careful mode checks more often, to see the code that fills the heap. */
+/** Interval between two checks of an attempt's limits. Shorter in careful mode, to locate the code that fills the heap. */
 const CHECK_MS = { normal: 100, careful: 10 };
 const DISK_CHECK_MS = 500;
-/** Most time that one check adds to an attempt's age. A pause of the whole machine thus uses up no limit. */
+/** Maximum time that one check adds to an attempt's running time. A pause of the whole machine therefore causes no timeout. */
 const STEP_MS_MAX = 500;
 /** Time to wait for the executor's main thread, which cannot answer during a system call. */
 const SOURCE_WAIT_MS = 1_000;
 /** Time to wait for the executor's watchdog thread, which user code cannot block. */
 const FROZEN_MS = 10_000;
-/** Signals that a process brings on itself. Other signals come from an operator or from the kernel. */
+/** Signals that indicate a crash of the process itself. Other signals come from an operator or from the kernel. */
 const CRASH_SIGNALS = ['SIGABRT', 'SIGSEGV', 'SIGILL', 'SIGTRAP', 'SIGFPE'];
 
 /**
- * Enforces the limits of one attempt, and decides whether a failure is the fault of user code or of the machine. A blamed record may be
- * skipped, so a failure names a record only on evidence.
+ * Enforces the limits of one attempt, and decides whether user code or the machine caused a failure. Blames a record only with evidence,
+ * because the job may then skip that record.
  */
 export class Supervisor {
   private ageMs = 0;
   private progressAtMs = 0;
   private diskCheckAtMs = 0;
-  /** Latest position of user code while the heap may have been nearly full. V8 gives no stack when the heap runs out. */
+  /** Source position of user code, last sampled at high memory use. Needed because V8 gives no stack trace when the heap runs out. */
   private heapSource: string | undefined;
   private stopped = false;
   private cancelTimer: Cancel = () => undefined;
@@ -77,7 +77,7 @@ export class Supervisor {
     this.cancelTimer();
   }
 
-  /** Checks the size of a map output, which a short attempt writes between two checks. */
+  /** Checks a finished map output against the disk limit. The periodic checks can miss a short attempt. */
   judgeReport(end: AttemptEnd): AttemptEnd {
     return (end.kind === 'finished' ? this.judgeDisk(end.run?.offsets.at(-1) ?? 0) : undefined) ?? end;
   }

@@ -5,7 +5,7 @@ import { isJobRowKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import type { Clock, Entry } from '@synod/runtime';
 import { TaskFence } from './task-fence';
 
-/** Size at which a batch is written. The rest of a transaction is reserved for the results of the last record. */
+/** Size at which a batch is written. Below the limit of a transaction, to leave room for the results of the batch's last record. */
 const BATCH = { pairs: 3_000, bytes: 1 << 20 } as const;
 /** Age at which a batch is written, even an empty batch. The age bounds the work that a crash repeats. */
 const BATCH_US = 1_000_000;

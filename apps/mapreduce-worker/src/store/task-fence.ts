@@ -17,7 +17,7 @@ import { type Entry, type ErrorKind, SynodError } from '@synod/runtime';
 /** Checkpoint in a fence row. Each skipped record has a row of its own, because the whole list may not fit into one value. */
 type Saved = Omit<Checkpoint, 'skipped'> & { readonly skippedCount: number };
 
-/** Errors after which a transaction runs again. A new attempt would be as safe, but would repeat the calls of user code. */
+/** Errors after which a transaction is retried. Failing the attempt would also be safe, but would run user code again. */
 const TRANSIENT: readonly ErrorKind[] = ['outcome-unknown', 'expired', 'unavailable', 'overloaded', 'conflict'];
 const TRIES_MAX = 2;
 

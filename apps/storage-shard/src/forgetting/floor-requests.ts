@@ -23,7 +23,7 @@ const HOLD_MAX_MS = 86_400_000;
  * releases old snapshots.
  */
 const HOLD_RETENTIONS_MAX = 600;
-/** Maximum time by which a transaction's id may be ahead of the oracle. Exceeds the time between two rounds, so checks rarely ask the oracle. */
+/** Maximum time by which a transaction's id may be ahead of the oracle. Large enough that most checks can use a cached oracle timestamp. */
 const ID_LEAD_MAX = spanOf(120_000);
 
 /**
@@ -86,7 +86,8 @@ export class FloorRequests {
   }
 
   /**
-   * Refuses a transaction whose records the horizon would not reach (invariant `every-record-expires`).
+   * Refuses a transaction whose id lies far in the future, because garbage collection would not remove its records (invariant
+   * `every-record-expires`).
    * @throws {SynodError} `invalid-argument`
    */
   async checkNotFromFuture(txn: TxnHandle): Promise<void> {
@@ -103,7 +104,10 @@ export class FloorRequests {
     return later(this.clockTs, this.state.highestTs) + ID_LEAD_MAX;
   }
 
-  /** Reports whether a higher horizon would free nothing. An abort leaves a record, but does not raise the highest timestamp. */
+  /**
+   * Reports whether raising the garbage-collection horizon would free nothing. Also looks for transaction records, because an abort writes
+   * a record without raising `highestTs`.
+   */
   private async isIdle(): Promise<boolean> {
     const { limits, highestTs, rows } = this.state;
     if (highestTs > limits.horizon) return false;

@@ -19,7 +19,7 @@ export class ShardCollector {
   private schedule = new SearchSchedule();
   /** Rows object for which `schedule` was created. Used to detect that an installed snapshot has replaced the rows. */
   private scheduledRows: object | undefined;
-  /** Cutover that the schedule knows. The cutover turns duplicates into garbage without any write. */
+  /** Last seen time of the cutover to store version 3. The cutover makes duplicate values obsolete, even in a shard without writes. */
   private scheduledCutoverTs: Timestamp | undefined;
   private scheduledFloor: Timestamp = 0n;
   /** Timestamp below which all transaction records have been garbage-collected. */

@@ -22,7 +22,7 @@ function plant(bench: MoveBench, name: string, key = STRAY, value = Buffer.of(1)
   bench.storeOf(name).transaction((tx) => tx.put(Buffer.of(...slotPrefix(prefixOf(0), 0), key), value));
 }
 
-/** Enlarges shard 0 by `count` digests' worth of rows. */
+/** Adds rows to shard 0, so that a comparison of its replicas needs `count` more digests. */
 function pad(bench: MoveBench, count: number): void {
   const value = Buffer.alloc(2 << 20);
   for (const name of bench.voters) for (let part = 1; part <= count; part++) plant(bench, name, STRAY - part, value);

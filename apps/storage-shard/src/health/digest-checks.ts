@@ -10,7 +10,7 @@ import { DigestExchange, type PartDigests } from './digest-exchange';
 export const CHECK_PERIOD_US = 600_000_000;
 /** Pause between two digests of the periodic check. Limits the check to 8 MiB or 8,000 rows per second. */
 const STEP_PAUSE_US = 250_000;
-/** Pause before a move compares a part again, because a voter was silent or different. */
+/** Pause before a replica move repeats a comparison in which a voter's digest was missing or different. */
 const RETRY_US = 1_000_000;
 
 /** Progress of a comparison of a shard's voters. */
@@ -20,7 +20,7 @@ interface Pass {
   readonly start: Buffer | undefined;
   /** Whether all voters have proved equal in all rows before `start`. */
   readonly equal: boolean;
-  /** Log position of the newest snapshot that a voter had installed when the pass began. */
+  /** Log position of the newest snapshot that any voter had installed when the comparison began. */
   readonly snapshotThrough?: number;
   /** Digests of the latest part. Absent unless the digests were equal. */
   readonly agreed?: PartDigests | undefined;
@@ -36,9 +36,12 @@ export class DigestChecks implements BackgroundTask {
   /** Number of comparisons so far, by result. */
   readonly counts = { equal: 0, outvoted: 0, 'no-majority': 0 };
   readonly exchange: DigestExchange;
-  /** Results of this node's passes for `verifiedThrough`. */
+  /** Value of `verifiedThrough` for each shard, according to this node's own comparisons. */
   private readonly verified = new Map<ShardId, number>();
-  /** Shards that a move is comparing. The periodic check leaves them out, because a replica keeps only its latest digest. */
+  /**
+   * Shards whose replicas are being compared for a move. The periodic check skips these shards, so that it does not overwrite the move's
+   * digests.
+   */
   private readonly moving = new Set<ShardId>();
   private readonly pauses = new Set<Cancel>();
   private stopped = false;
@@ -65,7 +68,10 @@ export class DigestChecks implements BackgroundTask {
     this.exchange.close();
   }
 
-  /** Returns the log position of the newest snapshot whose receiver has proved equal to all voters, or 0. */
+  /**
+   * Returns the log position of the newest verified snapshot, or 0. A snapshot is verified once the replica that installed it has matched
+   * all voters.
+   */
   verifiedThrough(shard: ShardId): number {
     return Math.max(this.verified.get(shard) ?? 0, this.node.routing.reportOf(shard)?.verifiedThrough ?? 0);
   }
@@ -99,7 +105,7 @@ export class DigestChecks implements BackgroundTask {
     }
   }
 
-  /** Compares the rest of a shard slowly. Continues an interrupted pass, even the pass of an earlier leader. */
+  /** Compares the rest of a shard slowly. Resumes an interrupted comparison, even if an earlier leader began it. */
   private async checkShard(shard: ShardId): Promise<void> {
     const { replicas } = this.node;
     const start = await replicas.hosts.get(shard)?.digesting.nextStart();
@@ -110,7 +116,7 @@ export class DigestChecks implements BackgroundTask {
     }
   }
 
-  /** Compares one part. Returns the advanced pass; undefined after a failure. */
+  /** Compares one part of a shard. Returns the updated progress; undefined after a failure. */
   private async checkPart(pass: Pass, start: Buffer): Promise<Pass | undefined> {
     const { shard } = pass;
     try {
@@ -157,7 +163,10 @@ export class DigestChecks implements BackgroundTask {
     return false;
   }
 
-  /** Reports whether equal digests allow a voter to leave. Only the leaving voter may be silent, and then two witnesses must remain. */
+  /**
+   * Reports whether enough voters have sent equal digests to let a voter leave. All remaining voters must answer. If the leaving voter is
+   * silent, two remaining voters must be witnesses, not unverified copies.
+   */
   private canSpare(shard: ShardId, leaving: number, { digests, voterCount }: PartDigests): boolean {
     if (digests.length === voterCount) return true;
     const staying = digests.filter(({ replicaId }) => replicaId !== leaving);

@@ -7,7 +7,7 @@ const GRACE_TICKS = 4;
 
 /** Task that finds the shards that lack a leader for longer than an election takes. */
 export class Vacancies implements BackgroundTask {
-  /** Last tick at which each shard had a leader. A shard has no entry, and so no grace, until its first leader. */
+  /** Last tick at which each shard had a leader. A shard that has never had a leader has no entry, and gets no grace period. */
   private readonly ledAt = new Map<ShardId, number>();
   private ticks = 0;
 

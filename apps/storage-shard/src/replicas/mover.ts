@@ -112,7 +112,7 @@ export class Mover implements BackgroundTask {
     if (!this.stopped) this.pollLater();
   }
 
-  /** Returns the other voters that the planner has given up. */
+  /** Returns the other voters that the planner considers lost or replaced. */
   private lostVoters(group: Group): GroupMember[] {
     return (group.configuration.members as readonly ShardMember[]).filter((member) => {
       const record = this.routing.store.node(member.nodeId);

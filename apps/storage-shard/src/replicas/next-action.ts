@@ -5,7 +5,10 @@ import type { MoveStep } from '@synod/metadata';
 /** Action of a shard's leader that advances a move. */
 export type MoveAction =
   | { readonly kind: 'change'; readonly next: GroupConfiguration }
-  /** A voter leaves. Invariant `right-copy-survives`: the voters must first prove equal, because the others may share a wrong row. */
+  /**
+   * A voter leaves. Invariant `right-copy-survives`: all voters are compared first, because the leaving voter may have the only correct
+   * copy.
+   */
   | { readonly kind: 'change-if-equal'; readonly next: GroupConfiguration; readonly leaving: number }
   /** The move removes the leader's own replica. The leader must transfer leadership, and the new leader continues the move. */
   | { readonly kind: 'hand-over' }

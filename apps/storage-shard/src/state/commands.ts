@@ -79,7 +79,7 @@ export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
 const UNORDERED_KIND = { prepare: 1, 'commit-one-phase': 2, decide: 3, resolve: 4 } as const;
 const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } as const;
-/** Kinds of collected versions. A command contains the index. */
+/** Kinds of garbage-collected versions. A command encodes a kind as its index in this list. */
 const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;

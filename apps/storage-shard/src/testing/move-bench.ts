@@ -61,7 +61,7 @@ export class MoveBench extends StorageCluster {
     );
   }
 
-  /** Stops a node, and declares the node's grace time over. */
+  /** Stops a node, and marks the node as lost without waiting for the grace period. */
   lose(nodeId: string): void {
     this.node(nodeId).kill('process');
     this.coordination.remove(nodeKey('storage-shard', nodeId));

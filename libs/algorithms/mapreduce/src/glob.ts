@@ -103,8 +103,8 @@ function setOf(text: string): Token {
 }
 
 /**
- * Matches a name in at most quadratic time, because a mismatch returns only to the latest star. A regular expression would return to every
- * star, and take exponential time. Source: Cox, "Glob Matching Can Be Simple And Fast Too", 2017.
+ * Matches a name in at most quadratic time, by backtracking only to the latest star. A regular expression could take exponential time.
+ * Source: Cox, "Glob Matching Can Be Simple And Fast Too", 2017.
  */
 function matchTokens(tokens: readonly Token[], name: readonly string[]): boolean {
   let retry: { next: number; at: number } | undefined;

@@ -2,8 +2,8 @@
 const PACKED_COMMANDS_MIN = 8;
 
 /**
- * List of commands that share one buffer. A replica keeps its values for seconds. With one object for each command, the garbage collector
- * would copy every command's object twice. Packing changes neither the messages nor the log records.
+ * List of commands that share one buffer. Saves the garbage collector from copying one long-lived object for each command. Packing changes
+ * neither the messages nor the log records.
  */
 export class PackedValue implements Iterable<Uint8Array> {
   /** Number of commands. */

@@ -19,8 +19,8 @@ export function beginTsOf({ id }: TxnHandle): Timestamp | undefined {
 }
 
 /**
- * Reports whether a transaction began below `ts`.
- * @param undatedTs begin of all transactions with undated ids; undefined if such transactions never grow old
+ * Reports whether a transaction began before `ts`.
+ * @param undatedTs assumed begin timestamp for an id without a timestamp; undefined if such transactions never expire
  */
 export function beganBefore(txn: TxnHandle, ts: Timestamp, undatedTs: Timestamp | undefined): boolean {
   return (beginTsOf(txn) ?? undatedTs ?? ts) < ts;

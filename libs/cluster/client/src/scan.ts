@@ -78,7 +78,7 @@ export class MergedScan {
     }
   }
 
-  /** Fetches rows for all half-empty cursors at once. During the merge, the shards would be asked one after another. */
+  /** Fetches more rows in parallel for all cursors that are at least half consumed. Otherwise, the merge would wait for one shard at a time. */
   private refill(): Promise<void> {
     const low = this.cursors.filter(({ rows, taken }) => 2 * taken >= rows.length);
     return inParallel(low, (cursor) => this.fetch(cursor));

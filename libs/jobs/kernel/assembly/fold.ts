@@ -17,10 +17,10 @@ export const enum Fold {
   Max,
 }
 
-/** Pair that waits for its slot. A lookup usually misses the cache, so the slots of a whole queue are prefetched together. */
+/** Pair that is queued for insertion into the hash table. The slots of all queued pairs are prefetched together, to overlap cache misses. */
 @unmanaged
 class QueuedPair {
-  /** Address to prefetch, computed early: a shorter loop lets the processor wait for more cache misses at once. */
+  /** Address to prefetch. Computed in advance to keep the prefetch loop short, so that more cache misses overlap. */
   slot: usize;
   keyHash: u32;
   key: usize;
@@ -124,7 +124,7 @@ export function addedDigest(): u64 {
   return digest;
 }
 
-/** Returns whether a key is stored without a lookup. The long lines of a sort seldom repeat, and each lookup misses the cache. */
+/** Returns whether a key bypasses the hash table. Long lines in a sort seldom repeat, so a lookup is not worth its cache miss. */
 function bypassesTable(keySize: usize): bool {
   return fold == Fold.Sort && keySize > SHORT_KEY_BYTES_MAX;
 }
@@ -151,7 +151,7 @@ function record(keyHash: u64, valueHash: u64, repeats: u32): void {
   digest += mix(keyHash + rotl<u64>(valueHash, 23)) * repeats;
 }
 
-/** Returns whether a pair has the key's newest value, and fits into the counter of that value. */
+/** Returns whether a pair repeats the key's newest value, and can be counted without overflowing that value's counter. */
 function repeatsNewest(values: Value, pair: QueuedPair): bool {
   return equal(values.start, values.size, pair.value, pair.valueSize) && values.repeats <= u32.MAX_VALUE - pair.repeats;
 }

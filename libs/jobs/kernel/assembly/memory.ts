@@ -92,7 +92,7 @@ export function allocateCopy(source: usize, size: usize): usize {
   return copy;
 }
 
-/** Offers a large, dead allocation to the next calls of `allocate`. */
+/** Lets later calls of `allocate` reuse a large allocation that is no longer needed. */
 export function recycle(start: usize, size: usize): void {
   spare = start;
   spareSize = size;

@@ -1,9 +1,9 @@
-/** Number of addresses to prefetch in one loop. The processor then waits for many cache misses at the same time. */
+/** Number of addresses to prefetch in one loop, so that their cache misses overlap. */
 export const PREFETCH_COUNT: u32 = 64;
 
 const sink = memory.data(1);
 
-/** Brings an address into the cache. WebAssembly has no instruction for this purpose, and compilers remove a load without a use. */
+/** Loads an address into the processor's cache. WebAssembly has no prefetch instruction, and compilers remove a load whose result is unused. */
 export function prefetch(address: usize): void {
   store<u8>(sink, load<u8>(address));
 }

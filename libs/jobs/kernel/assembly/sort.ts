@@ -125,7 +125,7 @@ function distribute(source: usize, target: usize, size: usize, places: usize, di
   }
 }
 
-/** Returns the next place for an item with a digit, and moves the place forward by one item. */
+/** Returns the destination of the next item with the given digit, and advances that destination by one item. */
 function takePlace(places: usize, digit: u32): usize {
   const place = load<usize>(places + 4 * digit);
   store<usize>(places + 4 * digit, place + ITEM_BYTES);

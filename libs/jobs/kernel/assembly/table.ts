@@ -17,7 +17,7 @@ export class Value {
   repeats: u32;
   next: Value | null;
 
-  /** A number takes the place of `start` and `size`. */
+  /** Numeric value, stored in the memory of `start` and `size`. */
   @inline get number(): f64 {
     return load<f64>(changetype<usize>(this));
   }

@@ -33,7 +33,7 @@ export function addUnicodeWords(): void {
   addWords(Rule.Unicode);
 }
 
-/** Finds the tokens between whitespace. A mask with one bit for each of 64 bytes replaces a branch for each byte. */
+/** Finds the tokens between whitespace. Examines 64 bytes at a time with a bit mask, to avoid a branch for each byte. */
 function addWords(rule: Rule): void {
   const end = padInput();
   let start = input.start;

@@ -91,8 +91,8 @@ export class Memtable {
   }
 
   /**
-   * Returns the first key ≥ `start`, in the form of `sortedKeys`. The first search of a memtable does not sort. Under heavy writes, most
-   * memtables see only one range read, which takes none of their keys.
+   * Returns the first key ≥ `start`, in the form of `sortedKeys`. The first search scans instead of sorting, because most memtables are
+   * searched only once under heavy writes.
    */
   firstKeyFrom(start: string): string | undefined {
     if (this.wasSearched) return this.sortedKeys().atOrAfter(start);

@@ -7,7 +7,7 @@ export const FILES = 64;
 const VOCABULARY = 200_000;
 const WORDS_PER_LINE = 12;
 const RECORD_BYTES = 100;
-/** Size of the puts in flight during a load. Each shard then gets full batches. */
+/** Total size of the puts in flight while loading data. Large enough to give each shard full batches. */
 const LOAD_INFLIGHT_BYTES = 4e6;
 const NEWLINE = 0x0a;
 const SPACE = 0x20;

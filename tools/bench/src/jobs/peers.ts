@@ -78,7 +78,7 @@ export class Peers {
   }
 }
 
-/** Returns a runner for a peer that writes a single file. */
+/** Returns a runner for a competing system that writes a single file. */
 function intoFile(name: string, write: (file: string) => Promise<number>): Runner {
   return {
     name,

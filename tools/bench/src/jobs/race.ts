@@ -4,10 +4,10 @@ import { readFile, rm } from 'node:fs/promises';
 import { median } from '../measure';
 import { filesOf } from './inputs';
 
-/** One way to compute the output of a row. */
+/** One system's way to run a benchmark workload. */
 export interface Runner {
   readonly name: string;
-  /** True for a peer that is too slow to repeat. The first run is then the measurement. */
+  /** True for a competing system that is too slow to run twice. Its warm-up run is then the measurement. */
   readonly once?: boolean;
   /** Creates the folder `output`, writes files named `part-*` into the folder, and returns the seconds taken. */
   run(output: string): Promise<number>;
@@ -15,7 +15,7 @@ export interface Runner {
 
 /** Runners that must all produce the same lines. */
 export interface Race {
-  /** Subject of the measurement, followed by its peers. */
+  /** Runner under test, followed by the runners to compare it with. */
   readonly runners: readonly Runner[];
   /** True if the order of the lines must be the same too. */
   readonly ordered?: boolean;

@@ -8,10 +8,10 @@ import { type Runner, secondsOf } from './race';
 
 /** Pause after a restart, so that the next run does not pay for the start of executors. */
 const SETTLE_MS = 2_000;
-/** Rate of disk writes below which the cluster counts as idle, and the longest wait for such a second. */
+/** Rate of disk writes below which the cluster counts as idle, and the longest wait for the cluster to become idle. */
 const IDLE = { bytesPerSecond: 2e6, secondsMax: 300 } as const;
 
-/** Creates the runners that submit jobs to Synod. Each time runs from the submission until the client sees the end. */
+/** Creates the runners that submit jobs to Synod. A runner measures the time from the submission until the client sees the job's end. */
 export class SynodJobs {
   private readonly client: MapReduceClient;
 
@@ -27,7 +27,7 @@ export class SynodJobs {
     return { name, run: (output) => secondsOf(() => this.client.run({ ...request, output })) };
   }
 
-  /** Returns a runner that first waits for the store's compactions. They would slow down a job over files too, and so distort the ratio. */
+  /** Returns a runner that first waits for the store's compactions to end. Compactions would distort the comparison of store and file input. */
   settled(runner: Runner): Runner {
     const processes = () => this.supervisor.running().map(({ service, pid }) => ({ role: service, pid }));
     const writtenBytes = (): number => usageOf({ processes }).writtenBytes;

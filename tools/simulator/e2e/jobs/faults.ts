@@ -17,7 +17,7 @@ export interface Targets {
   readonly shardLeader: RunningProcess;
 }
 
-/** Faults of processes and machines. A fault lasts until the job has ended, unless the job could not end with the fault. */
+/** Faults of processes and machines. A fault lasts until the job ends, but is repaired earlier if it blocks the job. */
 export const FAULTS: Readonly<Record<string, (targets: Targets) => Promise<void> | void>> = {
   'killed executors': ({ worker }) => signalAll(descendantsOf(worker.pid), 'SIGKILL'),
   'a killed worker': ({ processes, worker }) => processes.signal([worker], 'SIGKILL'),

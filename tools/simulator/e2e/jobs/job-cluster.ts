@@ -104,7 +104,7 @@ export class JobCluster {
     });
   }
 
-  /** Waits until an executor stands at the gate. Returns the process ids of the executor and its worker. */
+  /** Waits until an executor is paused at the test's gate. Returns the process ids of the executor and its worker. */
   async atGate(): Promise<{ executor: number; worker: number }> {
     const [, executor, worker] = (await eventually('a call at the gate', () => readdirSync(this.signals)[0])).split(
       '.',

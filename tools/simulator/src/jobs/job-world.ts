@@ -68,7 +68,7 @@ export class SimProcess {
   }
 }
 
-/** Fails the run unless a promise to clients holds. */
+/** Fails the run if a guarantee to clients is violated. */
 export function promise(holds: boolean, name: string, detail: unknown): void {
   if (!holds) throw new Broken('history', name, JSON.stringify(detail));
 }

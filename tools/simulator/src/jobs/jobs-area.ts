@@ -72,7 +72,7 @@ class JobsArea implements Site {
     if (this.climate === 'harsh' && this.world.strikes(8)) this.world.later(0, () => cancel(job, this.elect()));
   }
 
-  /** Sometimes lets the repeat of the map fail, and the next master arrive before the order does. */
+  /** Sometimes injects a race: delays the order to delete a map output, makes the map's next attempt fail, and elects a new master. */
   discarding(output: AttemptId, session: SimSession): void {
     const name = parseAttemptId(output);
     if (name === undefined || this.climate === 'gentle' || !this.world.strikes(4)) return;

@@ -2,7 +2,7 @@ import type { AttemptId, FenceRow, JobOutcome, JobPlan, JobView, TaskKind } from
 import { type JobWorld, promise } from './job-world';
 
 const SPLIT_RECORDS = 3;
-/** Split whose map can get stuck. Earlier maps have set the pace by then, so later maps queue behind the stuck map. */
+/** Split whose map can get stuck. Not among the first splits, because the scheduler queues maps only after it has measured their speed. */
 const STUCK_SPLIT = 8;
 
 /** Progress of a task. */
@@ -12,7 +12,7 @@ export interface Checkpoint {
   readonly skipped: readonly number[];
 }
 
-/** Bug in the user's code. A `crash` names its record only in careful mode. A `hiccup` is one throw in the whole job. */
+/** Bug in the user's code. The record behind a `crash` is known only in careful mode. A `hiccup` throws only once in the whole job. */
 interface Bug {
   readonly kind: 'throw' | 'crash' | 'hiccup';
   readonly task: TaskKind;

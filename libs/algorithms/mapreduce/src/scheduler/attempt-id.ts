@@ -1,6 +1,6 @@
 import type { AttemptId, JobId, TaskKind } from '../ids';
 
-/** Position of an attempt in the order of all attempts. Each master counts within its own epoch, so no write is needed to stay unique. */
+/** Position of an attempt in the order of all attempts. The master's epoch and a counter make the position unique without a journal write. */
 export interface AttemptRank {
   readonly epoch: number;
   readonly counter: number;

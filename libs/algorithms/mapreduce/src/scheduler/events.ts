@@ -16,7 +16,7 @@ export interface Registration<P extends Payloads = Payloads> {
   readonly outputs: readonly AttemptId[];
   /** Reports that no master has acknowledged. */
   readonly reports: readonly AttemptReport<P>[];
-  /** Jobs that the worker has not forgotten. May omit the jobs of the attempts above. */
+  /** Jobs for which the worker still has state. May omit jobs that appear in the other fields. */
   readonly jobs: readonly JobId[];
 }
 
@@ -28,7 +28,7 @@ export type SchedulerEvent<P extends Payloads = Payloads> =
   | { readonly kind: 'journaled'; readonly position: number }
 
   // Events of jobs.
-  /** A client has submitted a job. Without `plan`, a `plan` effect follows. A repeat only repeats the `accepted` effect. */
+  /** A client has submitted a job. If `plan` is absent, the scheduler emits a `plan` effect. A duplicate submission causes only `accepted`. */
   | {
       readonly kind: 'submit';
       readonly job: JobId;
@@ -96,8 +96,8 @@ export type WorkerEffect<P extends Payloads = Payloads> =
   | { readonly kind: 'forget-job'; readonly worker: WorkerId; readonly job: JobId };
 
 /**
- * Work for the host, to start at once: the scheduler itself holds back effects that depend on a journal write. The next master repeats an
- * unanswered `plan`, `commit` or `release`, and the `open` of every running job. So these four must be idempotent.
+ * Work that the host must start at once; the scheduler has already waited for any required journal write. `plan`, `open`, `commit` and
+ * `release` must be idempotent, because the next master may repeat them.
  */
 export type SchedulerEffect<P extends Payloads = Payloads> =
   | WorkerEffect<P>

@@ -52,7 +52,7 @@ export type JournalEntry<P extends Payloads = Payloads> =
   /** Workers for which the next master waits before it assigns tasks. */
   | { readonly kind: 'roster'; readonly workers: readonly WorkerName[] };
 
-/** Change of the journal. Each write is atomic. A crash may lose the latest writes, but never a write before a durable one. */
+/** Change of the journal. Each write is atomic. After a crash, a prefix of the writes survives. */
 export type JournalWrite<P extends Payloads = Payloads> =
   | { readonly kind: 'put'; readonly key: string; readonly entry: JournalEntry<P> }
   | { readonly kind: 'erase'; readonly prefix: string };

@@ -21,7 +21,7 @@ export interface JobPlan<P extends Payloads = Payloads> {
   /** Either `by-size`, or the first partition of each reduce task in ascending order, beginning with 0. */
   readonly reduceStarts: 'by-size' | readonly number[];
   /**
-   * Whether the reduce may start before the map's result is durable. Only for a job with one map and one partition that writes files: every
+   * Whether the reduce may start before the map's result is durable. Safe only with one map, one partition and output to files. Every
    * master then plans the same reduce task, and a lost attempt leaves no results.
    */
   readonly earlyReduce?: boolean;
@@ -44,7 +44,7 @@ export interface AttemptResult<P extends Payloads = Payloads> {
   readonly digest: string;
   /** Number of records skipped because user code threw. Excludes the skip list of the assignment. */
   readonly skippedCount: number;
-  /** The first of the records in `skippedCount`. */
+  /** First few skipped records. `skippedCount` is the total. */
   readonly skipped: readonly P['record'][];
 }
 

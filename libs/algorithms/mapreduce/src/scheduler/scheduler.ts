@@ -20,7 +20,7 @@ import type { JobView, TaskView } from './views';
 /** Interval between `tick` events. Ticks drive only timeouts, back-offs, recalls and backups; a job without faults needs none. */
 export const TICK_MS = 100;
 
-/** Stage in which each failure of the host ends a job. */
+/** Stage that a job must be in for each failure event to take effect. */
 const FAILING_STAGE = { 'plan-failed': 'planning', 'open-failed': 'running', 'commit-failed': 'committing' } as const;
 
 export interface SchedulerOptions<P extends Payloads> {
@@ -84,7 +84,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     return [...ended, ...[...this.jobs.values()].map(jobView)].sort((a, b) => a.submittedMs - b.submittedMs);
   }
 
-  /** Returns the maps and then the reduces of a job. Empty if the job ended under an earlier master, or before many other tasks. */
+  /** Returns the maps and then the reduces of a job. Empty if the job ended under an earlier master, or if its task list was evicted. */
   tasks(id: JobId): readonly TaskView[] {
     const job = this.jobs.get(id);
     return job === undefined ? (this.history.tasks.get(id) ?? []) : taskViews(job.state);

@@ -37,7 +37,7 @@ export function claimFence<C>({ open, row }: Fence<C>, { epoch, counter }: Attem
 
 /**
  * Decides whether an attempt may write its next batch.
- * @param last row of the attempt's previous verdict
+ * @param last fence row that the attempt wrote last
  * @param checkpoint progress of the task after the batch
  */
 export function advanceFence<C>({ open, row }: Fence<C>, last: FenceRow<C>, checkpoint: C): FenceVerdict<C> {

@@ -19,7 +19,7 @@ export interface Target {
   readonly metadata: { readonly token?: string };
 }
 
-/** Chooses the master for each try of one call. Every call may be repeated at any master, because request ids are in the journal. */
+/** Chooses the master for each try of one call. A retry is safe at any master, because the journaled request ids reveal duplicates. */
 export class LeaderSearch {
   /** Masters that have failed since the last pause. */
   private readonly tried = new Set<string>();
@@ -81,7 +81,7 @@ export class LeaderSearch {
     this.masters.preferred = error.kind === 'not-leader' ? error.details.hint : undefined;
   }
 
-  /** Removes the addresses of the standby and the leader from a refusal. Every master would give the same answer. */
+  /** Removes the masters' addresses from an error message, because the error does not depend on which master answered. */
   private withoutAddresses(error: SynodError): SynodError {
     const addresses = this.masters.addresses();
     const message = error.message.split(': ').filter((part) => !addresses.includes(part));

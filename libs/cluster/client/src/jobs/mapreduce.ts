@@ -27,7 +27,7 @@ const READ = { deadlineMs: 10_000, idempotent: true };
 const CHANGE = { deadlineMs: 30_000, idempotent: false };
 /** Time for which a call looks for a master. Covers a takeover. */
 const CALL_PATIENCE_MS = 10_000;
-/** Limits of a watch. The patience covers a restart of the only master. A healthy master sends an update every second. */
+/** Time limits for watching a job. The retries outlast a restart of the only master. A healthy master sends an update every second. */
 const WATCH = { patienceMs: 15_000, silenceMs: 5_000 };
 /** Limits for reading logs. The master may have to wait for a slow worker. */
 const LOGS = { patienceMs: CALL_PATIENCE_MS, silenceMs: 60_000 };
@@ -76,7 +76,7 @@ export class MapReduceClient {
     return jobId;
   }
 
-  /** Starts a failed or cancelled job again. Returns the id of the new job, and a sentence that names the repeated work. */
+  /** Starts a failed or cancelled job again. Returns the id of the new job, and a description of the work that will be repeated. */
   retry(jobId: string, signal?: AbortSignal): Promise<{ jobId: string; repeats: string }> {
     return this.call(this.methods.RetryJob, { requestId: randomUUID(), jobId }, CHANGE, signal);
   }
@@ -141,7 +141,7 @@ export class MapReduceClient {
     }
   }
 
-  /** Calls a unary method until a master answers. After a lost answer to a change, every failure is `outcome-unknown`. */
+  /** Calls a unary method until a master answers. If an unanswered try may have changed a job, any later failure becomes `outcome-unknown`. */
   private async call<Request, Response>(
     method: CalledMethod<Request, Response>,
     request: NoInfer<Request>,

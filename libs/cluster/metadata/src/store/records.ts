@@ -67,7 +67,7 @@ export interface ShardReport {
   readonly bytes: number;
   /** Bytes sent to the learner so far. Absent if no replica is being copied. */
   readonly sentBytes?: number | undefined;
-  /** Log position of the newest snapshot whose receiver has proved equal to all voters. Absent until the first such proof. */
+  /** Log position of the newest verified snapshot, if any. A snapshot is verified once the replica that installed it has matched all voters. */
   readonly verifiedThrough?: number | undefined;
 }
 

@@ -95,7 +95,7 @@ export interface JobParts {
   readonly onError?: 'fail' | 'skip';
   /** Maximum number of skipped records and keys. One more fails the job. The default is 100. */
   readonly maxSkipped?: number;
-  /** False if `map` may emit different pairs for the same record. By default, such a difference fails a job that has a reducer. */
+  /** False if `map` may emit different pairs for the same record. By default, a job with a reducer fails if two attempts of a map differ. */
   readonly deterministic?: boolean;
   readonly limits?: JobLimits;
 }

@@ -6,7 +6,7 @@ const NEWLINE = 0x0a;
 export class CsvScanner {
   private readonly delimiter: number;
   private quoted = false;
-  /** True at the start of a field, and after a closing quote. A doubled quote thus closes the field and opens it again. */
+  /** True at the start of a field, and after a closing quote. An escaped quote (`""`) is handled as a closing and an opening quote. */
   private quoteOpens = true;
 
   constructor(delimiter: string) {

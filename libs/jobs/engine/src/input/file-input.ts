@@ -20,7 +20,7 @@ const GZIP_ERRORS = ['Z_DATA_ERROR', 'Z_BUF_ERROR'];
 export class FileInput {
   private readonly document: Document;
   private readonly gzip: boolean;
-  /** Size of the file at planning. Every attempt must see the same last line of a growing file, so no read goes further. */
+  /** Size of the file when the job was planned. Reads stop at this size, so that all attempts see the same data in a growing file. */
   private readonly size: number;
   /** Position in the file after the last read. */
   private position: number;

@@ -5,16 +5,16 @@ import { crc32 } from '@synod/runtime';
 
 type FileState = Pick<Stats, 'size' | 'mtimeMs'>;
 
-/** Number of final bytes whose checksum tells a grown file from a rewritten file. The inode cannot, because `cp` and `>` keep the inode. */
+/** Number of bytes to checksum at the end of a file, to distinguish an append from a rewrite. A rewrite by `cp` or `>` keeps the inode. */
 const TAIL_BYTES = 4096;
 const NEWLINE = 0x0a;
 
-/** Returns the stamp for a file that must not change. */
+/** Returns the stamp (fingerprint) of a file that must not change. */
 export function fileStamp({ size, mtimeMs }: FileState): string {
   return `${size} ${Math.floor(mtimeMs)}`;
 }
 
-/** Returns the stamp for a file that may grow, as a log does. Reads the end of the file. */
+/** Returns the stamp (fingerprint) of a file that may grow, such as a log. Reads the end of the file. */
 export async function growingFileStamp(path: Buffer | string, state: FileState): Promise<string> {
   const file = await open(path);
   try {

@@ -1,7 +1,7 @@
 import { type RecordChunk, RecordTooLongError } from '@synod/mapreduce';
 import { BLOCK_BYTES, RECORD_BYTES_MAX } from './block';
 
-/** Returns the position after the last record that ends in a piece of a stream, or 0 if none ends there. Pieces arrive in order. */
+/** Returns the position after the last record end in a piece of a stream, or 0 if the piece has no record end. Pieces arrive in order. */
 export type LastRecordEnd = (piece: Buffer) => number;
 
 /**

@@ -7,10 +7,10 @@ import type { RowPage } from '../tasks/store-port';
 /** Names and contents of files, or keys and values of the store. */
 export type Documents = readonly (readonly [string, Buffer])[];
 
-/** Split that stands for all rows of a local store. */
+/** Placeholder split that covers all rows of a local store. */
 export const ALL_ROWS: SplitOrder = { kind: 'store', readTs: 0n, ranges: [], bytes: 0 };
 
-/** Output that stands for the sink of a local store. */
+/** Placeholder output for results that go to a local store. */
 export const INTO_STORE: OutputOrder = { kind: 'store', prefix: new Uint8Array() };
 
 /** Writes documents into a folder, and returns the split that covers all of them. */

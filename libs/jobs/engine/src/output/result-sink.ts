@@ -10,7 +10,7 @@ export interface Checkpoint {
   readonly skipped: readonly BadRecord[];
 }
 
-/** Limits on the results of one record or key in the store. Half of a transaction remains for the results of earlier calls. */
+/** Limits on the results that one record or key may write to the store. The limits leave half of a transaction for the rest of the batch. */
 export const CALL_RESULTS_MAX = { pairs: 5_000, bytes: 4 * 2 ** 20 } as const;
 
 /** Destination of the final pairs of one attempt: an output file, or the store. */

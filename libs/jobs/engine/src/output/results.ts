@@ -6,7 +6,7 @@ import type { StorePort } from '../tasks/store-port';
 import { PartFile } from './part-file';
 import type { ResultSink } from './result-sink';
 
-/** Cursor of a task whose results are all saved. No position and no key in base64 has this form. */
+/** Special cursor for a task whose results are all saved. Cannot be confused with an input position or a base64 key. */
 const FINISHED = '(finished)';
 
 /** Final pairs of an attempt, on their way to a file or the store. Counts the pairs, and enforces the job's output limit. */

@@ -6,7 +6,7 @@ import type { MapOnlyProgram } from './program';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
-/** Patterns that match exactly their own bytes. U+FFFD does not, because it also stands for invalid UTF-8. */
+/** Patterns that can be searched as literal bytes. Excludes U+FFFD, which also matches invalid UTF-8. */
 const PLAIN_TEXT = /^[^\\^$.*+?()[\]{}|\ufffd]*$/;
 
 /**

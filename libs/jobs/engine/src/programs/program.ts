@@ -14,7 +14,7 @@ export interface MapOnlyProgram {
   readonly kind: 'map-only';
   /** Bytes that separate records. A document can be split only at these bytes. */
   readonly separators: Separators;
-  /** Maps a whole split. Saves the input position whenever the results are due. */
+  /** Maps a whole split. Saves a checkpoint with the input position whenever `results` asks for one. */
   map(input: Input, results: Results, attempt: Attempt): Promise<void>;
 }
 

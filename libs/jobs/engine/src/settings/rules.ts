@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { SynodError } from '@synod/runtime';
 
 /**
- * Checks one value of a job. Every executor loads these rules, so they do without a schema library.
+ * Checks one value of a job definition. Uses no schema library, because every executor would have to load the library.
  * @param path name of the value in error messages, such as `limits.heapMb`
  * @throws {SynodError} `invalid-argument`
  */

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32, SynodError } from '@synod/runtime';
 
-/** A run file is a sequence of the kernel's blocks. Each block follows its size and its CRC-32, in four big-endian bytes each. */
+/** A run file is a sequence of the kernel's blocks. Each block has a header with its size and its CRC-32, in four big-endian bytes each. */
 const HEADER_BYTES = 8;
 /** Size of the write buffer. The many small partitions of a small task then take one system call. */
 const BUFFER_BYTES = 32 * 1024;

@@ -2,7 +2,7 @@ import { formatLines, Groups, type Layout, type Lines, mergeRuns } from '@synod/
 import type { Extent } from './run-file';
 import { SpillingTable, type SpillOptions } from './spilling-table';
 
-/** Differs from the seed of the collectors whose blocks fill a sorter. */
+/** Hash seed of a sorter's table. Must differ from the collectors' seed, because inserting keys in slot order makes linear probing slow. */
 const TABLE_SEED = 2;
 
 /**

@@ -30,7 +30,7 @@ export class Attempt {
     'output-bytes': 0,
   };
   readonly userCounters = new Map<string, number>();
-  /** False if the output may differ from the output of another attempt although the map is deterministic. */
+  /** False if two attempts may produce different outputs even with a deterministic map. */
   comparable = true;
   private readonly skipped: BadRecord[] = [];
 

@@ -12,7 +12,7 @@ import type { ExecutorReport, Finished, Order } from './orders';
 import { runMap } from './run-map';
 import { runReduce } from './run-reduce';
 
-/** Kinds of error that another machine would meet too. */
+/** Kinds of error that would occur on every machine. */
 const PERMANENT: readonly ErrorKind[] = ['invalid-argument', 'permission-denied', 'expired'];
 const MESSAGE_CHARACTERS_MAX = 1_000;
 

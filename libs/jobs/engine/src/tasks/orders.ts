@@ -16,7 +16,7 @@ export interface FileRange {
   readonly document: Uint8Array;
   readonly start: number;
   readonly end: number;
-  /** Stamp of the file at planning. Without a stamp, the file is not checked. */
+  /** Fingerprint of the file when the job was planned. If absent, the file is not checked for changes. */
   readonly stamp?: string;
 }
 
@@ -37,7 +37,7 @@ export type SplitOrder =
 export interface SourceOrder {
   readonly address: string;
   readonly attempts: readonly AttemptId[];
-  /** Location or bytes of the wanted partitions for each attempt that the reducer's own worker holds. Such outputs need no request. */
+  /** File location or bytes of each map output on the reducer's own worker. The reducer reads these outputs without a request. */
   readonly held?: readonly (LocalFile | Uint8Array | undefined)[];
 }
 

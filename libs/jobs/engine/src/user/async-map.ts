@@ -9,17 +9,20 @@ import { LazyRecord } from './record';
 import { STRAY_WAIT_MS } from './stray-work';
 import { type RecordSpan, recordsOf } from './subjects';
 
-/** Length of the window as a multiple of the concurrency. A longer window hides slower calls, but a crash repeats the whole window. */
+/**
+ * Maximum number of running or buffered calls, as a multiple of the concurrency. A higher number lets work continue past a slow call, but
+ * repeats more calls after a crash.
+ */
 const WINDOW_PER_CONCURRENCY = 16;
-/** Size of the records and pairs in the window at which no further call starts. */
+/** Memory limit for the records and pairs of running or buffered calls. At the limit, no further call starts. */
 const WINDOW_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * Runs an asynchronous `map` with limited concurrency and rate. Calls end in any order, but are settled in input order. The output
- * therefore does not depend on timing, and one position describes all finished work.
+ * Runs an asynchronous `map` with limited concurrency and rate. Calls end in any order, but their results are applied in input order. The
+ * output therefore does not depend on timing, and a checkpoint needs only one input position.
  */
 export class AsyncMap {
-  /** Calls that have started and are not yet settled, in input order. */
+  /** Started calls whose results are not yet applied, in input order. */
   private readonly window: WaitingCall[] = [];
   private windowBytes = 0;
   private running = 0;
@@ -46,7 +49,7 @@ export class AsyncMap {
     }
   }
 
-  /** Gives the open calls of a failed attempt some time to end. A worker then kills the executor, but `runLocal` cannot stop a call. */
+  /** Waits briefly for the running calls of a failed attempt. Needed for `runLocal`, which cannot stop the calls by killing an executor. */
   private async drain(): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
@@ -102,7 +105,7 @@ export class AsyncMap {
     this.wake?.();
   }
 
-  /** Settles calls as they end, until `delayMs` returns 0. An infinite delay lasts until the end of a call. */
+  /** Applies the results of ended calls until `delayMs` returns 0. If the delay is infinite, waits for the next call to end. */
   private async settleUntil(delayMs: () => number): Promise<void> {
     for (;;) {
       while (this.window[0]?.open === false) await this.settle(this.window.shift() as WaitingCall);
@@ -133,7 +136,7 @@ export class AsyncMap {
   }
 }
 
-/** Call that keeps its own pairs until all earlier calls are settled. */
+/** Call that buffers its pairs until the results of all earlier calls are applied. */
 class WaitingCall extends Call {
   declare readonly subject: RecordSpan;
   pairBytes = 0;

@@ -3,7 +3,7 @@ import type { Place } from '../tasks/failure';
 import { asKey, type Encoded, type Encoder, shown } from './encoding';
 import type { Outbox } from './outboxes';
 
-/** Bytes that one call may emit before the pairs move on. A reducer can thus emit more for one key than fits in memory. */
+/** Number of emitted bytes at which a running call flushes its pairs. A reducer can thus emit more for one key than fits in memory. */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Record, batch or key on which user code runs. */

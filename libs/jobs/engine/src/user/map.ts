@@ -6,7 +6,7 @@ import { LazyRecord } from './record';
 import type { Stage } from './stage';
 import { BatchSpan, type RecordSpan, recordsOf } from './subjects';
 
-/** Surroundings of a user's map function during one attempt. */
+/** Context of a user's map function during one attempt. */
 export interface MapRun {
   readonly input: Input;
   readonly stage: Stage;
@@ -56,7 +56,7 @@ export async function mapBatches(map: (batch: JobBatch) => unknown, { input, sta
   }
 }
 
-/** Settles a call of a map function, and notes the progress. Returns false if the record was skipped. */
+/** Applies the outcome of a map call, and records the progress. Returns false if the record was skipped. */
 export function settleMap(stage: Stage, span: RecordSpan, call: Call): boolean {
   const { counters, progress } = stage.attempt;
   const kept = stage.settle(call);

@@ -4,7 +4,7 @@ import type { Results } from '../output/results';
 import type { Collector } from '../shuffle/collector';
 import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, toBuffer } from './encoding';
 
-/** Holds the pairs that a call of user code emits. The pairs move on only if the call succeeds. */
+/** Buffers the pairs that a call of user code emits. The pairs reach the next stage only if the call succeeds. */
 export interface Outbox {
   readonly encode: Encoder;
   /** Bytes of memory that the held pairs need. */
@@ -74,7 +74,7 @@ export interface PairReceiver {
   add(key: Buffer, value: Buffer): void;
 }
 
-/** Outbox that checks each pair as it is emitted, so that a refusal names the line of user code. */
+/** Outbox that checks each pair during `emit`, so that an error points to the responsible line of user code. */
 export class ListOutbox implements Outbox {
   size = 0;
   private pairs: { key: Buffer; value: Buffer }[] = [];

@@ -1,4 +1,4 @@
-/** Delay that later calls may make up for. Timers fire late, so without this allowance a high rate would never be reached. */
+/** Maximum lag that later calls may recover by starting sooner. Without this allowance, late timers would prevent high rates. */
 const CATCH_UP_MS = 10;
 
 /** Spaces calls evenly in time. The first call waits too, so that consecutive tasks do not exceed the rate together. */

@@ -10,7 +10,7 @@ import { ListOutbox, type PairReceiver, resultOutbox } from './outboxes';
 import { Stage, type Strictness } from './stage';
 import { KeyGroup } from './subjects';
 
-/** Surroundings of a user's reducer during one attempt. */
+/** Context of a user's reducer during one attempt. */
 export interface ReduceRun {
   readonly sorter: Sorter;
   readonly results: Results;

@@ -23,7 +23,7 @@ export class Stage implements CallContext {
   private readonly counterNames: Set<string>;
   /** Error that ends the attempt. User code can neither catch the error nor have it skipped. */
   private fault: Error | undefined = undefined;
-  /** Work that started after the beginning of the first call. */
+  /** Timers and I/O that have started since the first call of user code. */
   private strayWork: StrayWork | undefined = undefined;
   private emitted = false;
 
@@ -91,7 +91,10 @@ export class Stage implements CallContext {
     return true;
   }
 
-  /** Ends the stage after its last call. A stage without any pair may lack an `await`, so a late `emit` gets time to fail the attempt. */
+  /**
+   * Ends the stage after its last call. If nothing was emitted, the user may have forgotten an `await`. Strict mode then waits briefly, so
+   * that a late `emit` fails the attempt.
+   */
   async finish(): Promise<void> {
     if (!this.emitted && this.strictness === 'strict') {
       await this.strayWork?.wait(() => this.attempt.progress.report());
@@ -99,7 +102,7 @@ export class Stage implements CallContext {
     if (this.fault !== undefined) throw this.fault;
   }
 
-  /** Drops the effects of a call. Returns false if some pairs have already moved on. */
+  /** Drops the effects of a call. Returns false if some pairs have already reached the next stage. */
   undo(call: Call): boolean {
     this.outbox.rollback();
     return !call.overflowed;

@@ -75,7 +75,10 @@ export function* recordsOf(block: InputBlock, delimiter: string): Generator<Reco
   }
 }
 
-/** Fails the job for a malformed CSV row of several lines. An unclosed quote swallows good rows, and a skip would drop them all. */
+/**
+ * Fails the job if a malformed CSV row spans several lines. After an unclosed quote, these lines may be valid rows, which skipping would
+ * lose.
+ */
 function refuseRunawayQuote({ block, start, end, offset }: RecordSpan, delimiter: string): void {
   const newline = block.bytes.indexOf(NEWLINE, start);
   if (newline < 0 || newline >= end - 1) return;
@@ -98,7 +101,7 @@ export class KeyGroup implements Subject {
     this.key = groups.key;
   }
 
-  /** Hash of the key, because a key can be too large for the journal. A combiner sees only some values of a key, and cannot skip it. */
+  /** Id of the key in skip lists: a hash, because a key can be too large for the journal. Empty for `combine`, which cannot skip keys. */
   get id(): string {
     return this.stage === 'combine' ? '' : createHash('sha256').update(this.key).digest('base64url');
   }

@@ -95,7 +95,7 @@ const INLINE_BYTES_MAX = 512;
 const VISITS_MAX = 20_000;
 /** Cost of a read in the history of a key, as a number of examined keys. */
 const HISTORY_VISITS = 20;
-/** Size of the separate values that a survey reads. Each further separate value counts with the mean size. */
+/** Maximum bytes of large values to read for a size estimate. The remaining large values are assumed to have the mean size. */
 const SAMPLED_BYTES_MAX = 256 << 10;
 /** Typical space for the compressed key, the header and the checksum of a row in a table file. */
 const STORED_OVERHEAD_BYTES = 20;

@@ -15,7 +15,7 @@ export interface Holdings {
 
 export const NO_HOLDINGS: Holdings = { running: new Set(), outputs: new Set() };
 
-/** Returns the holdings of every job that a registration mentions. */
+/** Returns a registering worker's attempts and map outputs, grouped by job. */
 export function holdingsByJob(registration: Registration): Map<JobId, Holdings> {
   const empty = (): Record<keyof Holdings, Set<AttemptId>> => ({ running: new Set(), outputs: new Set() });
   const byJob = new Map(registration.jobs.map((job) => [job, empty()]));
@@ -37,7 +37,7 @@ export function holdingsByJob(registration: Registration): Map<JobId, Holdings> 
 }
 
 /**
- * Reschedules the attempts and map outputs that the job expects on a worker, but that the worker does not have (Dean & Ghemawat, §3.3).
+ * Reschedules the attempts and map outputs of a job that are missing from their worker (Dean & Ghemawat, §3.3).
  * @returns the number of lost attempts and outputs
  */
 export function rescheduleMissing<P extends Payloads>(job: Job<P>, worker: WorkerId, holdings: Holdings): number {
@@ -52,7 +52,10 @@ export function rescheduleMissing<P extends Payloads>(job: Job<P>, worker: Worke
   return attempts.length + lost.length;
 }
 
-/** Reschedules the maps whose outputs the previous master had given up. The journal shows such a loss only indirectly. */
+/**
+ * Reschedules the maps whose outputs were lost under the previous master. Losses are not journaled, so they are inferred from a missing
+ * worker or a later failure of the map.
+ */
 export function rescheduleGivenUp<P extends Payloads>(job: Job<P>): void {
   const { maps, shuffles } = job.state;
   for (const map of shuffles ? maps.tasks.filter(({ done }) => done) : []) {

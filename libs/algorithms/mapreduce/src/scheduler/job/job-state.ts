@@ -13,7 +13,7 @@ export type Stage<P extends Payloads> =
   | { readonly kind: 'planning' | 'running' | 'committing' }
   | { readonly kind: 'releasing'; readonly outcome: JobOutcome<P>; readonly decidedMs: number };
 
-/** State of a job that follows from its journal entries. The live path and the replay after a takeover share `apply`. */
+/** State of a job, derived from its journal entries. Normal operation and the replay after a takeover both use `apply`. */
 export class JobState<P extends Payloads> {
   readonly id: JobId;
   stage: Stage<P> = { kind: 'planning' };
@@ -29,7 +29,7 @@ export class JobState<P extends Payloads> {
   /** Approximate size of the counters in the job's journal entries. */
   counterBytes = 0;
   skippedCount = 0;
-  /** Number of skipped records that the completions describe. */
+  /** Number of skipped records that are listed individually in the results of finished tasks. */
   skippedListed = 0;
 
   constructor(readonly submitted: JobEntry<P> & { kind: 'submitted' }) {

@@ -24,7 +24,7 @@ export interface Context<P extends Payloads> {
 
 /** Number of recent machine faults that the view of a job shows. */
 const FAULTS_KEPT = 8;
-/** Maximum number of counters in a job, built-in counters included. An executor can limit only the names in its own task. */
+/** Maximum number of counters in a job, including built-in counters. The master checks the total, because an executor sees only one task. */
 const COUNTERS_MAX = 128;
 
 /**
@@ -41,9 +41,9 @@ export class Job<P extends Payloads> {
   faultCount = 0;
   backupCount = 0;
   lastTurn = 0;
-  /** Number of journal writes that must become durable before the next task of each kind starts, and before the shuffle. */
+  /** Numbers of pending journal writes that block new maps, new reduces and the shuffle. */
   private readonly blockers = { map: 0, reduce: 0, shuffle: 0 };
-  /** State of the job's final output. Only maps that feed reduces may start earlier (invariant `output-opens-before-use`). */
+  /** State of the job's final output. Tasks that write this output start only once it is open (invariant `output-opens-before-use`). */
   private output: 'closed' | 'opening' | 'open' = 'closed';
 
   constructor(

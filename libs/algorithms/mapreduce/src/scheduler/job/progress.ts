@@ -43,7 +43,7 @@ function workOf<P extends Payloads>(
   return work;
 }
 
-/** Returns the whole duration of an attempt at its speed so far. Returns undefined until this master has seen the attempt advance. */
+/** Estimates the total duration of an attempt from its speed so far. Returns undefined until this master has seen the attempt advance. */
 function projectedMs({ fraction, startedMs, adopted, firstSeen }: Attempt, nowMs: number): number | undefined {
   const since = adopted ? firstSeen : { fraction: 0, atMs: startedMs };
   return since !== undefined && fraction > since.fraction

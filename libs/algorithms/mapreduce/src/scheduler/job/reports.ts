@@ -59,7 +59,7 @@ export function complete<P extends Payloads>(job: Job<P>, task: Task<P>, complet
   job.proceed();
 }
 
-/** Deletes a map output, unless the output is the result of its task. Final outputs are deleted with the job's staging folder. */
+/** Deletes a map output, unless it is the accepted result of its task. Final output files are deleted later, with the staging folder. */
 export function discardIfUnused<P extends Payloads>(job: Job<P>, { worker }: WorkerName, attempt: AttemptId): void {
   const name = parseAttemptId(attempt);
   if (!job.state.shuffles || name?.kind !== 'map') return;

@@ -10,7 +10,7 @@ export interface Attempt<P extends Payloads = Payloads> extends WorkerName {
   readonly task: Task<P>;
   /** Time of the assignment, or of the adoption by this master. */
   readonly startedMs: number;
-  /** Number of attempts that had to finish in the slot before this attempt could start. 0 after an adoption. */
+  /** Number of attempts that were queued ahead of this attempt in its slot; 0 if an earlier master assigned the attempt. */
   readonly ahead: number;
   readonly adopted: boolean;
   /** Processed share of the input, from 0 to 1. */

@@ -6,10 +6,10 @@ interface Usage {
 }
 
 /**
- * Chooses the job for a free slot: first the user, then the job of that user, each time by the fewest running attempts. Equals take turns,
- * so a small job passes a large job even on a single slot.
+ * Chooses the job for a free slot. Picks the user with the fewest running attempts, and then that user's job with the fewest. Ties are
+ * served round-robin, so a small job can overtake a large job even on a single slot.
  * @param candidates jobs that have a task to start, oldest first
- * @param all all running jobs, because jobs without waiting tasks also count against their user
+ * @param all all running jobs, for counting the attempts of each user
  */
 export function nextInTurn<J extends Usage & { readonly owner: string }>(
   candidates: Iterable<J>,

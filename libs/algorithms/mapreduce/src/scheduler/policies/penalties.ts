@@ -15,7 +15,10 @@ export class Penalties {
   private readonly paused = new Map<WorkerId, Penalty>();
   /** Workers that could not fetch a map output. These workers pause too, but are probably healthy. */
   private readonly waiting = new Map<WorkerId, Penalty>();
-  /** Workers whose map outputs could not be fetched. A success does not clear this penalty, because their maps do succeed. */
+  /**
+   * Workers whose map outputs could not be fetched. A successful map does not clear this penalty, because the output may still be
+   * unreachable.
+   */
   private readonly avoided = new Map<WorkerId, Penalty>();
   /** Workers that could not open a file of the job. The penalty never ends, so a file that is missing everywhere is tried on every worker. */
   private readonly withoutAccess = new Set<WorkerId>();
@@ -47,7 +50,10 @@ export class Penalties {
     return workers.filter(({ worker }) => !this.withoutAccess.has(worker));
   }
 
-  /** Returns the workers that may get a task now. If the job avoids all healthy workers, uses the worker whose penalty ends first. */
+  /**
+   * Returns the workers that may get a task now. If all healthy workers have a penalty for failed fetches, ignores the penalty that ends
+   * first.
+   */
   eligible<W extends { readonly worker: WorkerId }>(workers: readonly W[], nowMs: number): readonly W[] {
     const { paused, waiting, avoided, withoutAccess } = this;
     if (paused.size + waiting.size + avoided.size + withoutAccess.size === 0) return workers;
