@@ -172,7 +172,7 @@ whereInstalled('script', 'synod up on a terminal', () => {
   it('prints addresses, the data folder and commands to try, in colour unless NO_COLOR is set', async () => {
     const args = ['up', '--data', own.data, '--port-base', String(own.portBase), ...TINY];
     const { text } = await onTerminal(args, { env: { NO_COLOR: '1' }, until: /synod status/ });
-    expect(text).toMatch(/^Starting 6 processes …\nSynod is ready\./);
+    expect(text).toMatch(/^Starting 7 processes …\nSynod is ready\./);
     expect(text).toContain(`\n  consensus         ${own.endpoint}\n`);
     expect(text).toContain(`\n  data              ${own.data}\n`);
     expect(text).toContain(`\n  export SYNOD_ENDPOINTS=${own.endpoint}\n`);

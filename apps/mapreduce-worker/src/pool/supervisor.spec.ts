@@ -15,7 +15,12 @@ const failure = (kind: string, text: string) => ({
 function supervised(limits: JobLimits, probes: Partial<Probes>, mode?: 'careful') {
   const time = new ManualTime();
   const clock = { pausedUs: 0, wallMs: () => 0, monotonicUs: (): number => time.monotonicUs() + clock.pausedUs };
-  const healthy = { memoryBytes: async () => MB, diskBytes: async () => 0, source: async () => null, place: () => undefined };
+  const healthy = {
+    memoryBytes: async () => MB,
+    diskBytes: async () => 0,
+    source: async () => null,
+    place: () => undefined,
+  };
   const supervisor = new Supervisor(
     { clock, timers: time },
     { order: ORDER, careful: mode === 'careful' },
@@ -28,7 +33,10 @@ function supervised(limits: JobLimits, probes: Partial<Probes>, mode?: 'careful'
 
 describe('a supervisor', () => {
   it('lets slow records pass until the task is too old, even across a pause of the machine', async () => {
-    const { supervisor, time, clock, verdict } = supervised({ recordSeconds: 1, taskSeconds: 5 }, { source: async () => 'job.ts:1:1' });
+    const { supervisor, time, clock, verdict } = supervised(
+      { recordSeconds: 1, taskSeconds: 5 },
+      { source: async () => 'job.ts:1:1' },
+    );
     clock.pausedUs = 3_600e6;
     for (let record = 0; record < 4; record++) {
       await time.advance(1e6);
@@ -55,12 +63,16 @@ describe('a supervisor', () => {
   it('blames no record for excess memory while records go by', async () => {
     let id = 0;
     const probes = { memoryBytes: async () => 101 * MB, place: () => ({ ...PLACE, id: String(id++) }) };
-    expect(await supervised({ memoryMb: 100 }, probes, 'careful').verdict()).toEqual(failure('user', 'limits.memoryMb'));
+    expect(await supervised({ memoryMb: 100 }, probes, 'careful').verdict()).toEqual(
+      failure('user', 'limits.memoryMb'),
+    );
   });
 
   it('rejects a finished map whose output exceeds the disk limit', () => {
     const { supervisor } = supervised({ diskMb: 1 }, {});
     const run = { offsets: [0, MB + 1], digest: '' };
-    expect(supervisor.judgeReport({ kind: 'finished', counters: {}, skipped: [], run })).toEqual(failure('user', 'limits.diskMb'));
+    expect(supervisor.judgeReport({ kind: 'finished', counters: {}, skipped: [], run })).toEqual(
+      failure('user', 'limits.diskMb'),
+    );
   });
 });
