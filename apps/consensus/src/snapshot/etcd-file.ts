@@ -9,7 +9,7 @@ import { BUCKETS, decodePlace } from './etcd-records';
 import { DIGEST_BYTES } from './snapshot-file';
 import type { RestoreStep, SnapshotSource, SnapshotStatus } from './snapshot-source';
 
-/** Block size used to detect a snapshot's trailing checksum. A database without the checksum is always a multiple of this size. */
+/** Block size used to detect a snapshot's trailing checksum. Without the checksum, the length of the file is a multiple of this size. */
 const ALIGNMENT = 512;
 const READ_BYTES = 1 << 20;
 

@@ -143,7 +143,7 @@ export class SupervisedExecutor {
     }
   }
 
-  /** Enforces the memory limit between attempts, because the timers of user code keep running. */
+  /** Checks the memory of an idle executor. Timers of user code can still allocate memory after an attempt has ended. */
   private checkWhileIdle(): void {
     const { memoryMb } = this.size;
     this.cancelIdleCheck = this.ports.timers.after(IDLE_CHECK_US, () => {

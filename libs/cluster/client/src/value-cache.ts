@@ -20,10 +20,7 @@ export interface CacheMetrics {
 /** Estimated memory for an entry apart from its key and value, in bytes. */
 const ENTRY_BYTES = 192;
 
-/**
- * Cache of values with a size limit in bytes. Evicts in order of fetch time (FIFO), not by last use. Popular values still stay cached,
- * because they are regularly fetched again.
- */
+/** Cache of values with a size limit in bytes. Evicts in order of fetch time (FIFO), not by last use. Refreshing a value counts as a fetch. */
 export class ValueCache {
   /** Entries by key, in the order of fetching. */
   private readonly entries = new Map<string, Entry>();

@@ -6,7 +6,7 @@ import { READY_MS } from '../store/synod-cluster';
 import { usageOf } from '../store/system';
 import { type Runner, secondsOf } from './race';
 
-/** Pause after a restart, so that the next run does not pay for the start of executors. */
+/** Time to wait after a restart, so that starting executors do not slow down the next measurement. */
 const SETTLE_MS = 2_000;
 /** Rate of disk writes below which the cluster counts as idle, and the longest wait for the cluster to become idle. */
 const IDLE = { bytesPerSecond: 2e6, secondsMax: 300 } as const;

@@ -65,7 +65,7 @@ export const PROGRAMS = {
     },
     limits,
   }),
-  /** Ends only if two maps run at the same time, and then two reduces. */
+  /** Job that can finish only if two map tasks run in parallel, and two reduce tasks do too. */
   parallel: (folder) => ({
     map(record) {
       meet(folder, 'map');

@@ -1,6 +1,6 @@
 /**
- * Returns the smallest number of copies that gives each shard three replicas and balances the nodes. Searches all placements by dynamic
- * programming, and shares no code with the planner.
+ * Returns the smallest number of copy operations that gives each shard three replicas and balances the nodes. Searches all placements by
+ * dynamic programming, and shares no code with the planner.
  * @param holders nodes that hold each shard at present
  * @param nodes nodes that must hold the shards afterwards
  */

@@ -163,7 +163,7 @@ export class SimMaster {
     });
   }
 
-  /** Sends a batch of random length, so that a master can die between any two writes. */
+  /** Sends an atomic batch of writes. The length is random, so that a crash can fall between any two writes. */
   private write(): void {
     const { world } = this.site;
     if (this.writing || this.unwritten.length === 0) return;

@@ -25,8 +25,8 @@ export interface ConnectOptions extends CallOptions {
    */
   readonly certsDir?: string;
   /**
-   * Name of the user; by default SYNOD_USER, or else `root`. Without a password or a token, the client presents the certificate
-   * `users/<user>.pem` from `certsDir`.
+   * Name of the user; defaults to the environment variable SYNOD_USER, and then to `root`. Without a password or a token, the client
+   * presents the certificate `users/<user>.pem` from `certsDir`.
    */
   readonly user?: string;
   /** Password of `user`. If the user comes from SYNOD_USER, set SYNOD_PASSWORD. The client logs in again whenever its token expires. */
