@@ -6,7 +6,7 @@ export interface Chapter {
 
 export const OPENING = `Synod coordinates services, stores data and runs jobs on many machines.
 It goes on when some of them fail. This demo starts 13 processes on this
-machine, kills 4 of them while they work, and checks every result. It takes
+machine, kills 5 of them while they work, and checks every result. It takes
 about two minutes. Ctrl-C stops the demo and removes everything.`;
 
 export const START: Chapter = {
