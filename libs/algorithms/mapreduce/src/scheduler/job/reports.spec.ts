@@ -98,6 +98,7 @@ describe('a machine fault', () => {
     const master = new TestMaster().register('b').register('unreachable').submit(2).finish();
     const sources = [master.next().attempt];
     master.finish().report({ kind: 'fetch-failed', reason: 'no route', sources }, master.next('b')).tick(100);
+    expect(master.view()?.faults.at(-1)?.reason).toMatch(/^cannot fetch from \S*unreachable\S*: no route$/);
     expect(master.next()).toMatchObject({ kind: 'assign-map', worker: 'b' });
     expect(master.report(FULL_DISK).next().worker).toBe('unreachable');
   });

@@ -36,7 +36,7 @@ export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, r
     case 'fetch-failed':
       job.penalties.fetchFailed(from.worker, nowMs);
       for (const source of report.sources) loseSource(job, source);
-      return job.noteFault(from.node, report.reason);
+      return job.noteFault(from.node, `cannot fetch from ${holdersOf(job, report.sources)}: ${report.reason}`);
     case 'stopped':
       return;
     default:
@@ -146,6 +146,15 @@ function blamePath<P extends Payloads>(
   // Workers that may still reconnect count too, because the faulty worker may be the first to reach a new master.
   if (job.penalties.withAccess(roster.names()).length > 0) job.noteFault(from.node, reason);
   else job.decide({ kind: 'failed', cause: 'input', reason, attempt });
+}
+
+/** Returns the names of the nodes that produced map outputs. A reducer knows only their addresses. */
+function holdersOf<P extends Payloads>(job: Job<P>, sources: readonly AttemptId[]): string {
+  const nodes = sources.flatMap((source) => {
+    const completion = currentTask(job, source)?.completion;
+    return completion?.attempt === source ? completion.node : [];
+  });
+  return nodes.length === 0 ? 'a lost worker' : [...new Set(nodes)].join(', ');
 }
 
 /** Gives up a map output that a reduce could not fetch, so that the map runs again. */
