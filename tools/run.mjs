@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Starts one of the project's programs on a machine that has only Node and npm. Installs missing packages, generates the
 // contracts, and bundles what the program needs. Uses Node built-ins only, because the packages may be missing.
-//   node tools/run.mjs demo|test|campaign|sim|bench|package [arguments …]
+//   node tools/run.mjs demo|test|campaign|sim|bench|pictures|package [arguments …]
 import { spawn, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,7 +13,8 @@ const PROGRAMS = {
   test: { build: [], main: 'tools/test/main.mjs' },
   campaign: { build: ['apps', 'tools/simulator'], main: 'tools/test/campaign.mjs' },
   sim: { build: ['tools/simulator'], main: 'dist/tools/simulator/main.js' },
-  package: { build: ['apps'], main: 'tools/package/main.mjs' },
+  pictures: { build: ['apps', 'tools/playground'], main: 'tools/playground/pictures.mjs' },
+  package: { build: ['apps', 'tools/playground'], main: 'tools/package/main.mjs' },
   bench: { build: ['apps', 'tools/bench'], main: 'dist/tools/bench/main.js' },
 };
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // Bundles a project into dist/<project>/: an app's `src/main.ts` and every `*-main.ts`, or a library's `src/index.ts`.
-// Packages are included, because one file loads faster than hundreds.
+// Packages are included, because one file loads faster than hundreds. A project with its own `build.mjs` is built by that file.
 //   node tools/build/build.mjs apps/consensus [tools/demo …]     `apps` stands for all apps
-import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -44,6 +44,8 @@ export function entriesOf(project) {
 }
 
 export async function buildProject(project) {
+  const ownBuild = path.join(WORKSPACE, project, 'build.mjs');
+  if (existsSync(ownBuild)) return (await import(ownBuild)).default();
   const options = bundleOptions({ entryPoints: entriesOf(project), outdir: path.join(WORKSPACE, 'dist', project) });
   await (project.startsWith('apps/') ? buildWithLoader(options) : build(options));
 }

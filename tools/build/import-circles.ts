@@ -20,7 +20,7 @@ export function importGraph(
     const target = name.startsWith('.') ? path.join(path.dirname(importer), name) : names[name];
     if (target === undefined) return undefined;
     const source = target.replace(/\.js$/, '.ts'); // An inline import of a value names the compiled file.
-    return [source, `${target}.ts`, `${target}/index.ts`].find((file) => sources.has(file));
+    return [source, `${target}.ts`, `${target}.tsx`, `${target}/index.ts`].find((file) => sources.has(file));
   };
   return new Map(
     [...sources].map(([file, text]) => {
@@ -58,7 +58,7 @@ export function readSources(workspace: string, folders: readonly string[]): Map<
     for (const entry of readdirSync(path.join(workspace, folder), { withFileTypes: true })) {
       const name = `${folder}/${entry.name}`;
       if (entry.isDirectory() && entry.name !== 'gen' && entry.name !== 'node_modules') read(name);
-      else if (name.endsWith('.ts')) sources.set(name, readFileSync(path.join(workspace, name), 'utf8'));
+      else if (/\.tsx?$/.test(name)) sources.set(name, readFileSync(path.join(workspace, name), 'utf8'));
     }
   };
   folders.forEach(read);

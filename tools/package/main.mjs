@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Makes the npm package `synod`: the SDK with its types, the command line, and all services.
+// Makes the npm package `synod`: the SDK with its types, the command line, all services, and the playground.
 //   npm run package [-- FOLDER]      writes dist/package/, and synod-VERSION.tgz in the folder (default: this one)
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -44,6 +44,7 @@ const COMMANDS = { synod: 'cli', 'synod-consensus': 'consensus' };
 rmSync(TARGET, { recursive: true, force: true });
 mkdirSync(TARGET, { recursive: true });
 addPrograms();
+cpSync(path.join(WORKSPACE, 'dist/playground'), path.join(TARGET, 'playground'), { recursive: true });
 for (const [name, entry] of Object.entries(ENTRIES)) await addEntry(name, entry);
 writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify(manifest(), undefined, 2)}\n`);
 for (const file of ['README.md', 'CHANGELOG.md', 'LICENSE']) copy(file);

@@ -26,7 +26,9 @@ const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${se
 
 const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEEDS[area])]);
 const lint = (files = []) => check(bin('oxlint'), ['--type-aware', '-c', 'oxlint.config.mjs', ...files]);
-const typecheck = () => check(process.execPath, ['node_modules/ts7/bin/tsc', '--noEmit', '-p', 'tsconfig.json']);
+const tsc = (project) => () => check(process.execPath, ['node_modules/ts7/bin/tsc', '--noEmit', '-p', project]);
+// Code for the browser has its own project, so that no other code sees the types of the DOM.
+const typecheck = inSequence(tsc('tsconfig.json'), tsc('tools/playground/browser'));
 const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
 
 /**
@@ -64,7 +66,7 @@ await runLanes(
 /** Returns the stages of a quick check. They cover only the changed files, except for the workspace-wide type check. */
 function quickLanes(files) {
   ensureGenerated();
-  const sources = files.filter((file) => file.endsWith('.ts'));
+  const sources = files.filter((file) => /\.tsx?$/.test(file));
   const specs = specsFor(files);
   const format = () => check(bin('prettier'), ['--check', '--log-level', 'warn', '--ignore-unknown', ...files]);
   const unit = () => jest('unit', ['--config', 'jest.config.cjs', '--runTestsByPath', ...specs]);

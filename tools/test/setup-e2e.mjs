@@ -2,7 +2,7 @@
 import { ensureBuilt } from '../build/ensure.mjs';
 
 export default () => {
-  ensureBuilt(['apps']);
+  ensureBuilt(['apps', 'tools/playground']);
   // Node parses these certificates at every start of a process. Only npm needs them, to reach its registry.
   const { NODE_EXTRA_CA_CERTS } = process.env;
   if (NODE_EXTRA_CA_CERTS !== undefined) process.env.NPM_EXTRA_CA_CERTS = NODE_EXTRA_CA_CERTS;

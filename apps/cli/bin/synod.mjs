@@ -5,5 +5,5 @@ import { createRequire } from 'node:module';
 import { ensureBuilt, WORKSPACE } from '../../../tools/build/ensure.mjs';
 
 process.setSourceMapsEnabled(true);
-ensureBuilt(['apps']);
+ensureBuilt(process.argv[2] === 'play' ? ['apps', 'tools/playground'] : ['apps']);
 createRequire(import.meta.url)(path.join(WORKSPACE, 'dist/apps/cli/main.js'));

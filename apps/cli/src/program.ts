@@ -8,6 +8,7 @@ import { completionCommand } from './commands/completion';
 import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
 import { mrCommand } from './jobs/mr';
+import { playCommand } from './commands/play';
 import { serveCommand } from './commands/serve';
 import { snapshotCommand } from './commands/snapshot';
 import { txnCommand } from './commands/txn';
@@ -35,7 +36,7 @@ const COMMANDS = {
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],
   'Secure a cluster': () => [certsCommand(), userCommand(), roleCommand(), tokenCommand()],
-  [HELP]: () => [completionCommand()],
+  [HELP]: () => [playCommand(), completionCommand()],
 };
 
 /** Output streams of a command. Tests pass their own streams. */

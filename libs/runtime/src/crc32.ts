@@ -1,23 +1,13 @@
 import { crc32 as crc32OfNode } from 'node:zlib';
+import { crc32InJavaScript } from './crc32-table';
 
 /** Size from which Node's function is faster than a loop. Must be positive: for an empty buffer, Node 20 may return 0 instead of `before`. */
 const NATIVE_BYTES_MIN = 64;
-const POLYNOMIAL = 0xedb8_8320;
-
-const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0);
-  return crc;
-});
 
 /**
  * Returns the CRC-32 checksum of some bytes. To compute the checksum of data in several parts, call this function for each part in order.
  * @param before checksum of the previous parts; 0 for the first part
  */
 export function crc32(bytes: Uint8Array, before = 0): number {
-  const { length } = bytes;
-  if (length >= NATIVE_BYTES_MIN) return crc32OfNode(bytes, before);
-  let crc = ~before;
-  for (let at = 0; at < length; at++) crc = (crc >>> 8) ^ (TABLE[(crc ^ (bytes[at] as number)) & 0xff] as number);
-  return ~crc >>> 0;
+  return bytes.length >= NATIVE_BYTES_MIN ? crc32OfNode(bytes, before) : crc32InJavaScript(bytes, before);
 }

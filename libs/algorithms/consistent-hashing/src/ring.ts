@@ -28,6 +28,7 @@ export const VNODES_PER_WEIGHT = 256;
 const TOKEN_SEED = 0x53796e6f;
 const UTF8 = new TextEncoder();
 
+/** Virtual node: one position of a node on the ring. */
 interface Vnode {
   readonly token: number;
   readonly node: RingNode;
@@ -40,7 +41,8 @@ interface Vnode {
  * Differs from the paper: the ring places shards instead of keys.
  */
 export class Ring {
-  private readonly vnodes: readonly Vnode[];
+  /** Virtual nodes in clockwise order. */
+  readonly vnodes: readonly Vnode[];
 
   /** @param nodes nodes in any order, with distinct ids and weights above 0 */
   constructor(readonly nodes: readonly RingNode[]) {

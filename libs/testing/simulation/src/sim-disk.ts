@@ -47,6 +47,8 @@ export class SimDisk {
   >();
   /** Mean extra sync latency during a slow-disk fault; otherwise 0. */
   private slowUs = 0;
+  /** Operations that became due while the disk was stopped; undefined while the disk works. */
+  private stalled: Map<Call, () => void> | undefined;
 
   constructor(
     private readonly time: VirtualTime,
@@ -61,6 +63,21 @@ export class SimDisk {
   /** Adds a random delay with mean `meanUs` to every sync. Pass 0 to disable it. */
   slow(meanUs: number): void {
     this.slowUs = meanUs;
+  }
+
+  get stopped(): boolean {
+    return this.stalled !== undefined;
+  }
+
+  /** Makes all file operations hang until `resume` or the next crash. A crash discards the operations that hang. */
+  stop(): void {
+    this.stalled ??= new Map();
+  }
+
+  /** Completes the operations that hang, and lets the disk work again. */
+  resume(): void {
+    for (const complete of this.stalled?.values() ?? []) this.time.schedule(0, this.owner, complete);
+    this.stalled = undefined;
   }
 
   /**
@@ -83,6 +100,8 @@ export class SimDisk {
   }
 
   crash(kind: CrashKind): void {
+    for (const call of this.stalled?.keys() ?? []) this.inFlight.delete(call);
+    this.stalled = undefined;
     // The kernel finishes the calls that it has started, even though the process is gone.
     for (const call of this.inFlight) if (this.fate.chance(1, 2)) attempt(call.effect);
     this.inFlight.clear();
@@ -106,7 +125,8 @@ export class SimDisk {
     return new Promise((resolve, reject) => {
       const call: Call = { work, effect: () => void effect() };
       this.inFlight.add(call);
-      this.time.schedule(this.drawTimeUs(work), this.owner, () => {
+      const complete = (): void => {
+        if (this.stalled !== undefined) return void this.stalled.set(call, complete);
         if (!this.inFlight.delete(call)) return;
         const failure = this.failures.get(work);
         this.failures.delete(work);
@@ -122,7 +142,8 @@ export class SimDisk {
         } catch (error) {
           inc.deliver(() => reject(asError(error)));
         }
-      });
+      };
+      this.time.schedule(this.drawTimeUs(work), this.owner, complete);
     });
   }
 

@@ -56,6 +56,17 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     seed: 1,
   },
   {
+    name: 'minority-is-a-quorum',
+    campaignOnly: true,
+    area: 'consensus',
+    breaks: 'Any two quorums share a member.',
+    file: 'libs/algorithms/paxos/src/members.ts',
+    find: 'return count >= this.majority;',
+    replace: 'return count >= Math.min(2, this.majority);',
+    killedBy: ['one-command-per-instance', ...HISTORIES],
+    seed: 1,
+  },
+  {
     name: 'coordination-read-without-confirmation',
     area: 'consensus',
     breaks:

@@ -1,0 +1,42 @@
+import { render } from 'preact';
+import { formatLink, parseLink } from '../../src/model/link';
+import { App } from './app';
+import { Playback } from './playback';
+
+/** Quiet time after which the address bar is updated. Browsers limit the rate of such updates. */
+const ADDRESS_DELAY_MS = 150;
+
+function startWorker(): Worker | undefined {
+  try {
+    return new Worker(WORKER_PATH, { type: 'module' });
+  } catch {
+    return undefined; // A page that was opened as a file may start no worker. The playback explains this to the reader.
+  }
+}
+
+function openAddress(): void {
+  const { problems, ...bookmark } = parseLink(location.hash, RELEASE_ID);
+  playback.open(bookmark, problems);
+}
+
+/** Makes the address a link to the moment on the screen. */
+function updateAddress(): void {
+  const { script, frame } = playback;
+  if (frame !== undefined) history.replaceState(null, '', formatLink({ script, atMs: frame.atMs }, RELEASE_ID));
+}
+
+const playback = new Playback(startWorker());
+openAddress();
+addEventListener('hashchange', () => {
+  openAddress();
+  scrollTo(0, 0);
+});
+
+let timer = 0;
+playback.subscribe('state', () => {
+  clearTimeout(timer);
+  if (!playback.playing) timer = window.setTimeout(updateAddress, ADDRESS_DELAY_MS);
+});
+
+document.body.replaceChildren();
+render(<App playback={playback} updateAddress={updateAddress} />, document.body);

@@ -1,0 +1,194 @@
+import type { Seek } from '../../src/engine/player';
+import type { Bookmark } from '../../src/model/link';
+import type { Frame } from '../../src/model/scene';
+import {
+  ACTIONS_MAX,
+  type Command,
+  RUN_MS_MAX,
+  type Script,
+  STEP_MS_MAX,
+  TICK_MS,
+  tickOf,
+  withCommand,
+} from '../../src/model/script';
+import type { Notice } from '../../src/text/words';
+
+/** Real time that a message needs for one hop, at normal speed. */
+const HOP_REAL_MS = 800;
+/** Virtual milliseconds for each real millisecond while no message is in flight, at normal speed. */
+const IDLE_RATE = 0.7;
+/** Maximum lead of the page's clock over the latest frame. The clock waits there for a slow worker. */
+const LEAD_MS_MAX = 4 * TICK_MS;
+/** Longest real pause that counts as elapsed time. A hidden tab must not make the run jump ahead. */
+const REAL_STEP_MS_MAX = 100;
+
+/** Reader's wish. It becomes a request when the worker is free, and then sees the newest frame. Undefined means that nothing is needed. */
+type Wish = (frame: Frame) => Omit<Seek, 'script'> | undefined;
+
+/** Clock and remote control of a run. Holds the script, asks the worker for frames, and notifies the page of changes. */
+export class Playback {
+  script!: Script;
+  /** Latest frame; undefined while a chapter starts. */
+  frame: Frame | undefined;
+  /** Virtual time on the screen. Unlike the time of a frame, it advances smoothly. */
+  clockMs = 0;
+  /** Latest time that the current script has reached. */
+  furthestMs = 0;
+  playing = false;
+  speed = 1;
+  /** Whether the reader follows the tour, or looks at single events. */
+  focus: 'tour' | 'events' = 'tour';
+  notices: readonly Notice[] = [];
+  private readonly listeners = { state: new Set<() => void>(), clock: new Set<() => void>() };
+  private wishes: Wish[] = [];
+  /** Request that the worker is answering. `playing` marks a request that only keeps up with the clock. */
+  private pending: { readonly script: Script; readonly playing: boolean } | undefined;
+  private animation = 0;
+
+  constructor(private readonly worker: Worker | undefined) {
+    worker?.addEventListener('message', ({ data }: MessageEvent<Frame>) => this.received(data));
+    worker?.addEventListener('error', () => this.failed());
+  }
+
+  /** Whether the reader is waiting for the worker. */
+  get busy(): boolean {
+    return this.pending?.playing === false;
+  }
+
+  /** Calls `listener` after each change of the state, or after each move of the clock. Returns the function that unsubscribes. */
+  subscribe(to: 'state' | 'clock', listener: () => void): () => void {
+    this.listeners[to].add(listener);
+    return () => this.listeners[to].delete(listener);
+  }
+
+  open({ script, atMs }: Bookmark, notices: readonly Notice[] = []): void {
+    Object.assign(this, { script, notices, frame: undefined, playing: false, focus: 'tour', wishes: [] });
+    this.clockMs = this.furthestMs = atMs;
+    if (this.worker === undefined) return this.failed();
+    this.proceed();
+  }
+
+  /** Gives a command at the current time, and plays on. */
+  command(command: Command): void {
+    this.wish(({ atMs, violation, tour }) => {
+      // A second click on the button of a step must not start the next step, too.
+      if (violation !== undefined || atMs >= RUN_MS_MAX || (command.verb === 'next' && tour.step === 'running')) return undefined;
+      const script = withCommand(this.script, atMs, command);
+      if (script.actions.length > ACTIONS_MAX) return this.notify(['too-many-actions']);
+      Object.assign(this, { script, furthestMs: atMs, notices: [], focus: command.verb === 'next' ? 'tour' : 'events' });
+      this.play();
+      return { toMs: atMs + TICK_MS, pause: { at: 'step', afterMs: atMs } };
+    });
+  }
+
+  play(): void {
+    this.playing = true;
+    cancelAnimationFrame(this.animation);
+    this.animate(performance.now());
+    this.emit('state');
+  }
+
+  pause(): void {
+    this.playing = false;
+    this.emit('state');
+  }
+
+  setSpeed(speed: number): void {
+    this.speed = speed;
+    this.emit('state');
+  }
+
+  /** Goes to a time. Replaces all earlier wishes, so that dragging the slider builds up no queue. */
+  seek(toMs: number): void {
+    this.wishes = [];
+    this.jump('events', () => ({ toMs }));
+  }
+
+  nextEvent(): void {
+    this.jump('events', ({ atMs }) => ({ toMs: atMs + STEP_MS_MAX, pause: { at: 'note', afterMs: atMs } }));
+  }
+
+  previousEvent(): void {
+    this.jump('events', ({ atMs, notes }) => ({ toMs: notes.findLast((note) => note.atMs < atMs)?.atMs ?? 0 }));
+  }
+
+  finishStep(): void {
+    this.jump('tour', ({ atMs, tour }) =>
+      tour.step === 'running' ? { toMs: atMs + STEP_MS_MAX, pause: { at: 'step', afterMs: atMs } } : undefined,
+    );
+  }
+
+  notify(notices: readonly Notice[]): undefined {
+    this.notices = notices;
+    this.emit('state');
+  }
+
+  private jump(focus: Playback['focus'], wish: Wish): void {
+    this.wish((frame) => {
+      Object.assign(this, { focus, playing: false });
+      return wish(frame);
+    });
+  }
+
+  private wish(wish: Wish): void {
+    if (this.wishes.length <= ACTIONS_MAX) this.wishes.push(wish);
+    this.proceed();
+  }
+
+  /** Sends the next request if the worker is free, and redraws the page. */
+  private proceed(): void {
+    if (this.pending === undefined && this.frame === undefined) this.request({ toMs: this.clockMs }, false);
+    while (this.pending === undefined && this.frame !== undefined && this.wishes.length > 0) {
+      const seek = this.wishes.shift()?.(this.frame);
+      if (seek !== undefined) this.request(seek, false);
+    }
+    this.emit('state');
+  }
+
+  private request(seek: Omit<Seek, 'script'>, playing: boolean): void {
+    const { script } = this;
+    this.pending = { script, playing };
+    this.worker?.postMessage({ ...seek, script } satisfies Seek);
+  }
+
+  private received(frame: Frame): void {
+    const { pending } = this;
+    this.pending = undefined;
+    if (pending?.script === this.script) {
+      this.frame = frame;
+      this.furthestMs = Math.max(this.furthestMs, frame.atMs);
+      if (frame.paused) this.playing = false;
+      if (frame.paused || !pending.playing) this.clockMs = frame.atMs;
+      if (frame.atMs >= RUN_MS_MAX) this.notices = ['time-is-up'];
+    }
+    this.proceed();
+  }
+
+  private failed(): void {
+    Object.assign(this, { pending: undefined, playing: false, wishes: [] });
+    this.notify(['stopped']);
+  }
+
+  private animate(lastRealMs: number): void {
+    this.animation = requestAnimationFrame((realMs) => {
+      if (!this.playing) return;
+      this.advance(Math.max(0, Math.min(realMs - lastRealMs, REAL_STEP_MS_MAX)));
+      this.animate(realMs);
+    });
+  }
+
+  /** Moves the clock. Time runs slowly while messages are in flight, and almost at real speed otherwise. */
+  private advance(realMs: number): void {
+    const { frame } = this;
+    if (frame === undefined || this.busy) return;
+    const rate = frame.scene.flights.length > 0 ? frame.hopMs / HOP_REAL_MS : IDLE_RATE;
+    this.clockMs = Math.min(this.clockMs + realMs * rate * this.speed, frame.atMs + LEAD_MS_MAX);
+    if (this.pending === undefined && tickOf(this.clockMs) > frame.atMs)
+      this.request({ toMs: this.clockMs, pause: { at: 'step', afterMs: frame.atMs } }, true);
+    this.emit('clock');
+  }
+
+  private emit(to: 'state' | 'clock'): void {
+    for (const listener of this.listeners[to]) listener();
+  }
+}

@@ -1,0 +1,43 @@
+#!/usr/bin/env node
+// Takes the pictures of the playground that the documents show.
+//   npm run pictures
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import path from 'node:path';
+import { chromium } from 'playwright-core';
+import { WORKSPACE } from '../build/ensure.mjs';
+
+/** Pictures by file name. Each shows a chapter after some steps of its tour. */
+const PICTURES = {
+  'playground.png': { lang: 'en', chapter: 'leader-dies', steps: 2 },
+  'playground.zh-CN.png': { lang: 'zh-CN', chapter: 'leader-dies', steps: 2 },
+};
+
+const executablePath = spawnSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).stdout.trim();
+if (executablePath === '') {
+  process.stderr.write('error: the pictures need Chromium; install it so that the command "chromium" exists\n');
+  process.exit(1);
+}
+
+const play = [path.join(WORKSPACE, 'dist/apps/cli/main.js'), 'play', '--port', '0', '--no-open'];
+const server = spawn(process.execPath, play, { stdio: ['ignore', 'pipe', 'inherit'] });
+try {
+  const [address] = /http\S+/.exec(await once(server.stdout, 'data'));
+  const browser = await chromium.launch({ executablePath });
+  for (const [name, picture] of Object.entries(PICTURES)) await take(browser, address, name, picture);
+  await browser.close();
+} finally {
+  server.kill();
+}
+
+async function take(browser, address, name, { lang, chapter, steps }) {
+  const page = await browser.newPage({ viewport: { width: 1360, height: 880 }, deviceScaleFactor: 1.5 });
+  await page.goto(`${address}?lang=${lang}#chapter=${chapter}`);
+  await page.locator('.stage[aria-busy=false]').waitFor();
+  for (let step = 1; step <= steps; step++) {
+    await page.locator('.tour button').click();
+    await page.locator(`.tour[data-step="${step}"][data-state=reached]`).waitFor();
+  }
+  await page.screenshot({ path: path.join(WORKSPACE, 'docs', name) });
+  process.stdout.write(`docs/${name}\n`);
+}

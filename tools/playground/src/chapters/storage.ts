@@ -1,0 +1,39 @@
+import type { Command } from '../model/script';
+import { after, all, board, type Chapter, each, type Goal, noted, quiet } from './tour';
+
+const LEAVER = 'storage-4';
+
+const morePoints = (): Command[] => [{ verb: 'more-points' }];
+/** Goal of a step on the ring. The ring changes at once, and has no messages to wait for. */
+const drawn = after(100);
+const emptied: Goal = ({ scene }) =>
+  board(scene, 'placement')?.rows.some(({ node, replicas }) => node === LEAVER && replicas.every((held) => held === null)) === true;
+
+export const STORAGE = {
+  ring: {
+    stage: 'ring',
+    bugs: [],
+    steps: [
+      { topic: 'ring-join', commands: () => each('join', 'E'), goal: drawn },
+      { topic: 'ring-leave', commands: () => each('leave', 'B'), goal: drawn },
+    ],
+  },
+  'virtual-nodes': {
+    stage: 'ring',
+    bugs: [],
+    steps: [
+      { topic: 'ring-points', commands: morePoints, goal: drawn },
+      { topic: 'ring-points', commands: () => [...morePoints(), ...morePoints()], goal: drawn },
+      { topic: 'ring-leave', commands: () => each('leave', 'B'), goal: drawn },
+    ],
+  },
+  'node-leaves': {
+    stage: 'shards',
+    bugs: [],
+    steps: [
+      { topic: 'leave', commands: () => each('leave', LEAVER), goal: noted('learner-added') },
+      { topic: 'promoted', goal: noted('promoted') },
+      { topic: 'removed', goal: all(emptied, quiet) },
+    ],
+  },
+} satisfies Record<string, Chapter>;
