@@ -9,9 +9,11 @@ module.exports = {
   maxWorkers: 2,
   setupFilesAfterEnv: ['<rootDir>/tools/test/equal-buffers.cjs'],
   transform: { '^.+\\.ts$': '<rootDir>/tools/build/jest-transform.cjs' },
-  moduleNameMapper: Object.fromEntries(
-    Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
-  ),
+  moduleNameMapper: Object.fromEntries([
+    ...Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
+    // TypeScript requires `import()` to name the compiled file.
+    ['^(\\./[a-z-]+-stage)\\.js$', '$1'],
+  ]),
   moduleFileExtensions: ['ts', 'js', 'mjs', 'cjs', 'json', 'node'],
   testMatch: ['**/*.spec.ts'],
   testPathIgnorePatterns: ['/node_modules/', '/e2e/'],

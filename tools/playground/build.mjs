@@ -41,11 +41,16 @@ export default async function buildPlayground() {
     WORKER_PATH: worker,
     // The hash in the worker's name covers all code that the worker loads.
     RELEASE_ID: `${version}-${/-(\w+)\.js$/.exec(worker)[1]}`,
-    EXCERPTS: Object.fromEntries(Object.entries(TOPICS).flatMap(([topic, source]) => (source ? [[topic, excerptOf(source)]] : []))),
+    EXCERPTS: Object.fromEntries(
+      Object.entries(TOPICS).flatMap(([topic, source]) => (source ? [[topic, excerptOf(source)]] : [])),
+    ),
     PATCHES: Object.fromEntries(mutants.map((mutant) => [mutant.name, patchOf(mutant)])),
   };
   const define = Object.fromEntries(Object.entries(constants).map(([name, value]) => [name, JSON.stringify(value)]));
-  const files = { page: await bundle('browser/page/main.tsx', { define }), style: await bundle('browser/style/style.css') };
+  const files = {
+    page: await bundle('browser/page/main.tsx', { define }),
+    style: await bundle('browser/style/style.css'),
+  };
   const html = readFileSync(path.join(HERE, 'browser/index.html'), 'utf8');
   writeFileSync(
     path.join(TARGET, 'index.html'),
@@ -57,7 +62,9 @@ export default async function buildPlayground() {
 async function bundle(entry, options) {
   const source = path.join(HERE, entry);
   const { metafile } = await build({ ...FOR_BROWSERS, ...options, entryPoints: [source] });
-  const [output] = Object.entries(metafile.outputs).find(([, { entryPoint = '' }]) => path.join(WORKSPACE, entryPoint) === source);
+  const [output] = Object.entries(metafile.outputs).find(
+    ([, { entryPoint = '' }]) => path.join(WORKSPACE, entryPoint) === source,
+  );
   return path.basename(output);
 }
 
@@ -66,7 +73,12 @@ async function importTables() {
   const contents = `export { TOPICS } from './src/model/topics';
     export { BUGS } from './src/model/script';
     export { MUTANTS } from '../simulator/src/mutants';`;
-  const { outputFiles } = await build({ stdin: { contents, resolveDir: HERE }, bundle: true, format: 'esm', write: false });
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: HERE },
+    bundle: true,
+    format: 'esm',
+    write: false,
+  });
   return import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
 }
 

@@ -19,6 +19,8 @@ export function staticServer(folder: string): Server {
     const name = url.replace(/\?.*/s, '').replace(/^\/$/, '/index.html');
     const file = files.get(name);
     if (file === undefined) return void response.writeHead(404, { 'content-type': 'text/plain' }).end('not found\n');
-    response.writeHead(200, { 'content-type': CONTENT_TYPES[path.extname(name)] ?? 'application/octet-stream' }).end(file);
+    response
+      .writeHead(200, { 'content-type': CONTENT_TYPES[path.extname(name)] ?? 'application/octet-stream' })
+      .end(file);
   });
 }

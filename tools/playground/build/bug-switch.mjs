@@ -12,7 +12,9 @@ export function bugSwitch(mutants) {
     setup(build) {
       build.onLoad({ filter: /\.ts$/ }, ({ path: file }) => {
         const own = mutants.filter((mutant) => path.join(WORKSPACE, mutant.file) === file);
-        return own.length === 0 ? undefined : { contents: own.reduce(withSwitch, readFileSync(file, 'utf8')), loader: 'ts' };
+        return own.length === 0
+          ? undefined
+          : { contents: own.reduce(withSwitch, readFileSync(file, 'utf8')), loader: 'ts' };
       });
     },
   };
@@ -21,7 +23,11 @@ export function bugSwitch(mutants) {
 function withSwitch(source, { name, file, find, replace }) {
   if (source.split(find).length !== 2) throw new Error(`the text of mutant ${name} must occur exactly once in ${file}`);
   const start = source.indexOf(find);
-  const body = enclosingBody(ts.createSourceFile(file, source, ts.ScriptTarget.Latest, true), start, start + find.length);
+  const body = enclosingBody(
+    ts.createSourceFile(file, source, ts.ScriptTarget.Latest, true),
+    start,
+    start + find.length,
+  );
   if (body === undefined) throw new Error(`mutant ${name} patches ${file} outside of any function`);
   const [open, close] = [body.getStart(), body.getEnd()];
   const original = source.slice(open, close);

@@ -13,7 +13,12 @@ export function excerptOf([file, name]) {
   const first = lineOf(declaration.getStart(source, true));
   const lines = source.text.split('\n').slice(first, lineOf(declaration.getEnd()) + 1);
   const indent = lines[0].search(/\S/);
-  return { file, line: first + 1, code: lines.map((line) => line.slice(indent)).join('\n') };
+  return { file, line: first + 1, code: unwrapped(lines.map((line) => line.slice(indent)).join('\n')) };
+}
+
+/** Joins the lines of a sentence in a comment. The page is narrower than the source, and wraps the lines again. */
+function unwrapped(code) {
+  return code.replace(/^( *(?:\*|\/\/) .*[^.:\n])\n *(?:\*|\/\/) (?![-@])/gm, '$1 ');
 }
 
 /** Returns the patch of a mutant, with the file and line that it changes. */

@@ -10,7 +10,11 @@ const NODE_ONLY = /^(node:.*|bcrypt|lmdb|classic-level|@grpc\/grpc-js)$/;
 export const nodeStandIns = {
   name: 'node-stand-ins',
   setup(build) {
-    build.onResolve({ filter: NODE_ONLY }, ({ path: name }) => ({ path: name, namespace: 'stand-in', sideEffects: false }));
+    build.onResolve({ filter: NODE_ONLY }, ({ path: name }) => ({
+      path: name,
+      namespace: 'stand-in',
+      sideEffects: false,
+    }));
     // A CommonJS module may lack imported names. That is needed for the imports of code that the bundle then drops.
     build.onLoad({ filter: /./, namespace: 'stand-in' }, ({ path: name }) => ({
       contents: `module.exports = ${exportsOf(name)};`,

@@ -21,7 +21,11 @@ interface PlayOptions {
 export function playCommand(): Command {
   return new Command('play')
     .description('Open the playground: a simulated cluster to break in your browser.')
-    .option('--port <port>', `port to listen on; by default ${USUAL_PORT}, or a free port if that one is taken`, parsePort)
+    .option(
+      '--port <port>',
+      `port to listen on; by default ${USUAL_PORT}, or a free port if that one is taken`,
+      parsePort,
+    )
     .option('--no-open', 'print the address, but do not open a browser')
     .action(play);
 }
@@ -32,7 +36,9 @@ async function play({ port, open }: PlayOptions): Promise<void> {
   const listen = (at: number): Promise<unknown> => once(server.listen(at, HOST), 'listening');
   await listen(port ?? USUAL_PORT).catch((error: NodeJS.ErrnoException) => {
     if (port === undefined) return listen(0);
-    throw new Error(`cannot listen on ${HOST}:${port} (${error.code}); choose another port, or run "${SYNOD} play" without --port`);
+    throw new Error(
+      `cannot listen on ${HOST}:${port} (${error.code}); choose another port, or run "${SYNOD} play" without --port`,
+    );
   });
   const address = `http://${HOST}:${(server.address() as AddressInfo).port}/`;
   process.stdout.write(`The playground is at ${address}\nPress Ctrl-C to stop.\n`);
@@ -43,7 +49,8 @@ async function play({ port, open }: PlayOptions): Promise<void> {
 
 function openBrowser(address: string): void {
   const opener = process.env['BROWSER'] || (process.platform === 'darwin' ? 'open' : 'xdg-open');
-  const failed = (): void => void process.stderr.write(`${opener} could not start a browser; open the address yourself\n`);
+  const failed = (): void =>
+    void process.stderr.write(`${opener} could not start a browser; open the address yourself\n`);
   spawn(opener, [address], { stdio: 'ignore', detached: true })
     .on('error', failed)
     .on('exit', (code) => code !== 0 && failed())

@@ -86,5 +86,7 @@ function MessageActions({ message, give }: { message: Flight; give: Give }): JSX
 function Button({ command, name, give }: { command: Command; name?: string; give: Give }): JSX.Element | null {
   const { verbs } = useWords();
   if (command.verb === 'next') return null;
-  return <button onClick={() => give(command)}>{fill(verbs[command.verb], { target: name ?? command.target ?? '' })}</button>;
+  return (
+    <button onClick={() => give(command)}>{fill(verbs[command.verb], { target: name ?? command.target ?? '' })}</button>
+  );
 }

@@ -50,7 +50,8 @@ function Logs({ instances, rows }: LogsBoard): JSX.Element {
         ))}
       </Table>
       <p class="hint">
-        <Entry value="A" /> {labels.chosen} <Entry value="A" ballot="1.1" /> {labels.voted} <Entry value="no-op" /> no-op
+        <Entry value="A" /> {labels.chosen} <Entry value="A" ballot="1.1" /> {labels.voted} <Entry value="no-op" />{' '}
+        no-op
       </p>
     </div>
   );
@@ -140,7 +141,8 @@ function Tasks({ tasks }: TasksBoard): JSX.Element {
             <th scope="row">{name}</th>
             <td>{input}</td>
             <td>
-              <span class={`chip ${style[state]}`}>{taskStates[state]}</span> {nodes.join(' + ')}
+              <span class={`chip ${style[state]}`}>{taskStates[state]}</span>{' '}
+              <span class="workers">{nodes.join(' + ')}</span>
               {attempts > 1 && <small class="new"> {fill(labels.attempt, { count: attempts })}</small>}
             </td>
             <td class="pairs">{output}</td>
@@ -151,7 +153,11 @@ function Tasks({ tasks }: TasksBoard): JSX.Element {
   );
 }
 
-function Table(props: { title: string; columns: readonly (string | number)[]; children: ComponentChildren }): JSX.Element {
+function Table(props: {
+  title: string;
+  columns: readonly (string | number)[];
+  children: ComponentChildren;
+}): JSX.Element {
   return (
     <table>
       <caption>{props.title}</caption>

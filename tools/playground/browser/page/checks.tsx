@@ -11,7 +11,8 @@ export function Checks({ playback }: { readonly playback: Playback }): JSX.Eleme
   const violation = frame?.violation;
   const names = new Set([...(frame?.checks ?? []), ...(violation ? [violation.invariant] : [])]);
   const offered = new Set([...CHAPTERS[script.chapter].bugs, ...(script.bug ? [script.bug] : [])]);
-  const plant = (bug: Bug | undefined): void => playback.open({ script: emptyScript(script.chapter, script.seed, bug), atMs: 0 });
+  const plant = (bug: Bug | undefined): void =>
+    playback.open({ script: emptyScript(script.chapter, script.seed, bug), atMs: 0 });
   return (
     <section class="checks">
       <h2>{labels.invariants}</h2>
@@ -32,7 +33,12 @@ export function Checks({ playback }: { readonly playback: Playback }): JSX.Eleme
       </ul>
       {[...offered].map((bug) => (
         <label key={bug} class="bug">
-          <input type="checkbox" role="switch" checked={script.bug === bug} onChange={() => plant(script.bug === bug ? undefined : bug)} />
+          <input
+            type="checkbox"
+            role="switch"
+            checked={script.bug === bug}
+            onChange={() => plant(script.bug === bug ? undefined : bug)}
+          />
           <span>
             <b>{labels.plant}</b> {bugs[bug]}
           </span>

@@ -35,11 +35,18 @@ export function Controls({ playback }: { readonly playback: Playback }): JSX.Ele
   const changeSpeed = (value: string): void => playback.setSpeed(Number(value));
   return (
     <div class="controls">
-      {button('restart', () => playback.open({ script: emptyScript(script.chapter, script.seed, script.bug), atMs: 0 }))}
+      {button('restart', () =>
+        playback.open({ script: emptyScript(script.chapter, script.seed, script.bug), atMs: 0 }),
+      )}
       {button('back', () => playback.previousEvent())}
       {playing ? button('pause', () => playback.pause()) : button('play', () => playback.play())}
       {button('forward', () => playback.nextEvent())}
-      <select aria-label={labels.speed} title={labels.speed} value={speed} onChange={(event) => changeSpeed(event.currentTarget.value)}>
+      <select
+        aria-label={labels.speed}
+        title={labels.speed}
+        value={speed}
+        onChange={(event) => changeSpeed(event.currentTarget.value)}
+      >
         {SPEEDS.map((value) => (
           <option key={value} value={value}>
             {value}×

@@ -19,16 +19,30 @@ interface Props {
   readonly select: (selection: Selection | undefined) => void;
 }
 
-/** Largest diagram that shows all its links. A larger one shows only the links that are cut, in use or at the selected node. */
-const MESH_NODES_MAX = 5;
-/** Share of a link, at each end, that lies below a node. Messages travel on the rest. */
-const COVERED_SHARE = 0.16;
+/** Distance from a node's centre at which messages start and end, in percent of the diagram. */
+const NODE_RADIUS = 11;
 /** Distance of a message from its link, in percent of the diagram. The two directions use opposite sides. */
 const LANE_OFFSET = 2.4;
 
-const YES: readonly Topic[] = ['pre-vote-granted', 'promise', 'promise-with-votes', 'accepted', 'vote-yes', 'plain-yes', 'task-done'];
+const YES: readonly Topic[] = [
+  'pre-vote-granted',
+  'promise',
+  'promise-with-votes',
+  'accepted',
+  'vote-yes',
+  'plain-yes',
+  'task-done',
+];
 const NO: readonly Topic[] = [
-  ...(['pre-vote-refused', 'nack', 'vote-no', 'anchor-abort', 'record-aborted', 'resolve-abort', 'outcome-aborted'] as const),
+  ...([
+    'pre-vote-refused',
+    'nack',
+    'vote-no',
+    'anchor-abort',
+    'record-aborted',
+    'resolve-abort',
+    'outcome-aborted',
+  ] as const),
   ...(['plain-no', 'plain-abort', 'plain-aborted', 'fetch-failed', 'stop'] as const),
 ];
 
@@ -40,7 +54,14 @@ export function Diagram(props: Props): JSX.Element {
       <Links {...props} />
       {scene.nodes.map((node) => {
         const selected = selection?.kind === 'node' && selection.id === node.id;
-        return <Node key={node.id} node={node} selected={selected} onClick={() => select(selected ? undefined : { kind: 'node', id: node.id })} />;
+        return (
+          <Node
+            key={node.id}
+            node={node}
+            selected={selected}
+            onClick={() => select(selected ? undefined : { kind: 'node', id: node.id })}
+          />
+        );
       })}
       <Messages {...props} />
     </div>
@@ -62,6 +83,8 @@ function Node({ node, selected, onClick }: { node: NodeView; selected: boolean; 
 /** Draws the links. A click cuts or heals one; the keyboard reaches the same commands through the nodes. */
 function Links({ playback, scene: { nodes, cuts, flights }, selection }: Props): JSX.Element {
   const inUse = new Set(flights.map(({ from, to }) => linkName(from, to)));
+  // Where clients take part, most pairs of nodes never talk. Only links that are cut, in use or at the selected node appear then.
+  const showsAll = !nodes.some(({ id }) => id.startsWith('client'));
   const pairs = nodes.flatMap((a, index) => nodes.slice(index + 1).map((b) => [a, b] as const));
   return (
     <svg aria-hidden="true">
@@ -69,10 +92,14 @@ function Links({ playback, scene: { nodes, cuts, flights }, selection }: Props):
         const target = linkName(a.id, b.id);
         const cut = cuts.includes(target);
         const near = selection?.kind === 'node' && [a.id, b.id].includes(selection.id);
-        if (nodes.length > MESH_NODES_MAX && !cut && !near && !inUse.has(target)) return null;
+        if (!showsAll && !cut && !near && !inUse.has(target)) return null;
         const ends = { x1: `${a.x}%`, y1: `${a.y}%`, x2: `${b.x}%`, y2: `${b.y}%` };
         return (
-          <g key={target} class={classes('link', cut && 'cut')} onClick={() => playback.command({ verb: cut ? 'heal' : 'cut', target })}>
+          <g
+            key={target}
+            class={classes('link', cut && 'cut')}
+            onClick={() => playback.command({ verb: cut ? 'heal' : 'cut', target })}
+          >
             <line class="grip" {...ends} />
             <line {...ends} />
           </g>
@@ -119,9 +146,10 @@ function Messages({ playback, scene, selection, select }: Props): JSX.Element {
 }
 
 function positionOf(flight: Flight, from: Point, to: Point, atMs: number): Point {
-  const share = COVERED_SHARE + (1 - 2 * COVERED_SHARE) * shareAt(flight, atMs);
   const [dx, dy] = [to.x - from.x, to.y - from.y];
-  const aside = LANE_OFFSET / Math.hypot(dx, dy);
+  const length = Math.hypot(dx, dy);
+  const [covered, aside] = [NODE_RADIUS / length, LANE_OFFSET / length];
+  const share = covered + (1 - 2 * covered) * shareAt(flight, atMs);
   return { x: from.x + dx * share - dy * aside, y: from.y + dy * share + dx * aside };
 }
 

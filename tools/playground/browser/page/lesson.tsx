@@ -11,7 +11,11 @@ const PART_LIST = Object.entries(PARTS) as [Part, readonly ChapterId[]][];
 export function ChapterMenu({ chapter }: Props): JSX.Element {
   const { labels, parts, lessons } = useWords();
   return (
-    <select aria-label={labels.chapters} value={chapter} onChange={({ currentTarget }) => (location.hash = `chapter=${currentTarget.value}`)}>
+    <select
+      aria-label={labels.chapters}
+      value={chapter}
+      onChange={({ currentTarget }) => (location.hash = `chapter=${currentTarget.value}`)}
+    >
       {PART_LIST.map(([part, chapters]) => (
         <optgroup key={part} label={parts[part]}>
           {chapters.map((id) => (

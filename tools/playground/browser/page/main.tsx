@@ -14,8 +14,8 @@ function startWorker(): Worker | undefined {
   }
 }
 
-function openAddress(): void {
-  const { problems, ...bookmark } = parseLink(location.hash, RELEASE_ID);
+function openLink(address: string): void {
+  const { problems, ...bookmark } = parseLink(new URL(address).hash, RELEASE_ID);
   playback.open(bookmark, problems);
 }
 
@@ -26,9 +26,10 @@ function updateAddress(): void {
 }
 
 const playback = new Playback(startWorker());
-openAddress();
-addEventListener('hashchange', () => {
-  openAddress();
+openLink(location.href);
+// `location` may be wrong by now, because `updateAddress` can run between the navigation and its event.
+addEventListener('hashchange', ({ newURL }) => {
+  openLink(newURL);
   scrollTo(0, 0);
 });
 

@@ -22,6 +22,9 @@ const LEAD_MS_MAX = 4 * TICK_MS;
 /** Longest real pause that counts as elapsed time. A hidden tab must not make the run jump ahead. */
 const REAL_STEP_MS_MAX = 100;
 
+/** Virtual time without any event after which the playback pauses. */
+const IDLE_MS_MAX = 10_000;
+
 /** Reader's wish. It becomes a request when the worker is free, and then sees the newest frame. Undefined means that nothing is needed. */
 type Wish = (frame: Frame) => Omit<Seek, 'script'> | undefined;
 
@@ -44,6 +47,7 @@ export class Playback {
   /** Request that the worker is answering. `playing` marks a request that only keeps up with the clock. */
   private pending: { readonly script: Script; readonly playing: boolean } | undefined;
   private animation = 0;
+  private playingSinceMs = 0;
 
   constructor(private readonly worker: Worker | undefined) {
     worker?.addEventListener('message', ({ data }: MessageEvent<Frame>) => this.received(data));
@@ -72,10 +76,16 @@ export class Playback {
   command(command: Command): void {
     this.wish(({ atMs, violation, tour }) => {
       // A second click on the button of a step must not start the next step, too.
-      if (violation !== undefined || atMs >= RUN_MS_MAX || (command.verb === 'next' && tour.step === 'running')) return undefined;
+      if (violation !== undefined || atMs >= RUN_MS_MAX || (command.verb === 'next' && tour.step === 'running'))
+        return undefined;
       const script = withCommand(this.script, atMs, command);
       if (script.actions.length > ACTIONS_MAX) return this.notify(['too-many-actions']);
-      Object.assign(this, { script, furthestMs: atMs, notices: [], focus: command.verb === 'next' ? 'tour' : 'events' });
+      Object.assign(this, {
+        script,
+        furthestMs: atMs,
+        notices: [],
+        focus: command.verb === 'next' ? 'tour' : 'events',
+      });
       this.play();
       return { toMs: atMs + TICK_MS, pause: { at: 'step', afterMs: atMs } };
     });
@@ -83,6 +93,7 @@ export class Playback {
 
   play(): void {
     this.playing = true;
+    this.playingSinceMs = this.clockMs;
     cancelAnimationFrame(this.animation);
     this.animate(performance.now());
     this.emit('state');
@@ -181,6 +192,7 @@ export class Playback {
   private advance(realMs: number): void {
     const { frame } = this;
     if (frame === undefined || this.busy) return;
+    if (frame.atMs - Math.max(this.playingSinceMs, frame.notes.at(-1)?.atMs ?? 0) > IDLE_MS_MAX) return this.pause();
     const rate = frame.scene.flights.length > 0 ? frame.hopMs / HOP_REAL_MS : IDLE_RATE;
     this.clockMs = Math.min(this.clockMs + realMs * rate * this.speed, frame.atMs + LEAD_MS_MAX);
     if (this.pending === undefined && tickOf(this.clockMs) > frame.atMs)

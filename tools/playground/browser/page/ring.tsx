@@ -27,13 +27,26 @@ export function Ring({ board }: Props): JSX.Element {
   const arcs = arcsOf(board);
   const clockwise = shards.map((shard, index) => ({ ...shard, index })).sort((a, b) => a.position - b.position);
   return (
-    <svg class="ring" viewBox="-100 -100 200 200" role="img" aria-label={fill(labels.ring, { nodes: nodes.length, shards: shards.length })}>
+    <svg
+      class="ring"
+      viewBox="-100 -100 200 200"
+      role="img"
+      aria-label={fill(labels.ring, { nodes: nodes.length, shards: shards.length })}
+    >
       {nodes.map((node) => (
-        <path key={node} class={`arc owner-${node}`} d={arcs.flatMap((arc) => (arc.node === node ? pathOf(arc) : [])).join('')} />
+        <path
+          key={node}
+          class={`arc owner-${node}`}
+          d={arcs.flatMap((arc) => (arc.node === node ? pathOf(arc) : [])).join('')}
+        />
       ))}
       {points.length <= LABELLED_POINTS_MAX &&
         points.map(({ position, node }) => {
-          const [[x1, y1], [x2, y2], [x, y]] = [at(position, ARC_RADIUS - 4), at(position, LABEL_RADIUS - 6), at(position, LABEL_RADIUS)];
+          const [[x1, y1], [x2, y2], [x, y]] = [
+            at(position, ARC_RADIUS - 4),
+            at(position, LABEL_RADIUS - 6),
+            at(position, LABEL_RADIUS),
+          ];
           return (
             <g key={position} class={`point owner-${node}`} font-size={points.length > nodes.length ? 6 : 10}>
               <line {...{ x1, y1, x2, y2 }} />
@@ -104,7 +117,11 @@ export function RingShares({ board }: Props): JSX.Element {
 
 function arcsOf({ points }: RingBoard): Arc[] {
   const lastBeforeZero = (points.at(-1)?.position ?? 0) - 1;
-  return points.map(({ node, position }, index) => ({ node, start: points[index - 1]?.position ?? lastBeforeZero, end: position }));
+  return points.map(({ node, position }, index) => ({
+    node,
+    start: points[index - 1]?.position ?? lastBeforeZero,
+    end: position,
+  }));
 }
 
 function pathOf({ start, end }: Arc): string {

@@ -7,7 +7,7 @@ import type { Playback } from './playback';
 
 /** Matches a comment, a string or a keyword. Each kind has its own group. */
 const TOKEN =
-  /(\/\/.*|^\s*\/?\*.*)|('[^']*'|`[^`]*`)|\b(async|await|break|case|const|continue|else|export|for|function|if|let|new|of|private|return|switch|throw|while|yield)\b/g;
+  /(\/\/.*|^\/\*.*|^\*(?!\w).*)|('[^']*'|`[^`]*`)|\b(async|await|break|case|const|continue|else|export|for|function|if|let|new|of|private|return|switch|throw|while|yield)\b/g;
 const TOKEN_CLASSES = ['comment', 'string', 'keyword'];
 
 /** Shows the code that handles the selected message, the step of the tour or the latest event. After a violation, shows the planted bug. */

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { CHAPTER_IDS } from '../../src/model/script';
 import { fill } from '../../src/text/words';
-import { Prose, useWords } from './context';
+import { classes, Prose, useWords } from './context';
 import type { Playback } from './playback';
 
 /** Explains the latest step of the tour, and offers the next one. All states share one button, so that the keyboard's focus stays on it. */
@@ -24,9 +24,10 @@ export function Tour({ playback }: { readonly playback: Playback }): JSX.Element
         ? [upcoming, () => playback.command({ verb: 'next' })]
         : [`${labels.nextChapter} →`, () => (location.hash = `chapter=${nextChapter}`)];
   return (
-    <div class="tour" data-step={begun} data-state={step}>
+    <div class={classes('tour', steps.length === 0 && 'empty')} data-step={begun} data-state={step}>
       <p aria-live="polite">
         {begun > 0 && <span class="eyebrow">{fill(labels.step, { step: begun, steps: steps.length })}</span>}
+        {script.bug !== undefined && begun > 0 && step === 'reached' && <b>{labels.withoutBug} </b>}
         <Prose text={text} />
       </p>
       {steps.length > 0 && (

@@ -8,13 +8,21 @@ export const COMPUTATION = {
   'map-reduce': {
     stage: 'word-count',
     bugs: ['reduce-before-all-maps'],
-    steps: [{ topic: 'assign-map', commands: submit, goal: noted('task-done', 3) }, { topic: 'shuffle', goal: inFlight('shuffle', 3) }, { topic: 'job-done', goal: jobDone }],
+    steps: [
+      { topic: 'assign-map', commands: submit, goal: noted('task-done', 3) },
+      { topic: 'shuffle', goal: inFlight('shuffle', 3) },
+      { topic: 'job-done', goal: jobDone },
+    ],
   },
   straggler: {
     stage: 'word-count',
     bugs: [],
     steps: [
-      { topic: 'assign-map', commands: () => [...each('slow-down', 'worker-3'), ...submit()], goal: noted('task-done', 4) },
+      {
+        topic: 'assign-map',
+        commands: () => [...each('slow-down', 'worker-3'), ...submit()],
+        goal: noted('task-done', 4),
+      },
       { topic: 'backup', goal: all(noted('backup'), inFlight('assign-map')) },
       { topic: 'stop', goal: noted('stop') },
       { topic: 'job-done', commands: () => each('speed-up', 'worker-3'), goal: jobDone },

@@ -7,7 +7,9 @@ const morePoints = (): Command[] => [{ verb: 'more-points' }];
 /** Goal of a step on the ring. The ring changes at once, and has no messages to wait for. */
 const drawn = after(100);
 const emptied: Goal = ({ scene }) =>
-  board(scene, 'placement')?.rows.some(({ node, replicas }) => node === LEAVER && replicas.every((held) => held === null)) === true;
+  board(scene, 'placement')?.rows.some(
+    ({ node, replicas }) => node === LEAVER && replicas.every((held) => held === null),
+  ) === true;
 
 export const STORAGE = {
   ring: {

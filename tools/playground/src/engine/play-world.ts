@@ -1,11 +1,4 @@
-import {
-  calmBut,
-  type MakeHost,
-  type NetworkShape,
-  type NodeOptions,
-  type SimNode,
-  World,
-} from '@synod/simulation';
+import { calmBut, type MakeHost, type NetworkShape, type NodeOptions, type SimNode, World } from '@synod/simulation';
 import type { Fact, Mark, NodeView, Note } from '../model/scene';
 import { type Command, endsOf, TICK_MS, type Verb } from '../model/script';
 import { Wire } from './wire';

@@ -26,7 +26,8 @@ export class Player {
     let paused = false;
     /** Moves `atMs` through the recorded ticks. Returns true at the destination. */
     const arrived = (): boolean => {
-      while (!paused && atMs < Math.min(lastMs, run.nowMs)) paused = run.pausesAt((atMs += TICK_MS), pause?.at ?? 'never');
+      while (!paused && atMs < Math.min(lastMs, run.nowMs))
+        paused = run.pausesAt((atMs += TICK_MS), pause?.at ?? 'never');
       return paused || run.nowMs >= lastMs;
     };
     while (!arrived() && !run.ended) {
@@ -50,7 +51,8 @@ export class Player {
 
 /** Reports whether a run has carried out exactly those actions of a script that lie in its past. */
 function canContinue({ actions: done, nowMs }: Run, wanted: Script['actions']): boolean {
-  const text = (actions: Script['actions']): string => actions.map(({ atMs, verb, target }) => `${atMs}:${verb}:${target}`).join();
+  const text = (actions: Script['actions']): string =>
+    actions.map(({ atMs, verb, target }) => `${atMs}:${verb}:${target}`).join();
   return text(done) === text(wanted.slice(0, done.length)) && (wanted[done.length]?.atMs ?? nowMs) >= nowMs;
 }
 

@@ -144,7 +144,8 @@ export class Run {
     if (this.tour.step !== 'running') return;
     const elapsedMs = this.nowMs - this.stepBegan.atMs;
     const notes = this.stage.world.notes.slice(this.stepBegan.noteCount);
-    if (this.steps[this.tour.begun - 1]?.goal({ scene, nowMs: this.nowMs, notes, elapsedMs })) this.tour = { ...this.tour, step: 'reached' };
+    if (this.steps[this.tour.begun - 1]?.goal({ scene, nowMs: this.nowMs, notes, elapsedMs }))
+      this.tour = { ...this.tour, step: 'reached' };
     else if (elapsedMs >= STEP_MS_MAX) this.tour = { ...this.tour, step: 'missed' };
   }
 

@@ -66,7 +66,9 @@ export class Wire {
   get flights(): Flight[] {
     const { nowMs } = this.clock;
     // A message that is due has already been handed over when the next command runs.
-    return this.transits.flatMap(({ flight }) => (flight && flight.endMs <= nowMs ? { ...flight, verbs: [] } : (flight ?? [])));
+    return this.transits.flatMap(({ flight }) =>
+      flight && flight.endMs <= nowMs ? { ...flight, verbs: [] } : (flight ?? []),
+    );
   }
 
   /** Wraps the transport of the process that runs on a node. */
@@ -120,7 +122,12 @@ export class Wire {
   }
 
   /** Returns the wrappers for both directions of one end of a connection. */
-  private end({ name: protocol }: Protocol<unknown, unknown>, node: string, peer: string, own: () => { close(): void }) {
+  private end(
+    { name: protocol }: Protocol<unknown, unknown>,
+    node: string,
+    peer: string,
+    own: () => { close(): void },
+  ) {
     const process = this.world.node(node).incarnation;
     let closed = false;
     const isOpen = (): boolean => !closed && process?.state !== 'dead';
@@ -190,7 +197,19 @@ export class Wire {
     const endMs = startMs + tickOf(hopMs + this.world.draws('wire', `${from}>${to}`).below(hopMs / 2));
     const verbs: Verb[] = this.isOrdered(inlet) ? ['lose', 'delay'] : ['lose', 'delay', 'repeat'];
     const args = { ...sighting.args, from, to };
-    return { ...sighting, args, id: this.nextId(), from, to, startMs, endMs, startShare: 0, endShare: 1, lost: false, verbs };
+    return {
+      ...sighting,
+      args,
+      id: this.nextId(),
+      from,
+      to,
+      startMs,
+      endMs,
+      startShare: 0,
+      endShare: 1,
+      lost: false,
+      verbs,
+    };
   }
 
   private arrive({ inlet, flight, deliver }: Transit): void {
@@ -218,7 +237,9 @@ export class Wire {
   }
 
   private lastDueMs(inlet: Inlet): number | undefined {
-    const times = this.transits.filter((transit) => transit.inlet === inlet && !transit.overtakable).map(({ dueMs }) => dueMs);
+    const times = this.transits
+      .filter((transit) => transit.inlet === inlet && !transit.overtakable)
+      .map(({ dueMs }) => dueMs);
     return times.length === 0 ? undefined : Math.max(...times);
   }
 

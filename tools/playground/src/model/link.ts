@@ -50,7 +50,8 @@ export function parseLink(fragment: string, release: string): Bookmark & { reado
   }
 
   const chapter = CHAPTER_IDS.find((id) => id === fields.get('chapter'));
-  if (chapter === undefined) return { script: emptyScript('majority'), atMs: 0, problems: fields.size > 0 ? ['chapter'] : [] };
+  if (chapter === undefined)
+    return { script: emptyScript('majority'), atMs: 0, problems: fields.size > 0 ? ['chapter'] : [] };
   const seed = read('seed', 'seed', parseSeed) ?? 1;
   const bug = read('bug', 'bug', (text) => BUGS.find((name) => name === text));
   const actions = read('do', 'actions', parseActions) ?? [];
@@ -69,7 +70,8 @@ function parseActions(text: string): Action[] | undefined {
   for (const item of text.split(',')) {
     const [, time = '', name, target] = /^(\d+):([a-z-]+)(?::([\w~-]{1,40}))?$/.exec(item) ?? [];
     const [atMs, verb] = [parseTime(time), VERBS.find((known) => known === name)];
-    if (atMs === undefined || verb === undefined || atMs < (actions.at(-1)?.atMs ?? -TICK_MS) + TICK_MS) return undefined;
+    if (atMs === undefined || verb === undefined || atMs < (actions.at(-1)?.atMs ?? -TICK_MS) + TICK_MS)
+      return undefined;
     if (actions.push({ atMs, verb, ...(target !== undefined && { target }) }) > ACTIONS_MAX) return undefined;
   }
   return actions;

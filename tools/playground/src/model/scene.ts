@@ -19,7 +19,8 @@ export interface Point {
   readonly y: number;
 }
 
-export type Mark = 'down' | 'spare' | 'leader' | 'candidate' | 'locked' | 'disk-stopped' | 'slow' | 'leaving';
+export type Mark =
+  'down' | 'spare' | 'leader' | 'candidate' | 'anchor' | 'locked' | 'disk-stopped' | 'slow' | 'leaving';
 
 export interface NodeView extends Point {
   readonly id: string;

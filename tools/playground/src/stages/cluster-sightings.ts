@@ -43,7 +43,9 @@ export function sightCommit(protocol: string, message: unknown): Sighting | unde
     case 'resolve':
       return body.outcome.state === 'committed' ? seen('resolve-commit', 'commit') : seen('resolve-abort', 'abort');
     case 'outcome':
-      return 'outcome' in body ? seen(`outcome-${body.outcome.state}`, body.outcome.state) : seen('ask-outcome', 'outcome?');
+      return 'outcome' in body
+        ? seen(`outcome-${body.outcome.state}`, body.outcome.state)
+        : seen('ask-outcome', 'outcome?');
     default:
       return undefined;
   }
@@ -54,7 +56,8 @@ export function sightMove(protocol: string, outer: unknown): Sighting | undefine
   const { group = '', message } = paxosMessageIn(protocol, outer) ?? {};
   const shard = shardOfGroup(group);
   if (shard === undefined) return undefined;
-  if (message?.kind === 'accept' && changeIn(message.value) !== undefined) return seen('reconfigure', `members ${shard}`, { shard });
+  if (message?.kind === 'accept' && changeIn(message.value) !== undefined)
+    return seen('reconfigure', `members ${shard}`, { shard });
   if (message?.kind === 'catch-up-reply' && message.entries.length > 0) return seen('copy', `copy ${shard}`, { shard });
   return undefined;
 }

@@ -59,7 +59,9 @@ export class ClusterStage implements Stage {
     this.noteMoves();
     for (const holder of HOLDERS) this.ledgers.set(holder, this.openAccount(holder));
     let opened = false;
-    void this.pay(0, Object.fromEntries(HOLDERS.map((holder) => [holder, OPENING_BALANCE]))).then(() => (opened = true));
+    void this.pay(0, Object.fromEntries(HOLDERS.map((holder) => [holder, OPENING_BALANCE]))).then(
+      () => (opened = true),
+    );
     await world.reach('open accounts', () => opened);
     await world.run(world.now + 500_000);
   }
@@ -76,7 +78,10 @@ export class ClusterStage implements Stage {
       requests: (): Board => this.requests.board,
       placement: (): Board => this.placement(),
     };
-    const nodes = Object.entries(places).map(([name, place]) => ({ ...this.nodeView(this.world.node(name)), ...place }));
+    const nodes = Object.entries(places).map(([name, place]) => ({
+      ...this.nodeView(this.world.node(name)),
+      ...place,
+    }));
     return { nodes, boards: boards.map((kind) => draw[kind]()), commands };
   }
 
@@ -156,6 +161,8 @@ export class ClusterStage implements Stage {
     const marks: Mark[] = [...machine.marks];
     const verbs: Verb[] = [...machine.verbs];
     if (cluster.leader() === id) marks.push('leader');
+    // The anchor of a transaction is the shard of its smallest key.
+    if (detail.startsWith('Alice')) marks.push('anchor');
     if (locked) marks.push('locked');
     if (leaving.has(id)) {
       marks.push('leaving');
@@ -165,7 +172,10 @@ export class ClusterStage implements Stage {
   }
 
   private placement(): PlacementBoard {
-    const shards = [...this.fleet.members.configurations].map(([group, { members }]) => ({ shard: shardOfGroup(group) ?? 0, members }));
+    const shards = [...this.fleet.members.configurations].map(([group, { members }]) => ({
+      shard: shardOfGroup(group) ?? 0,
+      members,
+    }));
     shards.sort((a, b) => a.shard - b.shard);
     const rows = this.cluster.storage.map(({ name: node, host }) => ({
       node,

@@ -27,7 +27,10 @@ export class Mailbox<M> {
   send(to: string, message: M): void {
     const connection =
       this.connections.get(to) ??
-      this.transport.connect(this.protocol, `${to}:1`, { receive: () => undefined, closed: () => this.connections.delete(to) });
+      this.transport.connect(this.protocol, `${to}:1`, {
+        receive: () => undefined,
+        closed: () => this.connections.delete(to),
+      });
     this.connections.set(to, connection);
     connection.send(message);
   }

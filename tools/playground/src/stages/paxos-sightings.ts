@@ -45,11 +45,18 @@ export function sightPaxos(message: Message): Sighting | undefined {
   switch (message.kind) {
     case 'promise': {
       if (message.votes.length === 0) return sightElection(message);
-      const args = { ballot: formatBallot(message.ballot), value: message.votes.map(({ value }) => valueText(value)).join(', ') };
+      const args = {
+        ballot: formatBallot(message.ballot),
+        value: message.votes.map(({ value }) => valueText(value)).join(', '),
+      };
       return { topic: 'promise-with-votes', label: `promise ${args.ballot} + ${args.value}`, args };
     }
     case 'accept': {
-      const args = { ballot: formatBallot(message.ballot), instance: message.instance, value: valueText(message.value) };
+      const args = {
+        ballot: formatBallot(message.ballot),
+        instance: message.instance,
+        value: valueText(message.value),
+      };
       return { topic: 'accept', label: `accept ${args.value}`, args };
     }
     case 'accepted':

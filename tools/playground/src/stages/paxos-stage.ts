@@ -44,7 +44,9 @@ export class PaxosStage implements Stage {
   };
   private readonly nodes: readonly SimNode<Group<undefined>>[];
   private readonly watcher = new ReplicaWatcher();
-  private readonly memories = new Map(NODES.map((name): [string, Memory] => [name, { promised: '', entries: new Map() }]));
+  private readonly memories = new Map(
+    NODES.map((name): [string, Memory] => [name, { promised: '', entries: new Map() }]),
+  );
   /** Values of all accept messages, by `proposalName`. A vote does not repeat its value. */
   private readonly proposals = new Map<string, Value>();
   private readonly requests = new Requests();
@@ -77,7 +79,11 @@ export class PaxosStage implements Stage {
   }
 
   view(): ReturnType<Stage['view']> {
-    return { nodes: this.nodes.map((node) => this.nodeView(node)), boards: [this.logs(), this.requests.board], commands: [] };
+    return {
+      nodes: this.nodes.map((node) => this.nodeView(node)),
+      boards: [this.logs(), this.requests.board],
+      commands: [],
+    };
   }
 
   perform({ target: name = '' }: Command): void {
@@ -147,7 +153,8 @@ export class PaxosStage implements Stage {
     return {
       vouched: (group, by, envelope) => {
         const { message } = envelope;
-        if (message.kind === 'accepted') voted(message.instance, formatBallot(message.ballot), this.proposals.get(proposalName(message)) ?? NO_OP);
+        if (message.kind === 'accepted')
+          voted(message.instance, formatBallot(message.ballot), this.proposals.get(proposalName(message)) ?? NO_OP);
         watcher.vouched(group, by, envelope);
       },
       installed: (...seen) => watcher.installed(...seen),
@@ -158,7 +165,8 @@ export class PaxosStage implements Stage {
       recovered: (group, by, records, state) => {
         for (const instance of entries.keys()) if (instance > state.appliedThrough) entries.delete(instance);
         for (const record of records) {
-          if (record.kind === 'voted' || record.kind === 'copied-vote') voted(record.instance, formatBallot(record.ballot), record.value);
+          if (record.kind === 'voted' || record.kind === 'copied-vote')
+            voted(record.instance, formatBallot(record.ballot), record.value);
         }
         world.note({ topic: 'recovers', args: { node: name, ballot: formatBallot(state.promised) } });
         watcher.recovered(group, by, records, state);
@@ -180,7 +188,10 @@ export class PaxosStage implements Stage {
   }
 
   private logs(): LogsBoard {
-    const last = Math.max(INSTANCES_SHOWN, ...[...this.memories.values()].flatMap(({ entries }) => [...entries.keys()]));
+    const last = Math.max(
+      INSTANCES_SHOWN,
+      ...[...this.memories.values()].flatMap(({ entries }) => [...entries.keys()]),
+    );
     const instances = Array.from({ length: INSTANCES_SHOWN }, (_, index) => last - INSTANCES_SHOWN + 1 + index);
     const rows = [...this.memories].map(([node, { promised, entries }]) => ({
       node,

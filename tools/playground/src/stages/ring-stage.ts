@@ -10,10 +10,10 @@ const NAMES = ['A', 'B', 'C', 'D', 'E', 'F'];
 const NODES_MIN = 2;
 /** Choices for the number of virtual nodes of each node. The last one is the number in production. */
 const POINTS = [1, 8, 32, VNODES_PER_WEIGHT];
-const TOKENS = Array.from({ length: 64 }, (_, shard) => tokenOfShard(shard));
+const SHARDS = 64;
 const TOKEN_COUNT = 2 ** 32;
 
-/** The production hash ring with 64 shards, and one owner for each shard. The seed changes the positions of the nodes. */
+/** The production hash ring with 64 shards, and one owner for each shard. The seed changes all positions. */
 export class RingStage implements Stage {
   readonly world: PlayWorld;
   readonly checks = ['moves-only-what-must'];
@@ -21,10 +21,12 @@ export class RingStage implements Stage {
   private nodes = NAMES.slice(0, 4);
   /** Index in `POINTS`. */
   private level = 0;
+  private readonly tokens: readonly number[];
   private board: RingBoard;
 
   constructor(private readonly seed: number) {
     this.world = new PlayWorld(seed);
+    this.tokens = Array.from({ length: SHARDS }, (_, shard) => tokenOfShard(seed * SHARDS + shard));
     this.board = this.draw(undefined);
   }
 
@@ -53,9 +55,13 @@ export class RingStage implements Stage {
     const before = this.board;
     this.nodes = verb === 'join' ? [...this.nodes, node] : this.nodes.filter((name) => name !== node);
     const byModulo = (nodes: readonly string[], token: number): string | undefined => nodes[token % nodes.length];
-    const movedByModulo = TOKENS.filter((token) => byModulo(before.nodes, token) !== byModulo(this.nodes, token)).length;
+    const movedByModulo = this.tokens.filter(
+      (token) => byModulo(before.nodes, token) !== byModulo(this.nodes, token),
+    ).length;
     this.board = { ...this.draw(before), movedByModulo };
-    const moves = this.board.shards.flatMap(({ node: to, moved }, shard) => (moved ? [[before.shards[shard]?.node, to]] : []));
+    const moves = this.board.shards.flatMap(({ node: to, moved }, shard) =>
+      moved ? [[before.shards[shard]?.node, to]] : [],
+    );
     invariant(
       moves.every((ends) => ends.includes(node)),
       'moves-only-what-must',
@@ -68,10 +74,14 @@ export class RingStage implements Stage {
     const weight = (POINTS[this.level] ?? 1) / VNODES_PER_WEIGHT;
     const ring = new Ring(this.nodes.map((name) => ({ id: `${name}/${this.seed}`, weight })));
     const nameOf = (id = ''): string => id.charAt(0);
-    const shards = TOKENS.map((token, shard) => {
+    const shards = this.tokens.map((token, shard) => {
       const [owner] = ring.walk(token);
       const node = nameOf(owner?.id);
-      return { position: token / TOKEN_COUNT, node, moved: before !== undefined && before.shards[shard]?.node !== node };
+      return {
+        position: token / TOKEN_COUNT,
+        node,
+        moved: before !== undefined && before.shards[shard]?.node !== node,
+      };
     });
     const points = ring.vnodes.map(({ token, node }) => ({ position: token / TOKEN_COUNT, node: nameOf(node.id) }));
     return { kind: 'ring', nodes: this.nodes, points, shards };

@@ -48,7 +48,9 @@ export class TextbookStage implements Stage {
     }
     this.add(CLIENT, (send) => {
       this.sendAsClient = send;
-      return { receive: (_, letter) => letter.kind === 'outcome' && this.answers[letter.txn]?.(letter.commit ? 'yes' : 'no') };
+      return {
+        receive: (_, letter) => letter.kind === 'outcome' && this.answers[letter.txn]?.(letter.commit ? 'yes' : 'no'),
+      };
     });
   }
 
@@ -112,7 +114,9 @@ function sight(letter: Letter): Sighting {
     case 'ask':
       return { topic: 'plain-ask', label: 'outcome?', args };
     case 'decision':
-      return letter.commit ? { topic: 'plain-commit', label: 'commit', args } : { topic: 'plain-abort', label: 'abort', args };
+      return letter.commit
+        ? { topic: 'plain-commit', label: 'commit', args }
+        : { topic: 'plain-abort', label: 'abort', args };
     case 'outcome':
       return letter.commit
         ? { topic: 'plain-committed', label: 'committed', args }

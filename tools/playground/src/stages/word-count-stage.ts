@@ -64,7 +64,10 @@ export class WordCountStage implements Stage {
     // The master notices a dead worker before the worker's task looks like a straggler. Each chapter then shows only one mechanism.
     this.world = new PlayWorld(seed, { codec: true, silenceMinUs: 300_000, silenceMaxUs: 400_000 });
     const journal = new SimJournal();
-    this.master = this.world.addNode(MASTER, (ports) => new WordCountMaster(ports, journal, (parts) => this.checkOutput(parts)));
+    this.master = this.world.addNode(
+      MASTER,
+      (ports) => new WordCountMaster(ports, journal, (parts) => this.checkOutput(parts)),
+    );
     this.workers = Object.keys(WORKER_PLACES).map((node) =>
       this.world.addNode(
         node,
@@ -79,7 +82,10 @@ export class WordCountStage implements Stage {
 
   async prepare(): Promise<void> {
     for (const node of this.world.nodes.values()) node.start();
-    await this.world.reach('all workers registered', () => this.master.host?.scheduler.workers().length === this.workers.length);
+    await this.world.reach(
+      'all workers registered',
+      () => this.master.host?.scheduler.workers().length === this.workers.length,
+    );
   }
 
   observe(): void {
@@ -134,13 +140,21 @@ export class WordCountStage implements Stage {
     const [running] = node.host.attempts;
     const detail = running ? `${titleOf(running.order.attempt)} · ${Math.round(100 * node.host.fraction)}%` : '';
     const isSlow = this.slow.has(node.name);
-    return { ...machine, detail, marks: isSlow ? ['slow'] : [], verbs: [...machine.verbs, isSlow ? 'speed-up' : 'slow-down'] };
+    return {
+      ...machine,
+      detail,
+      marks: isSlow ? ['slow'] : [],
+      verbs: [...machine.verbs, isSlow ? 'speed-up' : 'slow-down'],
+    };
   }
 
   private row({ name, input }: (typeof TASKS)[number], task: TaskView | undefined): TaskRow {
     const { state = 'idle', attempts = 0, attempt = '', node = '' } = task ?? {};
-    if (state === 'completed') return { name, input, state, attempts, nodes: [node], output: pairsText(this.results.get(attempt) ?? []) };
-    const runners = this.workers.filter(({ host }) => host?.attempts.some(({ order }) => titleOf(order.attempt) === name));
+    if (state === 'completed')
+      return { name, input, state, attempts, nodes: [node], output: pairsText(this.results.get(attempt) ?? []) };
+    const runners = this.workers.filter(({ host }) =>
+      host?.attempts.some(({ order }) => titleOf(order.attempt) === name),
+    );
     const nodes = state === 'idle' ? [] : [...new Set([node, ...runners.map((runner) => runner.name)])];
     return { name, input, state, attempts, nodes, output: '' };
   }

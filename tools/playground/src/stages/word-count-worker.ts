@@ -88,7 +88,8 @@ export class WordCountWorker {
         return;
       case 'recall':
       case 'stop':
-        if (order.kind === 'stop' || this.indexOf(order.attempt) > 0) this.end({ kind: 'stopped', attempt: order.attempt });
+        if (order.kind === 'stop' || this.indexOf(order.attempt) > 0)
+          this.end({ kind: 'stopped', attempt: order.attempt });
         return;
       case 'acknowledge':
         return this.ledger.acknowledged(order.attempt);
@@ -123,7 +124,12 @@ export class WordCountWorker {
       return this.shuffle.send(from, { kind: 'pairs', reader: message.reader, pairs });
     }
     const [attempt] = this.attempts;
-    if (attempt?.order.attempt !== message.reader || attempt.order.kind !== 'assign-reduce' || attempt.fetched.has(from)) return;
+    if (
+      attempt?.order.attempt !== message.reader ||
+      attempt.order.kind !== 'assign-reduce' ||
+      attempt.fetched.has(from)
+    )
+      return;
     if (attempt.fetched.set(from, message.pairs).size === attempt.order.sources.length) this.work(attempt);
   }
 
@@ -141,11 +147,18 @@ export class WordCountWorker {
   private finish({ order: { kind, attempt, index }, fetched }: Attempt): void {
     const isMap = kind === 'assign-map';
     const pairs = isMap ? map(LINES[index] ?? '') : reduce([...fetched.values()].flat());
-    const outputBytes = Array.from({ length: isMap ? PARTITIONS : 0 }, (_, at) => pairsText(partition(pairs, at)).length);
+    const outputBytes = Array.from(
+      { length: isMap ? PARTITIONS : 0 },
+      (_, at) => pairsText(partition(pairs, at)).length,
+    );
     const counters = isMap ? { words: pairs.length } : {};
     if (isMap) this.outputs.set(attempt, pairs);
     this.site.finished(attempt, pairs);
-    this.end({ kind: 'finished', attempt, result: { counters, outputBytes, digest: pairsText(pairs), skippedCount: 0, skipped: [] } });
+    this.end({
+      kind: 'finished',
+      attempt,
+      result: { counters, outputBytes, digest: pairsText(pairs), skippedCount: 0, skipped: [] },
+    });
   }
 
   private end(report: AttemptReport): void {

@@ -8,14 +8,25 @@ export const LESSONS_EN: Words['lessons'] = {
       'A value is chosen when three of the five have voted for it. Any two groups of three share a node, so every later majority includes a node that remembers the vote.',
     ],
     steps: [
-      ['Write A', 'The leader sent `accept A` to the others. Its own vote and the first two answers made three, so the write succeeded before the slowest nodes had answered.'],
+      [
+        'Write A',
+        'The leader sent `accept A` to the others. Its own vote and the first two answers made three, so the write succeeded before the slowest nodes had answered.',
+      ],
       ['Crash n4 and n5, write B', 'Three nodes are left, and three are enough. B is chosen just like A.'],
-      ['Stop the disk of n3, write C', 'n3 still runs, but cannot store its vote, so it stays silent. Two votes are no majority. The leader gives up, and tells the client that the outcome is unknown.'],
-      ['Restart n3, n4 and n5', 'A new leader asked a majority for their votes. If one of them reports C, the leader finishes that write. This is why the client heard “unknown” and not “failed”.'],
+      [
+        'Stop the disk of n3, write C',
+        'n3 still runs, but cannot store its vote, so it stays silent. Two votes are no majority. The leader gives up, and tells the client that the outcome is unknown.',
+      ],
+      [
+        'Restart n3, n4 and n5',
+        'A new leader asked a majority for their votes. If one of them reports C, the leader finishes that write. This is why the client heard “unknown” and not “failed”.',
+      ],
     ],
-    experiment: 'Click the leader and write a value. Then click its `accept` messages and lose them. How many can you lose before the write has to wait?',
+    experiment:
+      'Click the leader and write a value. Then click its `accept` messages and lose them. How many can you lose before the write has to wait?',
     question: 'Would six nodes survive more crashes than five?',
-    answer: 'No. A majority of six is four, so six nodes also survive only two crashes. Three of six would not do: two separate groups of three could choose different values.',
+    answer:
+      'No. A majority of six is four, so six nodes also survive only two crashes. Three of six would not do: two separate groups of three could choose different values.',
   },
   'two-proposers': {
     title: 'Two proposers compete',
@@ -24,14 +35,28 @@ export const LESSONS_EN: Words['lessons'] = {
       'A candidate sends `prepare` with its ballot. A node answers with a promise never to accept a lower ballot. Whoever collects promises from a majority may propose values.',
     ],
     steps: [
-      ['Start both campaigns', 'A pre-vote showed both candidates that nobody leads. Now `prepare 1.1` and `prepare 1.3` race to the same nodes.'],
-      ['Deliver the prepares', 'A node that got 1.1 first promised it, and then raised its promise to 1.3. A node that got 1.3 first rejects 1.1 with a `nack`. Either way, it ends at 1.3.'],
-      ['Crash and restart n2', 'n2 read its promise back from disk. A node that forgot a promise could help the lower ballot, too.'],
-      ['Finish the election', 'n3 leads. Its first entry is a no-op, an empty value that settles everything before it.'],
+      [
+        'Start both campaigns',
+        'A pre-vote showed both candidates that nobody leads. Now `prepare 1.1` and `prepare 1.3` race to the same nodes.',
+      ],
+      [
+        'Deliver the prepares',
+        'A node that got 1.1 first promised it, and then raised its promise to 1.3. A node that got 1.3 first rejects 1.1 with a `nack`. Either way, it ends at 1.3.',
+      ],
+      [
+        'Crash and restart n2',
+        'n2 read its promise back from disk. A node that forgot a promise could help the lower ballot, too.',
+      ],
+      [
+        'Finish the election',
+        'n3 leads. Its first entry is a no-op, an empty value that settles everything before it.',
+      ],
     ],
     experiment: 'Restart the chapter and take step 1. Then lose every `prepare 1.3`, and see who wins.',
-    question: 'Suppose n1 collects a majority of promises for 1.1, just before n3 collects a majority for 1.3. Can n1 still get a new value chosen?',
-    answer: 'No. The two majorities share a node. That node has since promised 1.3, so it rejects every `accept` with ballot 1.1, as does the rest of n3’s majority. Two nodes may believe that they lead, but only the higher ballot can get a majority of votes.',
+    question:
+      'Suppose n1 collects a majority of promises for 1.1, just before n3 collects a majority for 1.3. Can n1 still get a new value chosen?',
+    answer:
+      'No. The two majorities share a node. That node has since promised 1.3, so it rejects every `accept` with ballot 1.1, as does the rest of n3’s majority. Two nodes may believe that they lead, but only the higher ballot can get a majority of votes.',
   },
   'leader-dies': {
     title: 'A leader dies',
@@ -40,14 +65,24 @@ export const LESSONS_EN: Words['lessons'] = {
       'Paxos needs no last words from the leader. Each promise lists the votes of its sender, and a new leader must propose those values again before any of its own.',
     ],
     steps: [
-      ['Write A', 'The client has its answer. Look at the logs: only n1 knows that A is chosen. Its `chosen` messages are still on their way.'],
-      ['Crash n1, lose its messages', 'The heartbeats of n1 stopped, and after a second the others began an election. Their promises carry their votes for A.'],
-      ['Finish the election', 'The new leader could not tell whether A had been chosen, so it proposed A again, at the same position. Nothing that a client saw is lost.'],
+      [
+        'Write A',
+        'The client has its answer. Look at the logs: only n1 knows that A is chosen. Its `chosen` messages are still on their way.',
+      ],
+      [
+        'Crash n1, lose its messages',
+        'The heartbeats of n1 stopped, and after a second the others began an election. Their promises carry their votes for A.',
+      ],
+      [
+        'Finish the election',
+        'The new leader could not tell whether A had been chosen, so it proposed A again, at the same position. Nothing that a client saw is lost.',
+      ],
       ['Restart n1', 'n1 returns as a follower, and fetches the entries that it has missed.'],
     ],
     experiment: 'Crash the new leader, too. Then crash a third node. What do the last two do?',
     question: 'A leader dies when only one other node has voted for its value X. Does X end up in the log?',
-    answer: 'Maybe. If that node is in the majority that the new leader asks, X is proposed again and chosen. Otherwise X is dropped. Both results are correct, because no client was told that X had succeeded.',
+    answer:
+      'Maybe. If that node is in the majority that the new leader asks, X is proposed again and chosen. Otherwise X is dropped. Both results are correct, because no client was told that X had succeeded.',
   },
   partition: {
     title: 'A network parts',
@@ -56,14 +91,24 @@ export const LESSONS_EN: Words['lessons'] = {
       'If both sides accepted writes, there would be two histories. But only one side can hold a majority.',
     ],
     steps: [
-      ['Cut off n1 and n2, write A', 'n1 still believes that it leads. But its messages reach only n2, and two votes choose nothing.'],
-      ['Wait', 'n1 has stepped down, and reported the outcome of A as unknown. The other side has three nodes, and has elected a leader.'],
+      [
+        'Cut off n1 and n2, write A',
+        'n1 still believes that it leads. But its messages reach only n2, and two votes choose nothing.',
+      ],
+      [
+        'Wait',
+        'n1 has stepped down, and reported the outcome of A as unknown. The other side has three nodes, and has elected a leader.',
+      ],
       ['Write B on the larger side', 'The majority works as usual. n1 and n2 still hold their votes for A.'],
-      ['Heal the network', 'n1 and n2 have replaced A with the entries that the majority chose. All logs are equal again.'],
+      [
+        'Heal the network',
+        'n1 and n2 have replaced A with the entries that the majority chose. All logs are equal again.',
+      ],
     ],
     experiment: 'Click the lines to cut the group into parts of two, two and one. Can anyone write?',
     question: 'n1 and n2 had A on their disks, and A was thrown away. Has the system lost a write?',
-    answer: 'No. A had two votes, so it was never chosen, and its client was never told that it had succeeded. Paxos promises to keep acknowledged writes only.',
+    answer:
+      'No. A had two votes, so it was never chosen, and its client was never told that it had succeeded. Paxos promises to keep acknowledged writes only.',
   },
   unanimity: {
     title: 'Why everyone must agree',
@@ -72,14 +117,28 @@ export const LESSONS_EN: Words['lessons'] = {
       'In Paxos all nodes hold the same data, so a majority can speak for the rest. Here each shard holds different data, so every vote counts. Alice’s shard is the anchor: it votes last, and stores the decision.',
     ],
     steps: [
-      ['Start a transfer', 'The shards of Bob and Carol have locked the accounts, and vote yes. No balance has changed yet.'],
-      ['Commit', 'With both votes in hand, the coordinator asked the anchor to commit. Then it told the others, and they released their locks.'],
-      ['Transfer again while Carol pays Dave', 'Carol’s payment arrived first, and changed the balance that the transfer had read. Her shard votes no. Bob’s shard votes yes.'],
-      ['Abort', 'One no aborts the whole transfer. Bob’s lock is gone, his balance is as before, and the total is still 400.'],
+      [
+        'Start a transfer',
+        'The shards of Bob and Carol have locked the accounts, and vote yes. No balance has changed yet.',
+      ],
+      [
+        'Commit',
+        'With both votes in hand, the coordinator asked the anchor to commit. Then it told the others, and they released their locks.',
+      ],
+      [
+        'Transfer again while Carol pays Dave',
+        'Carol’s payment arrived first, and changed the balance that the transfer had read. Her shard votes no. Bob’s shard votes yes.',
+      ],
+      [
+        'Abort',
+        'One no aborts the whole transfer. Bob’s lock is gone, his balance is as before, and the total is still 400.',
+      ],
     ],
-    experiment: 'Start a transfer, and delay one `yes`. Does anything commit before it arrives? Then repeat a `commit`: is anyone paid twice?',
+    experiment:
+      'Start a transfer, and delay one `yes`. Does anything commit before it arrives? Then repeat a `commit`: is anyone paid twice?',
     question: 'Two of three shards are ready to commit. That is a majority. Why not commit?',
-    answer: 'The third shard holds data that the other two do not have. Alice would pay 20, Bob would get 10, and Carol would get nothing. A majority can stand in for a missing copy, but not for a missing part.',
+    answer:
+      'The third shard holds data that the other two do not have. Alice would pay 20, Bob would get 10, and Carol would get nothing. A majority can stand in for a missing copy, but not for a missing part.',
   },
   'plain-commit': {
     title: 'A coordinator dies: the textbook',
@@ -89,12 +148,20 @@ export const LESSONS_EN: Words['lessons'] = {
     ],
     steps: [
       ['Start a transfer', 'All three participants have locked their accounts. Their votes are on the way.'],
-      ['Crash the coordinator, wait 8 seconds', 'The participants ask again and again, and nobody answers. The accounts stay locked, and would stay locked for ever.'],
-      ['Restart the coordinator', 'The coordinator found no decision on its disk, so it answered “abort”. Only this one machine could end the wait.'],
+      [
+        'Crash the coordinator, wait 8 seconds',
+        'The participants ask again and again, and nobody answers. The accounts stay locked, and would stay locked for ever.',
+      ],
+      [
+        'Restart the coordinator',
+        'The coordinator found no decision on its disk, so it answered “abort”. Only this one machine could end the wait.',
+      ],
     ],
-    experiment: 'Start a transfer, lose one `commit`, and crash the coordinator. Now some accounts have changed, and one is still locked.',
+    experiment:
+      'Start a transfer, lose one `commit`, and crash the coordinator. Now some accounts have changed, and one is still locked.',
     question: 'Why can a participant not simply abort after a timeout?',
-    answer: 'The coordinator may have decided to commit just before it died, and another participant may have applied that commit. A participant that aborted would then undo only its own part of the transfer.',
+    answer:
+      'The coordinator may have decided to commit just before it died, and another participant may have applied that commit. A participant that aborted would then undo only its own part of the transfer.',
   },
   'synod-commit': {
     title: 'A coordinator dies: Synod',
@@ -104,14 +171,29 @@ export const LESSONS_EN: Words['lessons'] = {
     ],
     steps: [
       ['Start a transfer', 'The accounts of Bob and Carol are locked. The votes are on the way.'],
-      ['Crash the coordinator', 'The shards asked the anchor, and heard “undecided”. After five seconds they had the anchor record an abort. The locks are gone, and the coordinator is still dead.'],
-      ['Restart the coordinator', 'The new process knows nothing. It read the outcome from the anchor, and told the client. Any other coordinator could have done the same.'],
-      ['Transfer again, up to the commit', 'The anchor has committed: Alice has paid. Bob and Carol are still locked, and have not got their money.'],
-      ['Crash the coordinator again', 'The shards asked the anchor, heard “committed”, and finished the transfer by themselves.'],
+      [
+        'Crash the coordinator',
+        'The shards asked the anchor, and heard “undecided”. After five seconds they had the anchor record an abort. The locks are gone, and the coordinator is still dead.',
+      ],
+      [
+        'Restart the coordinator',
+        'The new process knows nothing. It read the outcome from the anchor, and told the client. Any other coordinator could have done the same.',
+      ],
+      [
+        'Transfer again, up to the commit',
+        'The anchor has committed: Alice has paid. Bob and Carol are still locked, and have not got their money.',
+      ],
+      [
+        'Crash the coordinator again',
+        'The shards asked the anchor, heard “committed”, and finished the transfer by themselves.',
+      ],
     ],
-    experiment: 'Restart the chapter. After step 1, crash the coordinator and storage-1, which leads the anchor. Are the locks still released?',
-    question: 'The coordinator was only slow. Its commit reaches the anchor just after a shard’s request to abort. What happens?',
-    answer: 'The transaction aborts everywhere. The anchor’s record takes only the first decision, and answers the late commit with “aborted”. A wrong guess about a crash costs a retry, never money.',
+    experiment:
+      'Restart the chapter. After step 1, crash the coordinator and storage-1, which leads the anchor. Are the locks still released?',
+    question:
+      'The coordinator was only slow. Its commit reaches the anchor just after a shard’s request to abort. What happens?',
+    answer:
+      'The transaction aborts everywhere. The anchor’s record takes only the first decision, and answers the late commit with “aborted”. A wrong guess about a crash costs a retry, never money.',
   },
   ring: {
     title: 'The ring',
@@ -120,12 +202,18 @@ export const LESSONS_EN: Words['lessons'] = {
       'Consistent hashing puts nodes and data on one circle, each at the position of its hash. Here the dots are 64 shards of data. A shard belongs to the next node clockwise.',
     ],
     steps: [
-      ['Add node E', 'E took over the arc just before its position. Only the circled shards moved, and all of them moved to E. Compare their number with `hash mod n`.'],
+      [
+        'Add node E',
+        'E took over the arc just before its position. Only the circled shards moved, and all of them moved to E. Compare their number with `hash mod n`.',
+      ],
       ['Remove node B', 'The shards of B went to the next node clockwise. No other shard moved.'],
     ],
-    experiment: 'Before you remove another node, predict which node will get its shards. Another seed gives the nodes other positions.',
-    question: 'A tenth node joins nine others. About what share of the data moves on a ring, and what share with `hash mod n`?',
-    answer: 'On a ring, a tenth on average: just the share of the new node. With `hash mod n`, about nine tenths, because a hash rarely has the same remainder for 9 and for 10.',
+    experiment:
+      'Before you remove another node, predict which node will get its shards. Another seed gives the nodes other positions.',
+    question:
+      'A tenth node joins nine others. About what share of the data moves on a ring, and what share with `hash mod n`?',
+    answer:
+      'On a ring, a tenth on average: just the share of the new node. With `hash mod n`, about nine tenths, because a hash rarely has the same remainder for 9 and for 10.',
   },
   'virtual-nodes': {
     title: 'Virtual nodes',
@@ -135,12 +223,16 @@ export const LESSONS_EN: Words['lessons'] = {
     ],
     steps: [
       ['Give each node 8 positions', 'Each node now owns several arcs, all around the circle.'],
-      ['Give each node 256 positions', 'Each node owns close to a quarter of the circle. The numbers of shards still differ, because 64 is a small sample. Synod’s planner evens out that rest.'],
+      [
+        'Give each node 256 positions',
+        'Each node owns close to a quarter of the circle. The numbers of shards still differ, because 64 is a small sample. Synod’s planner evens out that rest.',
+      ],
       ['Remove node B', 'B had many different neighbours, so all other nodes share its load.'],
     ],
     experiment: 'Go back to one position for each node, and remove a node. How many nodes share its load now?',
     question: 'One machine has twice the disk space of the others. How can it get twice the data?',
-    answer: 'Give it twice as many virtual nodes. It then owns about twice as much of the circle. Synod calls this factor the weight of a node.',
+    answer:
+      'Give it twice as many virtual nodes. It then owns about twice as much of the circle. Synod calls this factor the weight of a node.',
   },
   'node-leaves': {
     title: 'A node leaves',
@@ -149,13 +241,21 @@ export const LESSONS_EN: Words['lessons'] = {
       'A move changes the members of one group. The new replica starts as a learner, which copies the log but does not vote. The old replica leaves only after the new one votes.',
     ],
     steps: [
-      ['Ask storage-4 to leave', 'The planner picked a new node for each replica on storage-4. The first shard has added its learner.'],
+      [
+        'Ask storage-4 to leave',
+        'The planner picked a new node for each replica on storage-4. The first shard has added its learner.',
+      ],
       ['Copy the data', 'A learner has caught up, and has become a voter. For a moment its shard has four voters.'],
-      ['Finish the moves', 'storage-4 is empty, and can be switched off. Only its replicas moved. No shard ever had fewer than three voters.'],
+      [
+        'Finish the moves',
+        'storage-4 is empty, and can be switched off. Only its replicas moved. No shard ever had fewer than three voters.',
+      ],
     ],
-    experiment: 'Restart the chapter. After step 1, crash the node that has a learner, and restart it later. Does the move go on?',
+    experiment:
+      'Restart the chapter. After step 1, crash the node that has a learner, and restart it later. Does the move go on?',
     question: 'Why not remove the old replica first, and add the new one afterwards?',
-    answer: 'The shard would have only two replicas while the data is copied, and a majority of two is two. One crash during that time would stop the shard.',
+    answer:
+      'The shard would have only two replicas while the data is copied, and a majority of two is two. One crash during that time would stop the shard.',
   },
   'map-reduce': {
     title: 'Map, shuffle, reduce',
@@ -164,13 +264,23 @@ export const LESSONS_EN: Words['lessons'] = {
       'The master only hands out tasks. The pairs stay on the worker that made them, until a reduce task fetches them. That step is the shuffle.',
     ],
     steps: [
-      ['Start the job', 'Each worker has finished one map task, and gets the next one. Map tasks need nothing from each other.'],
-      ['Shuffle', 'All maps are done, so the reduce tasks have started. The pairs travel from worker to worker, not through the master.'],
-      ['Reduce', 'Each word has reached exactly one reduce task, so each count is complete. The result equals that of a simple loop.'],
+      [
+        'Start the job',
+        'Each worker has finished one map task, and gets the next one. Map tasks need nothing from each other.',
+      ],
+      [
+        'Shuffle',
+        'All maps are done, so the reduce tasks have started. The pairs travel from worker to worker, not through the master.',
+      ],
+      [
+        'Reduce',
+        'Each word has reached exactly one reduce task, so each count is complete. The result equals that of a simple loop.',
+      ],
     ],
     experiment: 'Start the job again. Crash the master half-way, and restart it. Does any task run twice?',
     question: 'Why can no reduce task finish before the last map task has finished?',
-    answer: 'Any line may contain any word. Until the last map is done, a reduce task cannot know that it has all pairs of its words, and its counts could be too low.',
+    answer:
+      'Any line may contain any word. Until the last map is done, a reduce task cannot know that it has all pairs of its words, and its counts could be too low.',
   },
   straggler: {
     title: 'A straggler',
@@ -179,14 +289,18 @@ export const LESSONS_EN: Words['lessons'] = {
       'The master compares each task with the usual pace. If one is far behind, the master starts a backup of it on an idle worker. The first to finish wins.',
     ],
     steps: [
-      ['Slow down worker-3, start the job', 'worker-3 is twenty times slower. The others have done four tasks while it is still on its first.'],
+      [
+        'Slow down worker-3, start the job',
+        'worker-3 is twenty times slower. The others have done four tasks while it is still on its first.',
+      ],
       ['Wait for the master to notice', 'After two seconds, the master sends the same task to a second worker.'],
       ['Let them race', 'The backup has won. The master keeps its result, and stops the slow attempt.'],
       ['Repair worker-3, finish the job', 'One task was started twice, but each word was counted once.'],
     ],
     experiment: 'Slow down all three workers, and start the job again. Does the master start backups now?',
     question: 'Both attempts of a task finish at the same moment. Are its words counted twice?',
-    answer: 'No. The master records the first report that it receives, and gives the reduce tasks only that attempt’s output. The other output is deleted.',
+    answer:
+      'No. The master records the first report that it receives, and gives the reduce tasks only that attempt’s output. The other output is deleted.',
   },
   'lost-worker': {
     title: 'A lost worker',
@@ -196,12 +310,19 @@ export const LESSONS_EN: Words['lessons'] = {
     ],
     steps: [
       ['Start the job', 'worker-1 has finished one map task, and is running a second.'],
-      ['Crash worker-1', 'The master has given up on worker-1. Both of its tasks must run again, even the finished one.'],
-      ['Finish the job', 'Two workers completed the job. The table shows which tasks needed a second attempt. The counts are exact.'],
+      [
+        'Crash worker-1',
+        'The master has given up on worker-1. Both of its tasks must run again, even the finished one.',
+      ],
+      [
+        'Finish the job',
+        'Two workers completed the job. The table shows which tasks needed a second attempt. The counts are exact.',
+      ],
     ],
     experiment: 'Start the job again, and crash a worker during the shuffle. Which tasks run again?',
     question: 'Why must a finished map task run again when its worker dies, but not a finished reduce task?',
-    answer: 'A map task keeps its output on its own worker, where nobody can fetch it any more. A reduce task writes its output to shared storage, which outlives the worker.',
+    answer:
+      'A map task keeps its output on its own worker, where nobody can fetch it any more. A reduce task writes its output to shared storage, which outlives the worker.',
   },
   free: {
     title: 'A cluster of your own',
@@ -210,8 +331,10 @@ export const LESSONS_EN: Words['lessons'] = {
       'Start transfers, and break whatever you like. Without a planted bug, you can stop this cluster, but you should not be able to change the total of 400.',
     ],
     steps: [],
-    experiment: 'Add storage-4, and crash another storage node while replicas move. Or start a transfer, and crash its coordinator after the votes.',
-    question: 'What is the smallest number of crashed servers that stops all transfers for good?',
-    answer: 'Two: two consensus members, two of the three storage nodes, or both coordinators. The first two cases leave a Paxos group without a majority. The cluster continues when one of the two returns.',
+    experiment:
+      'Add storage-4, and crash another storage node while replicas move. Or start a transfer, and crash its coordinator after the votes.',
+    question: 'How few servers must stay down to stop Alice’s transfers for as long as you like?',
+    answer:
+      'Two: two consensus members, two of the three storage nodes, or both coordinators. The first two cases leave a Paxos group without a majority. The cluster continues when one of the two returns.',
   },
 };
