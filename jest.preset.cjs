@@ -11,7 +11,7 @@ module.exports = {
   transform: { '^.+\\.ts$': '<rootDir>/tools/build/jest-transform.cjs' },
   moduleNameMapper: Object.fromEntries([
     ...Object.entries(paths).map(([name, [file]]) => [`^${name}$`, file.replace('.', '<rootDir>')]),
-    // TypeScript requires `import()` to name the compiled file.
+    // The playground loads its stages with `import()`, for which TypeScript demands the name of the compiled file.
     ['^(\\./[a-z-]+-stage)\\.js$', '$1'],
   ]),
   moduleFileExtensions: ['ts', 'js', 'mjs', 'cjs', 'json', 'node'],

@@ -34,6 +34,16 @@ describe('documents', () => {
     expect(broken).toEqual([]);
   });
 
+  it.each(['README', 'docs/tutorial'])('%s has the same structure in English and in Chinese', (name) => {
+    const outline = (file: string) => read(file).match(/^#+ |^```\w+$/gm);
+    expect(outline(`${name}.zh-CN.md`)).toEqual(outline(`${name}.md`));
+  });
+
+  it('the Chinese README has the same code as the English one', () => {
+    const code = (file: string) => read(file).match(/^```\w+$.*?^```$/gms);
+    expect(code('README.zh-CN.md')).toEqual(code('README.md'));
+  });
+
   it('invariants named as guarantees are named in the code', () => {
     const lines = read('docs/guarantees.md').match(/^- Invariants?:(?:.|\n {2})*/gm) ?? [];
     const names = new Set(lines.flatMap((line) => [...line.matchAll(/`([a-z-]+)`/g)].map(([, name = '']) => name)));

@@ -47,7 +47,7 @@ addPrograms();
 cpSync(path.join(WORKSPACE, 'dist/playground'), path.join(TARGET, 'playground'), { recursive: true });
 for (const [name, entry] of Object.entries(ENTRIES)) await addEntry(name, entry);
 writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify(manifest(), undefined, 2)}\n`);
-for (const file of ['README.md', 'CHANGELOG.md', 'LICENSE']) copy(file);
+for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE']) copy(file);
 pack();
 
 /** Bundles one entry point as CommonJS. Also writes an ES module that re-exports the same objects. */

@@ -135,6 +135,17 @@ it('synod-consensus accepts the flags of etcd', async () => {
   expect(output).toContain('--initial-advertise-peer-urls');
 });
 
+it('synod play serves the playground', async () => {
+  const program = path.join(folder, 'node_modules/synod/bin/synod.cjs');
+  const server = new LoggedProcess('synod play', { program, flags: ['play', '--no-open', '--port', '0'], folder });
+  try {
+    const [address = ''] = /http\S+/.exec(await server.logged('The playground is at')) ?? [];
+    expect(await (await fetch(address)).text()).toContain('<title>Synod playground</title>');
+  } finally {
+    await server.end('SIGTERM');
+  }
+});
+
 it('a CommonJS program can use the package', async () => {
   const source = `import { connect, SynodError } from 'synod';
     import { startCluster } from 'synod/testing';

@@ -302,3 +302,31 @@ describe('a faulty disk', () => {
     expect(await doing(on, ({ disk }) => contentOf(disk))).toEqual(Buffer.from('a7c'));
   });
 });
+
+describe('a stopped disk', () => {
+  /** Stops the disk, starts a write, and waits for a second. */
+  async function withHangingWrite(seed: number): Promise<Machine & { readonly isWritten: () => boolean }> {
+    const stopped = await machine(seed);
+    const file = await doing(stopped, ({ disk }) => openLog(disk));
+    let written = false;
+    stopped.node.disk.stop();
+    void file.write(0, Buffer.from('vote')).then(() => (written = true));
+    await stopped.world.run(stopped.world.now + 1_000_000);
+    return { ...stopped, isWritten: () => written };
+  }
+
+  it('completes a write only when it resumes', async () => {
+    const { world, node, isWritten } = await withHangingWrite(1);
+    expect(isWritten()).toBe(false);
+    node.disk.resume();
+    expect(await world.run(isWritten)).toBe(true);
+  });
+
+  it('discards a hanging write at a crash, and works again afterwards', async () => {
+    for (const seed of SEEDS.slice(0, 10)) {
+      const stopped = await withHangingWrite(seed);
+      await crash(stopped, 'process');
+      expect(await doing(stopped, ({ disk }) => contentOf(disk))).toHaveLength(0);
+    }
+  });
+});
