@@ -13,7 +13,7 @@ const MAY_IMPORT = {
   testing: ['core', 'adapter'],
   tool: ['core', 'adapter', 'kit', 'app'],
 };
-/** Libraries that every layer may import. `invariant` is listed because even the protocol cores need it. */
+/** Libraries that every layer may import. `invariant` is listed because even the lowest layer needs it. */
 const OPEN_TO_ALL = new Set(['invariant']);
 
 const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => {
@@ -89,7 +89,7 @@ const ports = {
   ],
 };
 
-/** Rules of typescript-eslint's set `recommended-type-checked` that are not in the category `correctness`. */
+/** Rules from typescript-eslint's `recommended-type-checked` set that oxlint's `correctness` category does not already include. */
 const RECOMMENDED = [
   ...['no-var', 'no-array-constructor', 'prefer-const', 'prefer-rest-params', 'prefer-spread'],
   ...[

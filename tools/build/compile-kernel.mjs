@@ -8,12 +8,18 @@ import { WORKSPACE } from './ensure.mjs';
 
 const SOURCES = path.join(WORKSPACE, 'libs/jobs/kernel/assembly');
 const TARGET = path.join(WORKSPACE, 'libs/jobs/kernel/src/gen/binary.ts');
-/** The kernel manages its own memory, so the stub runtime without a garbage collector is enough. */
+/** Compiler flags. The kernel manages its own memory, so it uses the stub runtime, which has no garbage collector. */
 const FLAGS = ['-O3', '--enable', 'simd', '--runtime', 'stub', '--use', 'abort=', '--noAssert'];
-/** Warning 112 is about passing vectors to JavaScript, but the compiler also gives it for imports between source files. */
+/**
+ * Compiler flags that disable warning 112. The warning is meant for vectors that are passed to JavaScript, but the compiler also reports it
+ * for imports between source files.
+ */
 const QUIET = ['--disableWarning', '112'];
 
-/** Inlines more than the compiler does by default. Node 20 does not inline WebAssembly, and the sources prefer small functions. */
+/**
+ * Compiler transform that inlines more functions than the default settings do.
+ * This matters because the kernel consists of small functions, and Node 20 does not inline WebAssembly calls.
+ */
 class Inliner {
   afterCompile(module) {
     this.binaryen.setOptimizeLevel(3);

@@ -8,7 +8,7 @@ export const WORKSPACE = path.resolve(import.meta.dirname, '../..');
 
 /** Files and folders that bundles depend on. */
 const SOURCES = ['apps', 'libs', 'protos', 'tools', 'package-lock.json', 'tsconfig.base.json'];
-/** Pattern for paths that never trigger a rebuild. `gen` is among them because it is generated from other sources. */
+/** Pattern for paths that never trigger a rebuild. Includes `gen`, because that folder is generated from other sources. */
 const UNBUNDLED = /^(e2e|gen|node_modules)$|\.spec\.ts$/;
 
 /**

@@ -17,25 +17,31 @@ const TAKEN_ONCE = [
 /** Version of this transform and of esbuild, for the cache key. */
 const RECIPE = `${version}\0${readFileSync(__filename, 'utf8')}`;
 
-/** Statement that esbuild writes for named imports from a file of this workspace. The groups are the variable and the `require` call. */
+/**
+ * Pattern for the `require` statement that esbuild generates for named imports from a workspace file.
+ * Captures the variable name and the `require` call.
+ */
 const IMPORT = /^var (import_\w+) = (require\("(?:\.|@synod\/)[^"]*"\));$/gm;
 
-/** Returns whether a source file does nothing but export names of other files. */
+/** Returns whether a source file only re-exports names from other files. */
 function isIndex(source) {
   return (
     source.replaceAll(/\/\*[^]*?\*\/|\/\/.*|^export (type )?\{[^}]*\} from .*|^export type \*.*/gm, '').trim() === ''
   );
 }
 
-/** Makes an index load each file on the first use of one of the file's names. A test then loads only the needed part of a library. */
+/**
+ * Rewrites an index module so that it loads each re-exported file lazily, on first use. A test then loads only the needed part of a
+ * library.
+ */
 function withLazyExports(code) {
   const calls = new Map(Array.from(code.matchAll(IMPORT), ([, variable, call]) => [variable, call]));
   return code.replaceAll(IMPORT, '').replaceAll(/(?<==> )import_\w+/g, (variable) => calls.get(variable) ?? variable);
 }
 
 /**
- * Makes a module copy its imports when the module loads. Otherwise, each use of an import calls up to four getters.
- * The copies stay correct because the workspace has no import circles and no `export let`.
+ * Rewrites a module so that it copies its imported values once, at load time. Otherwise, each use of an import calls up to four getters.
+ * The copies stay correct because the workspace has no import cycles and no `export let`.
  */
 function withCopiedImports(code) {
   return code.replaceAll(IMPORT, (_, variable, call) => {

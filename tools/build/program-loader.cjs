@@ -10,9 +10,12 @@ const { Script } = require('node:vm');
 const { crc32 } = require('node:zlib');
 
 const BUNDLE = __filename.replace(/\.js$/, '.bundle.js');
-/** Path of the code cache. The tag changes with the version and the flags of V8. */
+/** Path of the V8 code cache file. The name contains a tag that changes with V8's version and flags. */
 const CACHE = `${BUNDLE}.${cachedDataVersionTag()}.cache`;
-/** Delay before a running program saves its code cache. V8 compiles a function on its first call, so a later cache holds more. */
+/**
+ * Delay before a running program saves its V8 code cache. V8 compiles each function on its first call, so waiting puts more functions into
+ * the cache.
+ */
 const WARM_UP_MS = 2_000;
 const CHECKSUM_BYTES = 4;
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
@@ -30,7 +33,10 @@ function main() {
   script.runInThisContext()(exports, require, module, BUNDLE, __dirname);
 }
 
-/** Returns the cached code; undefined if the cache is missing, damaged or made for another bundle. V8 checks only the bundle's length. */
+/**
+ * Returns the cached V8 code; undefined if the cache is missing, damaged or made for another bundle.
+ * Verifies a checksum, because V8 itself compares only the length of the bundle.
+ */
 function readCache(sourceChecksum) {
   try {
     const file = readFileSync(CACHE);

@@ -8,7 +8,7 @@ import { checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs'
 const SEEDS = 1_000;
 /** Number of seeds for the area `jobs`, whose runs take only milliseconds. */
 const JOB_SEEDS = 100_000;
-/** Number of end-to-end suite runs under load. */
+/** Number of times that the end-to-end test suite runs under load. */
 const RUNS_UNDER_LOAD = 5;
 /** Number of random frame sequences in the differential test against node:http2. */
 const HTTP2_RUNS = 500_000;

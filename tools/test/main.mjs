@@ -21,7 +21,10 @@ const SEEDS = {
   users: 20,
   jobs: 1000,
 };
-/** Number of seeds per area that the `simulation` stage runs on unmodified code. The `mutants` stage need not repeat these runs. */
+/**
+ * Number of seeds per area that the `simulation` stage runs without planted bugs. The `mutants` stage can skip its control runs for these
+ * seeds.
+ */
 const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
 
 const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEEDS[area])]);
@@ -30,8 +33,8 @@ const typecheck = () => check(process.execPath, ['node_modules/ts7/bin/tsc', '--
 const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
 
 /**
- * Test stages, in two lanes that run concurrently. The lanes need about the same CPU time. In each
- * lane, the stages that fail most often come first.
+ * Test stages, in two lists that run concurrently. Both lists need about the same CPU time. In each list, the stages that fail most often
+ * come first.
  */
 const LANES = [
   {

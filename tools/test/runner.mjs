@@ -81,7 +81,7 @@ export async function check(command, args) {
   return { passed: code === 0 ? 1 : 0, failed: code === 0 ? 0 : 1, notRun: [], output };
 }
 
-/** Runs jest, and counts each test. A file that does not load is a failure. */
+/** Runs Jest and counts the results of the individual tests. A test file that fails to load counts as a failure. */
 export async function jest(name, args, options = {}) {
   const report = path.join(scratch, `${name}.json`);
   rmSync(report, { force: true });

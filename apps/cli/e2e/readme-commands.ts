@@ -14,7 +14,10 @@ export function blocks(heading: string, language = 'sh'): string[] {
   return [...fences].filter(([, tag]) => tag === language).map(([, , code = '']) => code);
 }
 
-/** Runs shell commands from the README in the folder `cwd`. Rewrites their ports and `/tmp/` paths to those of `place`. */
+/**
+ * Runs shell commands from the README in the folder `cwd`. First replaces their ports and `/tmp/` paths with the test's own ports and
+ * folder (`place`).
+ */
 export async function runCommands(place: Place, cwd: string, commands: string): Promise<string> {
   const shift = place.portBase - DEFAULT_PORT_BASE;
   const here = commands

@@ -10,7 +10,10 @@ let place: Place;
 let up: Up;
 let certsDir: string;
 
-/** Runs shell commands beside the cluster's `.synod` folder. A shell function replaces `npx`, which is slow to start. */
+/**
+ * Runs shell commands in the folder that contains the cluster's `.synod` folder. Replaces `npx` with a shell function, because `npx` starts
+ * slowly.
+ */
 function shell(commands: string): Promise<string> {
   return runCommands(
     place,

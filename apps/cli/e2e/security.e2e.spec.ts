@@ -58,7 +58,7 @@ async function attempt(caller: RawCaller, port: number, method: Method, request:
   return judged;
 }
 
-/** Sends the same test request under each caller's identity. Returns one line of text for each unexpected result. */
+/** Sends the same test request as each test caller. Returns one line of text for each caller that was wrongly admitted or not refused. */
 async function violations(node: Service, method: Method, { admits, request }: Probe): Promise<string[]> {
   const found: string[] = [];
   for (const name of SUSPECTS) {

@@ -132,7 +132,7 @@ export class Up {
   }
 }
 
-/** Returns all ports of a default-sized cluster and of one added storage node. `base` is the first port. */
+/** Returns the ports that a default-sized cluster needs, including those for one extra storage node. `base` is the first port. */
 const portsFrom = (base: number): number[] =>
   planCluster({ ...DEFAULT_SHAPE, 'storage-shard': 4 }, fixedPorts(base)).processes.flatMap(({ ports }) =>
     Object.values<number>({ ...ports }),

@@ -1,7 +1,9 @@
 /** Error for invalid command-line arguments. The command exits with code 2. */
 export class UsageError extends Error {}
 
-/** Error for a write whose condition was false. Exit code 3 tells a script that nothing was written. */
+/**
+ * Error for a conditional write whose condition was false. The command exits with code 3, so a script can tell that nothing was written.
+ */
 export class ConditionError extends Error {}
 
 /** Formats an error as one line for stderr, without a stack trace. */

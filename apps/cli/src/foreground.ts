@@ -18,7 +18,7 @@ export function serviceLock(service: Service): string {
 /** Cluster that a command starts and stops. Its nodes run either in separate processes or in one shared process. */
 export type ForegroundCluster = Pick<Supervisor, 'start' | 'ready' | 'running' | 'stop'>;
 
-/** Starts processes, and stops them when `stop` resolves. Also stops them if they do not become ready in time. */
+/** Starts a cluster's processes, and stops them when `stop` resolves. Also stops them if they do not become ready in time. */
 export async function runInForeground(
   cluster: ForegroundCluster,
   stop: Promise<void>,
@@ -41,8 +41,8 @@ export async function runInForeground(
 }
 
 /**
- * Time after a SIGHUP during which the cluster keeps running if its parent, npm, exits. Needed because closing the terminal kills npm even
- * under `nohup`.
+ * Time after a SIGHUP during which an exit of the parent npm process is ignored. Closing the terminal kills npm even under `nohup`, but the
+ * cluster must keep running.
  */
 const HANGUP_MS = 2_000;
 

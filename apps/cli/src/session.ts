@@ -23,7 +23,7 @@ export interface EndpointOptions extends IdentityOptions {
   readonly endpoints?: string;
 }
 
-/** Running consensus members, and the identity with which a command calls the cluster. */
+/** Cluster that a command connects to: the addresses of its running consensus members, and the credentials to use. */
 export interface Target extends Identity {
   readonly endpoints: readonly string[];
 }

@@ -60,7 +60,7 @@ export function summaryOf(cluster: ReadyCluster, folder: string, stream: TextStr
   ].join('\n');
 }
 
-/** Returns commands with which etcdctl and grpcurl call a secure cluster as root. */
+/** Returns example etcdctl and grpcurl commands that connect to a secure cluster as root. */
 function otherClients({ consensus: [member = ''] }: ReadyCluster): string[] {
   const certs = new CertsFolder('"$SYNOD_CERTS_DIR"');
   const { cert, key } = certs.filesOf({ kind: 'user', name: 'root' });

@@ -10,8 +10,8 @@ const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
 export const DEADLINE_MS = 20_000;
 
 /**
- * Returns a helper for making unary gRPC calls to members. The helper repeats a read once after a lost connection, because a busy machine
- * can pause a process until a ping times out.
+ * Returns a helper that makes unary gRPC calls to members. The helper retries a read once if the connection drops. Connections can drop on
+ * a busy machine, because a stalled process misses a ping.
  */
 export function callerOver(channels: GrpcChannels) {
   return function call<Request extends MessageShape, Response extends MessageShape>(

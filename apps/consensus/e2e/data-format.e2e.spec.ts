@@ -8,7 +8,7 @@ import { snapshotStatus } from '../src/snapshot/snapshot-status';
 import { Keeper, keptFolders, pack, SMALL_LOG, unpack, type Contents } from './kept-folders';
 import { TestCluster, type TestMember } from './test-cluster';
 
-/** Name prefix for saving this run's data folders as test fixtures. If unset, nothing is saved. */
+/** Name prefix under which this run saves its data folders as test fixtures. If unset, nothing is saved. */
 const KEEP = process.env['SYNOD_KEEP_FOLDERS'];
 
 /** Expected hash of all records in the snapshot file `testdata/snapshot-1.gz`. */

@@ -122,7 +122,7 @@ whereInstalled('etcd', 'consensus beside etcd, over HTTP', () => {
   });
 
   describe('the JSON gateway', () => {
-    /** Sends requests to one server, one after another. */
+    /** Sends HTTP requests to one server, one after another, and returns the responses. */
     async function answersOf(address: string, requests: readonly Request[]): Promise<unknown[]> {
       const answers: unknown[] = [];
       for (const [path, body, headers = {}] of requests) {

@@ -24,7 +24,7 @@ const VALUE_SIZES = [0, 1, 50, 3_950, 4_050, 70_000, 1 << 20];
 /** Number of revisions between state comparisons. */
 const STEP = 7n;
 
-/** Key range that holds the random test data. `Keeper.contents` skips this range because of its size. */
+/** Key range that holds the random test data. `Keeper.contents` skips this range, because it holds too much data. */
 const RANDOM = { key: Buffer.from('~'), rangeEnd: Buffer.from('\x7f') };
 const write = fc.record({
   // 1,536 bytes is the longest key that Synod stores.

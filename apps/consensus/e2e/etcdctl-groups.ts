@@ -22,7 +22,7 @@ export function leaderChanged(output: string): boolean {
 
 class LeaderChanged extends Error {}
 
-/** Maximum number of runs of the etcdctl command suite. A leader change aborts the current run. */
+/** Maximum number of attempts to run the etcdctl test commands. A leader change aborts the current attempt. */
 const RUNS_MAX = 3;
 
 /**

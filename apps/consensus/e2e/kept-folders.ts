@@ -11,7 +11,7 @@ const KV = serviceDefinition('etcdserverpb.KV');
 const LEASE = serviceDefinition('etcdserverpb.Lease');
 
 const TESTDATA = path.join(__dirname, '../testdata');
-/** Flags that truncate the log after a few puts, so a lagging member soon needs a snapshot. */
+/** Flags that make members truncate their logs after a few puts, so that a lagging member soon needs a snapshot. */
 export const SMALL_LOG = ['--snapshot-count', '20', '--log-segment-bytes', '65536'];
 const ROOT = { name: 'root', password: 'rootpw' };
 const OVERWRITES = 120;

@@ -24,8 +24,8 @@ const MEANWHILE_BYTES = 20 * MB;
 /** Time limit for a member to catch up. It only guards against a hanging test. */
 const CATCH_UP_MS_MAX = 400_000;
 /**
- * Maximum memory growth per member, in kB. A suspended follower normally costs the leader about 84,000 kB in log entries and queued
- * messages.
+ * Maximum memory growth per member, in kB. While a follower is suspended, the leader normally uses about 84,000 kB more, for log entries
+ * and queued messages.
  */
 const GROWTH_MAX_KB = 130_000;
 

@@ -97,7 +97,7 @@ async function expectAll(kept: KeptFolders, written: number): Promise<void> {
   }
 }
 
-/** Counts Synod's internal keys in the client key space. Clients can see them until the upgrade completes. */
+/** Counts Synod's internal keys that are still in the client key space. Clients can see these keys until the upgrade completes. */
 async function foreignKeys({ address }: TestMember): Promise<number> {
   const range = { key: bytes('\0'), rangeEnd: bytes('a'), countOnly: true };
   return Number((await channels.callUnary(address, KV.Range, range, { deadlineMs: 20_000 })).count);

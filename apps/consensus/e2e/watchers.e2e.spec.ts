@@ -19,7 +19,7 @@ const STALLED_STREAMS = 20;
 const WATCHES_OF_EACH = 10;
 const VALUE_BYTES = 100_000;
 const PUTS = 100;
-/** Permitted memory growth in kB. If the members kept all undelivered events in memory, they would need 2 GB. */
+/** Maximum memory growth, in kB. For comparison, keeping all undelivered events in memory would take 2 GB. */
 const GROWTH_MAX_KB = 200_000;
 
 const channels = new GrpcChannels();

@@ -73,7 +73,7 @@ export interface CoordinationHostOptions {
   readonly tokens?: TokenProvider | undefined;
   /** Whether to identify a client by its certificate name when it sends no token. */
   readonly certificatesName?: boolean;
-  /** Present in a secure cluster. */
+  /** Audit log and log of rejected calls. Present only in a secure cluster. */
   readonly security?: Security | undefined;
   /** Limits on a request's size and operation count. The defaults match etcd's. */
   readonly limits?: RequestLimits;
@@ -89,7 +89,7 @@ export interface MaintenanceOptions {
   readonly storage?: { readonly gauge: StorageGauge; readonly limits: QuotaLimits };
   /** Amount of history that automatic compaction keeps. If absent, there is no automatic compaction. */
   readonly retention?: Retention | undefined;
-  /** Pause between two comparisons of the members' states. */
+  /** Delay between two corruption checks, which compare the members' states. */
   readonly digestPeriodUs?: number;
 }
 
@@ -211,7 +211,10 @@ export class CoordinationHost {
     return this.gate.pass();
   }
 
-  /** Waits until this member can serve linearizable requests. A secure cluster also needs its first user. */
+  /**
+   * Waits until this member can serve linearizable requests. In a secure cluster, also waits until the leader has created `root` and
+   * enabled authentication.
+   */
   async serviceBarrier(): Promise<void> {
     await this.gate.pass();
     if (this.gatekeeper.secure) await this.waits.until(() => this.gatekeeper.meta.enabled);

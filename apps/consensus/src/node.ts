@@ -31,7 +31,7 @@ const FAREWELL_US = 1_000_000;
 /** Grace period for a removed member to answer pending requests before it stops. */
 const LAST_ANSWERS_US = 500_000;
 
-/** Consensus node, which replicates etcd's data model with Paxos. Uses clock, disk and network only through interfaces. */
+/** Consensus node, which replicates etcd's data model with Paxos. The node accesses the clock, disk and network only through interfaces. */
 export class ConsensusNode {
   /** Background tasks of this member, in the order in which they receive events. */
   readonly tasks = new BackgroundTasks();

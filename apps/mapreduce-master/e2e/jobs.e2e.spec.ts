@@ -104,7 +104,7 @@ function until(jobId: string, holds: (job: Job) => boolean): Promise<Job> {
   });
 }
 
-/** Waits until a job has ended and has left no staging folder and no file on a running worker. */
+/** Waits until a job has ended, its staging folder is gone, and all running workers have removed its files. */
 async function ended(jobId: string): Promise<Job> {
   const job = await until(jobId, ({ state }) => /SUCCEEDED|FAILED|CANCELLED/.test(state));
   const scratches = [...workers].flatMap(([name, { runs }]) => (runs ? pathOf(`${name}/scratch/${jobId}`) : []));

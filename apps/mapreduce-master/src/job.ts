@@ -1,7 +1,7 @@
 import type { JobSettings } from '@synod/engine';
 import type { mapreduceV1 } from '@synod/messages';
 
-/** Bytes in a form that survives JSON. The protobuf encoder accepts the same form. */
+/** Bytes encoded as base64, so that they can be stored in JSON. The protobuf encoder accepts the same form. */
 export type Base64 = string;
 
 export const BUILT_IN_PROGRAMS = {
@@ -27,18 +27,18 @@ export interface JobSpec {
   readonly input: { readonly kind: 'files'; readonly glob: string } | StorePrefix;
   readonly output: { readonly kind: 'folder'; readonly path: string } | StorePrefix;
   readonly settings: JobSettings;
-  /** Number of reduce tasks. By default, the size of the map outputs decides. */
+  /** Number of reduce tasks. By default, it is derived from the size of the map outputs. */
   readonly reducers?: number | undefined;
-  /** Size of a split. By default, the size of the input and the number of slots decide. */
+  /** Size of a split. By default, it is derived from the size of the input and the number of worker slots. */
   readonly splitBytes?: number | undefined;
 }
 
-/** A job's spec, and the facts that the master fixed when it accepted the job. */
+/** A job's spec, plus the values that the master determined when it accepted the job. */
 export interface AcceptedJob extends JobSpec {
   /** User who submitted the job; empty unless the cluster is secure. */
   readonly owner: string;
   readonly requestId: string;
-  /** Secret with which the job acts as its owner; absent unless the cluster is secure. */
+  /** Secret token that gives the job its owner's permissions; present only in a secure cluster. */
   readonly token: string | undefined;
   /** Timestamp at which the job reads the store, in decimal; absent if the job reads files. */
   readonly readTs: string | undefined;
@@ -58,7 +58,7 @@ export interface SizedSplit {
 /** Data that the scheduler stores in the journal for the master. */
 export interface JobPayloads {
   readonly spec: AcceptedJob;
-  /** Splits, and the keys between range partitions. Partitions by hash have no boundaries. */
+  /** Splits of the input, and the boundary keys between range partitions. Hash partitioning has no boundaries. */
   readonly input: { readonly splits: readonly Split[]; readonly boundaries: readonly Base64[] };
   readonly record: mapreduceV1.BadRecord__Output;
 }

@@ -25,7 +25,7 @@ export class Master implements Candidate {
     return this.known instanceof Leader ? this.known : undefined;
   }
 
-  /** Returns the reason why a job submitted here would not start, or undefined if there is none. */
+  /** Returns the reason why a job submitted to this master would not start; undefined if it would start. */
   obstacle(): string | undefined {
     if (this.known === undefined) return 'no master leads';
     return this.parts.sessions.size === 0 ? 'no worker is connected' : this.leader?.term.writer?.obstacle;

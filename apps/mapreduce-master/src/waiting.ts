@@ -48,7 +48,7 @@ export class Deferred<T = void> {
   }
 }
 
-/** Returns an abort controller for which any number of callers may wait. */
+/** Returns an abort controller whose signal allows any number of listeners. */
 export function sharedController(): AbortController {
   const controller = new AbortController();
   setMaxListeners(0, controller.signal);

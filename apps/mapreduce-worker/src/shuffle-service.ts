@@ -57,7 +57,10 @@ export function shuffleService(
   };
 }
 
-/** Returns the sources by index. Neighboring inline outputs share one entry, up to the size of a message. */
+/**
+ * Groups the requested map outputs for sending, keyed by the index of each group's first output. Consecutive in-memory outputs form one
+ * group, up to the size of a message.
+ */
 function batched(sources: readonly (LocalFile | Buffer | undefined)[]): Map<number, LocalFile | Buffer[] | undefined> {
   const entries = new Map<number, LocalFile | Buffer[] | undefined>();
   let batch: Buffer[] = [];

@@ -27,7 +27,10 @@ function main(): void {
     .on('error', killAll);
 }
 
-/** Returns the position of user code. The inspector interrupts the main thread even in an endless loop, and opens no port. */
+/**
+ * Returns the source position at which user code is running. Uses the V8 inspector, which can interrupt the main thread even in an endless
+ * loop. No debugging port is opened.
+ */
 async function mainThreadSource(): Promise<string | null> {
   const session = new Session();
   session.connectToMainThread();

@@ -14,7 +14,7 @@ import { Worker } from './worker';
 const [A, B, C] = ['j-m00000.1.1', 'j-m00001.1.2', 'j-m00002.1.3'] as const;
 const REDIAL_US = 250_000;
 
-/** Master's end of one stream. */
+/** Test double of the master's side of one stream. */
 class Stream {
   readonly received: WorkerMessage[] = [];
   full = false;

@@ -110,7 +110,7 @@ export class Worker {
     this.report(attempt, end);
   }
 
-  /** Reports the first end of an attempt, and ignores any later end. */
+  /** Reports the outcome of an attempt. Ignores any further outcome of the same attempt. */
   private report(attempt: AttemptId, end: AttemptEnd): void {
     const report = reportOf(attempt, end);
     const leaves = this.parts.outputs.find(attempt) === undefined ? 'nothing' : 'map-output';

@@ -14,7 +14,7 @@ const CHANGE_SETTINGS = serviceDefinition('synod.consensus.v1.StoreAdmin').Chang
 /** Free space above the node's reserve at the start. */
 const ROOM_BYTES = 300 << 20;
 const VALUE = Buffer.alloc(256 << 10, 'v');
-/** File system that other programs hardly write to. Their files would change the free space. */
+/** Folder on a file system that other programs rarely write to. Their files would change the free space during the test. */
 const QUIET_FOLDER = process.env.SYNOD_QUIET_FOLDER ?? (existsSync('/dev/shm') ? '/dev/shm' : tmpdir());
 
 const root = mkdtempSync(join(QUIET_FOLDER, 'synod-full-'));
@@ -47,7 +47,10 @@ afterAll(async () => {
   client.close();
 });
 
-/** Puts values until the node keeps refusing them. A compaction can fill the disk for a moment. Returns the number of puts. */
+/**
+ * Puts values until the node rejects a put twice in a row, and returns the number of successful puts. One rejection is not enough, because
+ * a compaction can fill the disk for a moment.
+ */
 async function fill(keyOf: (index: number) => string): Promise<number> {
   for (let count = 0; ; count++) {
     const put = () => succeeds(client.kv.put(keyOf(count), VALUE));

@@ -28,7 +28,7 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
 
 /**
  * Checks a request against the caller's rights, without reading any stored data (invariant `access-needs-a-right`).
- * @returns the request to run; a user's mutations carry the owner of their session
+ * @returns the request to run; for a user's mutations, the user is added as the owner of the session
  * @throws {SynodError} `permission-denied`
  */
 export function authorize(request: StorageRequest, permit: Permit): StorageRequest {

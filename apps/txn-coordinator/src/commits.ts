@@ -109,8 +109,8 @@ export class Commits {
   }
 
   /**
-   * Rejects writes that add data to a shard with a full disk. Without this check, the shard would vote no, and the client would retry until
-   * it times out.
+   * Rejects writes that would add data to a shard with a full disk. Without this check, the shard would vote to abort, and the client would
+   * retry until it times out.
    */
   private checkSpace(shard: ShardId, writes: readonly Write[]): void {
     const fullNode = this.ports.routing.fullNodeOf(shard);

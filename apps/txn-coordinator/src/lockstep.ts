@@ -1,9 +1,9 @@
 import type { Cancel, Clock, Timers } from '@synod/runtime';
 
-/** Upper limit for holding back an answer. */
+/** Maximum time to delay a response while other requests from the same event-loop turn are still unanswered. */
 const HOLD_US_MAX = 20_000;
 
-/** Requests that were sent in one event-loop turn. */
+/** Group of requests that were sent in the same event-loop turn. Their responses are delivered together. */
 interface Round {
   readonly sentUs: number;
   unanswered: number;
@@ -14,8 +14,8 @@ interface Round {
 }
 
 /**
- * Synchronizes concurrent commits, so that they share messages and disk syncs. Requests that are sent together wait for each other's
- * answers. The wait has a time limit, and at most doubles a request's latency.
+ * Keeps concurrent commits in step, so that they share messages and disk syncs. If several requests are sent together, each response is
+ * delayed until the other responses arrive. The delay has a fixed limit, and at most doubles a request's latency.
  */
 export class Lockstep {
   private round: Round | undefined;

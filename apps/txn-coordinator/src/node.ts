@@ -51,7 +51,7 @@ export interface CoordinatorParts {
  */
 export class CoordinatorNode {
   readonly thin: ThinTransactions;
-  /** Client with which the coordinator runs one-shot (single-request) transactions for its callers. */
+  /** Transaction client that the coordinator uses to run one-shot (single-request) transactions on behalf of its callers. */
   readonly transactions: TransactionClient;
   readonly routing: Routing;
   private readonly router: ShardRouter;

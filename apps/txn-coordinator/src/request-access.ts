@@ -13,8 +13,8 @@ export const AUDIENCES: Readonly<Record<CoordinatorRequest['kind'], readonly Aud
 };
 
 /**
- * Checks that the caller may query a transaction's outcome. Only the owner or an operator may, because the query aborts an undecided
- * transaction.
+ * Checks that the caller may query a transaction's outcome. Only the transaction's owner and operators are allowed, because the query
+ * aborts an undecided transaction.
  * @throws {SynodError} `permission-denied`
  */
 export function authorizeOutcome(txn: TxnHandle, permit: Permit): void {

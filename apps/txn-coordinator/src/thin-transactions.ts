@@ -33,13 +33,12 @@ interface Session {
   readonly hold: SnapshotHold;
   usedUs: number;
   /**
-   * Read and write sets, frozen at the first commit request. Retries of the commit reuse these sets, even if another read has finished
-   * since.
+   * Read and write sets, frozen at the first commit request. Retries of the commit reuse these sets, and ignore reads that finished later.
    */
   sealed: Footprint | undefined;
   /** Promise of the commit's result. Repeated commit requests receive the same result. */
   commit: Promise<ThinCommit> | undefined;
-  /** Error of an earlier commit request that may have taken effect. */
+  /** Error from an earlier commit request whose outcome is unknown. That commit may have taken effect. */
   unknown?: SynodError;
 }
 
@@ -206,7 +205,7 @@ export class ThinTransactions {
     return session?.owner === user?.name ? session : undefined;
   }
 
-  /** Throws if too many transactions are open. A single user may use only half of the limit, which leaves room for other users. */
+  /** Throws if too many transactions are open. Each user may open at most half of the allowed number, which leaves room for other users. */
   private checkRoom(owner: string | undefined): void {
     const { sessionsMax } = this.options;
     if (this.sessions.size >= sessionsMax) {

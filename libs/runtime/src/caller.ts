@@ -18,12 +18,12 @@ export function posesAs(caller: Caller | undefined, claimedId: string): boolean 
 export interface TokenSource {
   /** Current token; undefined before the first login, and for a client that has only a certificate. */
   readonly token: string | undefined;
-  /** Replaces a token that a server has rejected. Returns the same token if the client cannot get another. */
+  /** Returns a new token after a server has rejected the old one. Returns the old token if the client cannot get a new one. */
   renewToken(rejected?: string): Promise<string | undefined>;
 }
 
 /**
- * Checks a caller's credentials before the server decodes the caller's bytes. Returns a promise only if the check must wait.
+ * Checks a caller's credentials before the server decodes the request. Returns a promise only if the result is not available immediately.
  * @throws {SynodError} `unauthenticated`; `unavailable` or `overloaded` if the credentials cannot be checked now
  */
 export type Identify = (caller: Caller) => unknown;

@@ -1,6 +1,9 @@
 import { crc32 as crc32OfNode } from 'node:zlib';
 
-/** Size from which Node's function is faster than a loop. Must be positive: for an empty buffer, Node 20 may return 0 instead of `before`. */
+/**
+ * Minimum input size, in bytes, at which Node's native CRC-32 is faster than a JavaScript loop.
+ * Must be positive, because for an empty buffer Node 20 may return 0 instead of the previous checksum.
+ */
 const NATIVE_BYTES_MIN = 64;
 const POLYNOMIAL = 0xedb8_8320;
 

@@ -11,7 +11,7 @@ export interface Entry {
 export interface ForwardRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
-  /** Number of entries after which the caller will probably stop. The store avoids reading ahead beyond these entries. */
+  /** Hint for the number of entries that the caller will probably read. The store avoids prefetching more. */
   readonly expectedCount?: number;
   /** Maximum number of entries to return. If absent, all entries are returned. */
   readonly limit?: number;

@@ -6,7 +6,7 @@ interface Scratch {
   /** Length of the buffer. Node 20 reads this field several times faster than `bytes.length`. */
   readonly size: number;
   readonly view: DataView;
-  /** Cached prefixes of the buffer, indexed by length. */
+  /** Cached views of the buffer: element `n` is a view of its first `n` bytes. */
   readonly lent: Buffer[];
 }
 

@@ -8,7 +8,7 @@ import type { Connection, ConnectionHandler, Protocol, Transport } from './trans
 export interface Numbered<T> {
   readonly id: number;
   readonly body: T;
-  /** Id of the cluster for which a request is meant. Any cluster accepts a request without this id. */
+  /** Id of the cluster that must handle the request. If the id is absent, any cluster accepts the request. */
   readonly clusterId?: string | undefined;
 }
 
@@ -78,7 +78,7 @@ interface Waiting<Res> {
  * this pause, the next request opens a new connection.
  */
 export class RequestStream<Req, Res extends { readonly kind: string }> {
-  /** Access token that this stream presents. A new token needs a new stream. */
+  /** Access token with which this stream was opened. To use a new token, the client must open a new stream. */
   readonly token: string | undefined;
   private connection: Connection<Numbered<Req>> | undefined;
   private readonly waiting = new Map<number, Waiting<Exclude<Res, ErrorResponse>>>();
@@ -86,7 +86,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private closed = false;
   private brokenUntilUs = 0;
   private brokenReason = '';
-  /** Whether the client has sent a request since it last heard from the server. A timeout does not reset this flag. */
+  /** Whether the client has sent a request since the last message from the server. A request timeout does not reset this flag. */
   private unanswered = false;
   /** Number of consecutive liveness checks that found the server silent. */
   private silentChecks = 0;
@@ -285,8 +285,9 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
 }
 
 /**
- * Rejects a request that is meant for another cluster (invariant `requests-stay-in-their-cluster`). A cluster restored from a backup lacks
- * the records that detect retries. Without this check, it could apply an old client's write a second time.
+ * Rejects a request that is meant for another cluster (invariant `requests-stay-in-their-cluster`). A cluster that was restored from a
+ * backup has lost the records that detect duplicate requests.
+ * Without this check, it could apply a write twice when a client of the old cluster retries.
  * @throws {SynodError} `unavailable`, so that the client tries its other addresses
  */
 function checkCluster(wanted: string | undefined, own: string | undefined): void {

@@ -81,7 +81,7 @@ export async function showCoordination(report: Report, cluster: DemoCluster): Pr
   return figures;
 }
 
-/** Watches all keys with a prefix, and collects the events as lines of text. */
+/** Watches all keys that begin with a prefix, and collects the events as lines of text. */
 function watchPrefix(channels: GrpcChannels, endpoint: string, prefix: string) {
   const lines: string[] = [];
   let changed: () => void = () => undefined;

@@ -19,7 +19,7 @@ import { silentLog } from '@synod/runtime';
 
 /** A cluster of processes on free loopback ports, with its data in a temporary folder. */
 export class DemoCluster {
-  /** Certificate of the user root, in a secure cluster. */
+  /** Certificate of the `root` user, if the cluster is secure. */
   private readonly rootTls: TlsMaterial | undefined;
 
   private constructor(
@@ -50,7 +50,7 @@ export class DemoCluster {
     return addressesOf(this.plan, service);
   }
 
-  /** Connects a client. In a secure cluster, a client without credentials presents the certificate of root. */
+  /** Connects a client. In a secure cluster, a client without credentials presents the certificate of the `root` user. */
   connect(credentials?: EtcdCredentials): Promise<SynodClient<EtcdCoordination>> {
     const { security } = this.plan;
     const tls = security && clientTlsFiles(security.certsDir, credentials === undefined ? 'root' : undefined);

@@ -16,7 +16,7 @@ const POLL_MS = 100;
 const WRITE_PAUSE_MS = 20;
 const NOTE_PREFIX = 'note/';
 
-/** Adds a storage node, and then destroys the disk of another node. A client writes all the time. */
+/** Adds a storage node, and then destroys the disk of another node. A client keeps writing during both steps. */
 export async function showGrowth(
   report: Report,
   cluster: DemoCluster,

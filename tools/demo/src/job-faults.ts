@@ -6,13 +6,13 @@ import type { Report } from './report';
 const POLL_MS = 10;
 const READY_MS = 60_000;
 
-/** Submitted job that the demo disturbs. */
+/** Running job into which the demo injects faults. */
 export interface RunningJob {
   readonly client: MapReduceClient;
   readonly jobId: string;
 }
 
-/** Kills a worker whose map outputs are still needed, and checks that the lost maps run again. */
+/** Kills a worker whose map outputs are still needed, and checks that those map tasks run again. */
 export async function killWorker(report: Report, cluster: DemoCluster, running: RunningJob): Promise<void> {
   const holderOf = ({ workers }: JobProgress): string | undefined =>
     workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId;
@@ -29,7 +29,7 @@ export async function killWorker(report: Report, cluster: DemoCluster, running: 
   await restart(cluster, victim);
 }
 
-/** Kills the leading master after half of the maps, and checks that the standby repeats no finished task. */
+/** Kills the leading master when half of the map tasks are done, and checks that the standby master does not repeat finished tasks. */
 export async function killMaster(report: Report, cluster: DemoCluster, running: RunningJob): Promise<void> {
   const { client, jobId } = running;
   const before = await pollUntil(running, (job) => hasMapped(job, 0.5));
@@ -59,7 +59,7 @@ export async function killMaster(report: Report, cluster: DemoCluster, running: 
   await restart(cluster, before.master);
 }
 
-/** Waits until a job meets a condition or ends. Polls, because a watch reports too rarely for such short jobs. */
+/** Waits until a job meets a condition or ends. Uses polling, because the demo's jobs are short and a watch sends updates too rarely. */
 async function pollUntil(
   { client, jobId }: RunningJob,
   condition: (job: JobProgress) => boolean | Promise<boolean>,

@@ -36,10 +36,7 @@ export class Latencies {
     };
   }
 
-  /**
-   * Returns the longest latency in whole milliseconds, including operations still in progress. Ignores operations that had ended by the
-   * time `since`.
-   */
+  /** Returns the longest latency in whole milliseconds. Considers only operations that ended after `since` or are still running. */
   longest(since: number): number {
     const now = performance.now();
     const recent = this.operations.filter(({ endedAt }) => endedAt > since);

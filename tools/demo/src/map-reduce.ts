@@ -13,7 +13,7 @@ const SPLIT_BYTES = 64 << 10;
 /** Minimum number of map tasks. A job with fewer tasks could end before the demo kills a process. */
 const MAPS_MIN = 200;
 const REDUCERS = 4;
-/** Word rule of the sequential program. */
+/** Job settings that split words at white space, as the sequential reference program does. */
 const SETTINGS = { words: 'whitespace' } as const;
 
 /** Runs word count and inverted index over files and over the store, and compares the results with a sequential program. */

@@ -13,7 +13,7 @@ const TRANSFERS = 4_000;
 const CLIENTS = 16;
 const ACCOUNTS = 200;
 const OPENING_BALANCE = 1_000;
-/** Fraction of the bank transfers that complete before the demo kills the consensus leader. */
+/** Fraction of the bank transfers that must be complete before the demo kills the consensus leader. */
 const LEADER_DIES = 0.25;
 const LEADER_RETURNS = 0.35;
 const STORAGE_DIES = 0.5;

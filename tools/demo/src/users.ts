@@ -20,7 +20,7 @@ export async function addUser(root: EtcdCoordination, name: string, prefix: stri
   return { user: name, password };
 }
 
-/** Shows that a secure cluster denies access to unauthenticated callers, to removed users, and to users who go outside their key prefix. */
+/** Shows that a secure cluster denies access to unauthenticated callers, to removed users, and to keys outside a user's allowed prefix. */
 export async function showUsers(
   report: Report,
   cluster: DemoCluster,

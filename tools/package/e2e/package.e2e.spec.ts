@@ -25,7 +25,7 @@ async function run(command: string, args: readonly string[], options: RunOptions
   return output;
 }
 
-/** Runs `npm install` with the certificates that tools/test/setup-e2e.mjs hides from other processes. */
+/** Runs `npm install` with the extra CA certificates restored. tools/test/setup-e2e.mjs hides these certificates from other processes. */
 function install(...args: readonly string[]): Promise<string> {
   const env = { NODE_EXTRA_CA_CERTS: process.env['NPM_EXTRA_CA_CERTS'] ?? '' };
   return run('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...args], { env });

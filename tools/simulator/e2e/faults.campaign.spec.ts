@@ -3,7 +3,7 @@ import { ROLES, SIGNALS } from './process-cluster';
 import { underLoad } from './under-load';
 
 const ROUNDS = 3;
-/** Length of an outage. Registrations, leaderships and undecided transactions all expire within this time. */
+/** Duration of an injected outage. It is long enough for node registrations, leaderships and undecided transactions to expire. */
 const OUTAGE_MS = 12_000;
 
 describe.each(SIGNALS)('with %s', (signal) => {

@@ -16,8 +16,8 @@ interface Phase {
   readonly maps?: number;
   readonly reducers?: number;
   /**
-   * Moment of the fault. `at the gate` means that a task is paused in mid-work. Faults at `submitted` and `reduces done` may come slightly
-   * late, because these phases last only milliseconds.
+   * Moment at which the fault is injected. `at the gate` means that the test has paused a task in the middle of its work.
+   * Faults at `submitted` and `reduces done` may come slightly late, because these phases last only milliseconds.
    */
   readonly moment: 'submitted' | 'at the gate' | 'in the shuffle' | 'reduces done';
 }

@@ -12,7 +12,7 @@ const KEYS = Number(process.env.SYNOD_OVERWRITE_KEYS ?? 2_000_000);
 const VALUE_BYTES = Number(process.env.SYNOD_OVERWRITE_BYTES ?? 100);
 /** Prefix of all keys. A prefix with a hash tag puts the whole load on one shard. */
 const PREFIX = process.env.SYNOD_OVERWRITE_PREFIX ?? 'key/';
-/** Size of the write-ahead log, which does not depend on the data: two segments of 16 MiB, and two that wait for their removal. */
+/** Maximum size of the write-ahead log, whatever the amount of data: two active segments of 16 MiB, and two more that await removal. */
 const LOG_BYTES_MAX = 64 << 20;
 const WRITERS = 10;
 const BATCH_PUTS = 1_000;
@@ -89,11 +89,14 @@ async function withShortRetention(
   }
 }
 
-/** Sends whole batches straight to the shards. Inside Jest, a promise for each put would cost more than the node's work. */
+/**
+ * Load generator that sends whole batches of puts directly to the shards.
+ * Under Jest, creating a promise for each put would cost more than the storage node's own work.
+ */
 class Load {
-  /** Numbers of the keys of each shard that has keys. */
+  /** Indexes of the test keys, grouped by shard. Shards without keys are omitted. */
   private readonly shards: { readonly shard: number; readonly numbers: number[] }[];
-  /** Number of the last put of each key. */
+  /** Sequence number of the latest put to each key. */
   private readonly lastPuts = new Uint32Array(KEYS);
   private puts = 0;
 
@@ -125,7 +128,7 @@ class Load {
     await Promise.all(Array.from({ length: WRITERS }, writer));
   }
 
-  /** Returns the number of keys that have the value of their last put, and the size of these keys and values. */
+  /** Reads all keys. Returns how many of them hold the value of their latest put, and the total size of those keys and values. */
   async read(): Promise<{ current: number; liveBytes: number }> {
     const found = { current: 0, liveBytes: 0 };
     for (const { shard, numbers } of this.shards) {
@@ -147,7 +150,7 @@ class Load {
     return found;
   }
 
-  /** Returns puts for the keys from position `start` on, and for random keys beyond the last position. */
+  /** Returns a batch of puts for the keys in `numbers`, beginning at index `start`. After the end of the list, picks random keys from it. */
   private batchOf(numbers: readonly number[], start: number): Mutation[] {
     return Array.from({ length: BATCH_PUTS }, (_, index) => {
       const number = (numbers[start + index] ?? numbers[randomInt(numbers.length)]) as number;

@@ -31,7 +31,7 @@ const STORAGE_STATUS = serviceDefinition('synod.storage.v1.Storage').Status;
 
 /** Cluster of real processes that a test can kill and suspend. */
 export class ProcessCluster {
-  /** Reports of processes that ended by themselves. */
+  /** Supervisor events for processes that exited unexpectedly. */
   readonly crashes: SupervisorEvent[] = [];
   readonly endpoints: readonly string[];
   private readonly folder = mkdtempSync(path.join(tmpdir(), 'synod-faults-'));
@@ -82,7 +82,7 @@ export class ProcessCluster {
   }
 
   /**
-   * Chooses the process for the next injected fault: a leader with the given role. Coordinators have no leader, so they are chosen
+   * Chooses the target of the next fault: a process that is a leader in the given role. Coordinators have no leader, so they are chosen
    * round-robin.
    */
   victim(role: Role): Promise<RunningProcess> {

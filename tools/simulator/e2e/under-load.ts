@@ -19,7 +19,8 @@ const REAL_TIME = {
 
 /**
  * Runs the simulator's workloads against real processes while `faults` runs, and checks their histories.
- * @param faults receives `progress`, which waits until every shard answers and every workload has completed further operations
+ * @param faults function that injects the faults. Its `progress` argument waits until every shard answers and every workload has completed
+ * more operations.
  */
 export async function underLoad(
   faults: (cluster: ProcessCluster, progress: () => Promise<void>) => Promise<void>,

@@ -11,7 +11,7 @@ import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
 
-/** Subject of a simulation. The simulator's README describes each area. */
+/** Part of the system that a simulation tests. The simulator's README describes each area. */
 export type AreaName =
   'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup' | 'jobs';
 
@@ -20,7 +20,7 @@ interface Area {
   readonly runSeed: (options: SeedOptions) => Promise<SeedResult>;
   /** Coverage goals: rare states that must each occur in at least one run of a simulation campaign. */
   readonly rareStates: readonly string[];
-  /** Minimum campaign size for the `rareStates` coverage check, in runs. A smaller campaign may miss a rare state by chance. */
+  /** Minimum number of runs for a campaign to check that every state in `rareStates` was reached. Fewer runs may miss a state by chance. */
   readonly rareStatesFromSeeds: number;
 }
 

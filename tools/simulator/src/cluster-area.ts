@@ -9,7 +9,7 @@ import { SimulatedCluster, type ClusterShape } from './simulated-cluster';
 import type { ClientHost, Tally } from './workload/workload';
 
 const SECOND_US = 1_000_000;
-/** Length of a fault plan. A shorter run executes only the beginning of the plan. */
+/** Duration of a fault plan. A shorter run executes only the beginning of the plan. */
 const PLAN_US = 15 * SECOND_US;
 /** Time limit for the cluster to recover after all faults have ended. */
 const HEAL_US = 30 * SECOND_US;
@@ -117,7 +117,7 @@ class ClusterArea {
     return statuses.filter(({ group, appliedThrough }) => appliedThrough < (most.get(group) ?? 0)).length;
   }
 
-  /** Checks that neither consensus members nor storage nodes have found different state digests. */
+  /** Checks that no consensus member and no storage node has detected a mismatch of state digests. */
   private checkStates(): void {
     checkStates(this.cluster.consensus.flatMap((node) => node.host?.host ?? []));
     checkShardDigests(this.world);

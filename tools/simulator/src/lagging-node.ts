@@ -4,8 +4,8 @@ import type { ConnectionHandler, Transport } from '@synod/runtime';
 import type { NodePorts } from '@synod/simulation';
 
 /**
- * Maximum delays for log messages and for responses. Log messages are delayed longer, so that a replica often receives a read index that it
- * has not reached.
+ * Maximum injected delays for log messages and for responses. Log messages are delayed longer.
+ * As a result, a replica often receives a read index before it has the log entries up to that index.
  */
 const LOG_LAG_US = 600_000;
 const ANSWER_LAG_US = 100_000;

@@ -12,13 +12,13 @@ import {
 } from '@synod/paxos';
 import type { Member, RecoveredState, ReplicationObserver } from '@synod/groups';
 
-/** Promises and votes that a replica has sent and must remember after a crash. */
+/** Paxos promises and votes that a replica has sent. The replica must still have them after a crash. */
 interface Vouched {
   promised: Ballot;
   readonly votes: Map<number, Ballot>;
 }
 
-/** Further checker of the groups' logs. */
+/** Listener through which an additional checker observes the logs of the Paxos groups. */
 export interface LogListener {
   /** Observes a vote that is durable on the voter's disk. */
   voted(group: string, by: Member, vote: Pick<Vote, 'instance' | 'ballot'>): void;
@@ -30,7 +30,8 @@ export interface LogListener {
  * Observes all replicas of all nodes, and checks these invariants:
  *
  * - `one-command-per-instance`: all replicas apply the same command at an instance, across restarts.
- * - `deposed-values-change-nothing`: replicas ignore the commands of a log entry if an earlier entry has a higher fencing ballot.
+ * - `deposed-values-change-nothing`: a deposed leader's commands have no effect. A log entry is ignored if an earlier entry has a higher
+ *   fencing ballot.
  * - `acked-is-durable`: after a restart, a node still has all promises and votes that it sent, except truncated votes.
  * - `truncated-is-applied`: after a crash, the store contains everything that was truncated from the log.
  */

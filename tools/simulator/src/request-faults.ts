@@ -2,7 +2,7 @@ import { coordinatorProtocol, oracleProtocol, storageProtocol } from '@synod/mes
 import type { Connection, ConnectionHandler, Numbered, Protocol, Transport } from '@synod/runtime';
 import type { NodePorts } from '@synod/simulation';
 
-/** Rate of delayed requests and lost replies, as "one in N". */
+/** Rate of injected faults: about 1 in this many requests is delayed or loses its reply. */
 const FAULT_ONE_IN = 10;
 /** Choices for the maximum injected delay. The largest is long enough to expire a session. */
 const DELAYS_US = [2_000, 2_000, 20_000, 20_000, 100_000, 1_000_000];
@@ -80,8 +80,9 @@ export function withLateTimestamps({ transport, random, timers }: NodePorts, act
 }
 
 /**
- * Wraps a coordinator's transport to copy some incoming requests to another coordinator. Both coordinators then drive the same attempt.
- * @param active reports whether faults are currently wanted
+ * Wraps a coordinator's transport to copy some incoming requests to another coordinator. Both coordinators then try to commit the same
+ * transaction attempt.
+ * @param active reports whether faults are currently enabled
  */
 export function withSecondCoordinator(
   { transport, random, timers, probes }: NodePorts,

@@ -20,7 +20,7 @@ export interface Scenario {
   readonly thinkUsMax: number;
   /** Time limit for each stage of the recovery after the faults; 30 seconds if absent. */
   readonly patienceUs?: number;
-  /** Whether to delay single requests, lose their answers, and transfer the leadership of shards. */
+  /** Whether to delay individual requests, drop their responses, and transfer the leadership of shards. */
   readonly turbulent: boolean;
   /** Whether one storage node lags in replication while clients can still reach it. */
   readonly lagging?: boolean;
@@ -109,8 +109,8 @@ function racingScenario(seed: number): Scenario {
 }
 
 /**
- * Returns a scenario with many blind writes. It tests races in which a transaction or a new leader overtakes a put that is waiting for its
- * timestamp.
+ * Returns a scenario with many blind writes (writes without a prior read).
+ * It tests races in which a put still waits for its timestamp while a transaction or a new leader overtakes it.
  */
 function overtakingScenario(seed: number): Scenario {
   return { ...racingScenario(seed), workloads: (context) => [new KeyValueRegisters(context, 8, 'two-keys')] };

@@ -22,7 +22,7 @@ export interface SeedRunOptions<H> {
   readonly patienceUs: number;
   /** Minimum number of acknowledged operations. A run with fewer proves nothing. */
   readonly acknowledgedMin: number;
-  /** Checks invariants after a timeout, and throws if one is broken. */
+  /** Callback that runs after a timeout. It throws if an invariant is broken, so that the run reports the cause instead of the timeout. */
   readonly excuse: () => void;
 }
 

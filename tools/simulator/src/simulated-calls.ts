@@ -7,19 +7,17 @@ interface Ports {
   readonly timers: Timers;
 }
 
-/** Names in a caller's certificate. The simulation has no TLS, so the server believes the names. */
+/** Names in a caller's certificate. The simulation has no TLS, so the server trusts these names without verification. */
 export type Certificate = Pick<Caller, 'node' | 'commonName'>;
 
-/**
- * Message from client to server. The first one describes the call; the others carry the requests, in gRPC's encoding.
- */
+/** Message from client to server. The first message describes the call. Later messages carry the requests, in gRPC's encoding. */
 type Asked =
   (Certificate & { readonly metadata: Readonly<Record<string, string>>; readonly idempotent: boolean }) | string;
 /** Message from server to client: a response, or the end of the call. */
 type Answered = string | { readonly failure?: RequestFailure };
 
 type AnyMethod = MethodDefinition<MessageShape, MessageShape>;
-/** Type-erased handler. Its types are checked at registration. */
+/** gRPC handler without its request and response types. The types are checked when the handler is registered. */
 type AnyHandler = (...args: unknown[]) => unknown;
 
 /** Duration of the server's pause when a client's send queue is full. */

@@ -64,11 +64,11 @@ export class SimulatedCluster {
   readonly clients: readonly SimNode<ClientHost>[];
   /** Whether faults are injected: delayed requests, lost answers and leadership transfers in shards. */
   turbulent = false;
-  /** Whether to simulate a lagging follower: one storage node that leads no shard receives its peers' messages late. */
+  /** Whether to simulate a lagging follower. If so, one storage node that leads no shard receives messages from its peers late. */
   lagging = false;
   /** Runs before each start of a storage node, and returns the options to start with. */
   prepareStorage = (options: StorageNodeOptions): Promise<StorageNodeOptions> => Promise.resolve(options);
-  /** Names of the storage machines that are out of service. Even if started, such a machine runs no node. */
+  /** Names of the storage machines that are out of service. Starting one of these machines does not start a storage node. */
   readonly absent = new Set<string>();
   /** Client for administrative commands. Available once the first client machine has started. */
   admin!: StoreAdmin;

@@ -13,7 +13,7 @@ const ROLES: Readonly<Record<string, string>> = { storage: 'storage-shard', coor
 
 /** Simulated users of a secure cluster. Replaces only TLS and the user table; the access checks and clients are production code. */
 export class SimulatedUsers {
-  /** Latest shard request of each kind from the user root. The simulated attacker steals ids from these requests. */
+  /** Latest shard request of each kind that the `root` user has sent. The simulated attacker steals ids from these requests. */
   readonly overheard = new Map<StorageRequest['kind'], StorageRequest>();
   /** Users whose lookups fail, as if the coordination service were unreachable. */
   readonly unverifiable = new Set<string>();
@@ -46,7 +46,7 @@ export class SimulatedUsers {
     return source;
   }
 
-  /** Wraps a client's transport to fill `overheard`. */
+  /** Wraps a client's transport to record its shard requests in `overheard`, for use by the simulated attacker. */
   tapped(transport: Transport): Transport {
     const { name } = storageProtocol();
     return {

@@ -28,7 +28,10 @@ const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator'] as const;
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 const READY_MS = 100_000;
 
-/** Runs `operate` on a new cluster under a `SteadyLoad`. Fails if a request fails, a write is lost, or a process ends by itself. */
+/**
+ * Runs `operate` on a new cluster while `SteadyLoad` writes to it. Fails if a request fails, a write is lost, or a process exits
+ * unexpectedly.
+ */
 export async function operating(
   { release = 'present', mode = 'plain' }: { release?: Release; mode?: (typeof MODES)[number] },
   operate: (cluster: OperatedCluster, load: SteadyLoad, client: SynodClient<EtcdCoordination>) => Promise<void>,
@@ -53,7 +56,7 @@ export async function operating(
   }
 }
 
-/** Cluster of real processes, each of which runs the present or the previous release. */
+/** Cluster of real processes for tests. Each process runs either the current or the previous release. */
 export class OperatedCluster {
   readonly supervisor: Supervisor;
   readonly crashes: SupervisorEvent[] = [];

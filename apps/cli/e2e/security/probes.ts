@@ -47,8 +47,8 @@ const value = Buffer.from('changed');
 const absent = 'absent';
 
 /**
- * Returns the access-test requests for every method of every service. Destructive requests target nonexistent objects, which also tests
- * that access is checked before existence.
+ * Returns the access-test requests for every method of every service. Destructive requests name objects that do not exist. They therefore
+ * also test that a server checks access before it looks up the object.
  */
 export function probeTable(fixtures: Fixtures): ProbeTable {
   const reflection = { at: 'every node', methods: { ServerReflectionInfo: anybody({ listServices: '' }) } } as const;

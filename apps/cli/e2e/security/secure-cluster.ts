@@ -12,7 +12,10 @@ import type { CalledMethod } from '@synod/runtime';
 import type { Place, Up } from '../test-cluster';
 import { type Credentials, RawCaller } from './raw-caller';
 
-/** Callers with which the test sends every request. Root is last, because its requests succeed and change the cluster's state. */
+/**
+ * Test callers. The test sends every request once as each caller. Root is last, because its requests succeed and change the cluster's
+ * state.
+ */
 export const SUSPECTS = [
   'stranger',
   'strangerPosingAsNode',
@@ -38,7 +41,7 @@ type CallerName = Suspect | 'consensus';
 export const SECRET_KEY = 'vault/key';
 export const SECRET_VALUE = 'value-in-the-vault';
 export const PASSWORD = 'correct-horse-battery';
-/** Id of the first of the two leases for the root user's keys. */
+/** Id of the first test lease. The root user's keys are attached to two such leases. */
 export const LEASE = 4_001;
 export const STOLEN_WORKER = 'stolen-worker';
 
@@ -47,9 +50,9 @@ export interface Fixtures {
   /** Shard of `SECRET_KEY`. */
   readonly shard: number;
   readonly readTs: string;
-  /** Open transaction of root. */
+  /** Open transaction that belongs to the root user. */
   readonly transaction: string;
-  /** Running job of the user ann. */
+  /** Running job that the user `ann` submitted. */
   readonly jobId: string;
   readonly mapAttempt: string;
   readonly bundleSha256: Buffer;
@@ -60,7 +63,10 @@ export const AUTH = serviceDefinition('etcdserverpb.Auth');
 export const STORAGE = serviceDefinition('synod.storage.v1.Storage');
 export const JOBS = serviceDefinition('synod.mapreduce.v1.MapReduce');
 
-/** Cluster from `synod up --single --secure`, with data, users and a running job. The user ann may submit jobs and use the prefix `ann/`. */
+/**
+ * Test cluster started with `synod up --single --secure`. It has data, users and a running job. The user `ann` may submit jobs and use keys
+ * with the prefix `ann/`.
+ */
 export class SecureCluster {
   /** Passwords, tokens, private keys and values that must not appear in any log. */
   readonly secrets = [PASSWORD, SECRET_VALUE];
@@ -142,7 +148,7 @@ export class SecureCluster {
     throw new Error(`${method.path}: ${text}`);
   }
 
-  /** Adds a user with `PASSWORD` and a role of the same name. Returns a token of the user. */
+  /** Adds a user with the password `PASSWORD`, and grants it `rights` through a role named after the user. Returns the user's token. */
   async addUser(name: string, rights: readonly Right[]): Promise<string> {
     await this.ask('root', 'consensus', AUTH.UserAdd, { name, password: PASSWORD });
     await this.ask('root', 'consensus', AUTH.RoleAdd, { name });
@@ -154,7 +160,7 @@ export class SecureCluster {
     return token;
   }
 
-  /** Lets the job of ann finish. */
+  /** Lets the running job of the user `ann` finish. */
   releaseJob(): void {
     writeFileSync(this.file('release'), '');
   }

@@ -20,7 +20,7 @@ interface SaveOptions extends EndpointOptions {
   readonly withoutLog?: boolean;
 }
 
-/** Details of a snapshot that was made from a member's data folder. */
+/** Details of a snapshot that was built from a stopped member's data folder. */
 interface SavedFolder {
   readonly member: string;
   readonly revision: string;

@@ -115,7 +115,7 @@ async function withSecurity(plan: ClusterPlan, folder: string, options: UpOption
   return secured;
 }
 
-/** Reports whether the plan has one node per service, and so can run in a single process. */
+/** Reports whether the cluster plan has one node per service. Only such a cluster can run in a single process. */
 function isSingle(plan: ClusterPlan): boolean {
   return SERVICES.every((service) => countOf(plan, service) === SINGLE_SHAPE[service]);
 }

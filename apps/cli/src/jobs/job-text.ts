@@ -8,7 +8,7 @@ export function jsonLine(value: unknown): string {
   return `${JSON.stringify(value, (_, field: unknown) => (typeof field === 'bigint' ? field.toString() : field))}\n`;
 }
 
-/** Describes a running job in one line, with the time left and the latest fault of a machine. */
+/** Formats a running job's progress as one line, including the time left and the most recent machine fault. */
 export function statusText({ state, progress, maps, reduces, remainingMs, skipped, lastFault }: JobProgress): string {
   const parts = [`${Math.floor(progress * 100)}% ${state}: maps ${maps.completed}/${maps.total}`];
   if (reduces.total > 0) parts.push(`reduces ${reduces.completed}/${reduces.total}`);
@@ -18,7 +18,7 @@ export function statusText({ state, progress, maps, reduces, remainingMs, skippe
   return parts.join(', ');
 }
 
-/** Says where the results of a successful job are, and whether records were skipped. */
+/** Returns a message with the location of a successful job's results and the number of skipped records, if any. */
 export function resultText({ jobId, output, reduces, skipped }: JobProgress): string {
   const results = output.startsWith('store:') || reduces.total === 0 ? 'results' : countText(reduces.total, 'part');
   const skips = skipped === 0 ? '' : `${countText(skipped, 'record')} skipped; see "${SYNOD} mr skipped ${jobId}"\n`;

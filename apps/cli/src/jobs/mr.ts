@@ -85,7 +85,7 @@ async function list(options: Options): Promise<void> {
   else process.stdout.write(jobTable(jobs));
 }
 
-/** Waits for the end of a job. Draws a bar only if stderr is a terminal, because scripts expect only errors there. */
+/** Waits until a job finishes. Draws a progress bar only if stderr is a terminal, because scripts expect only errors on stderr. */
 async function watch(client: MapReduceClient, jobId: string, { json }: Options, signal?: AbortSignal): Promise<void> {
   const bar = new SingleBar({
     format: '{bar} {status}',

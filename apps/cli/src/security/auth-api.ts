@@ -10,7 +10,7 @@ export const AUTH = serviceDefinition('etcdserverpb.Auth');
 /** Name of the role that has all rights. The role needs no definition. */
 export const ROOT = 'root';
 
-/** Explanations of etcd's error texts. */
+/** Explanations to show to the user in place of etcd's error messages. */
 const EXPLANATIONS = new Map([
   ['etcdserver: user name not found', `there is no such user; see "${SYNOD} user list"`],
   ['etcdserver: role name not found', `there is no such role; see "${SYNOD} role list"`],
@@ -21,7 +21,10 @@ const EXPLANATIONS = new Map([
   ['etcdserver: permission denied', 'permission denied: managing users and roles needs the role root'],
 ]);
 
-/** Runs `work`, which reads or changes users and roles. Explains etcd's errors, and warns if the cluster is not secure. */
+/**
+ * Runs `work`, which reads or changes users and roles. Replaces etcd's error messages with clearer ones. Prints a warning if the cluster is
+ * not secure.
+ */
 export function administer<T>(options: EndpointOptions, work: (auth: EtcdCoordination) => Promise<T>): Promise<T> {
   return withClient(options, async ({ coordination }, { certsDir }) => {
     if (certsDir === undefined) {

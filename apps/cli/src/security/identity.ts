@@ -20,9 +20,9 @@ export interface IdentityOptions {
 /** Sources of the user's credentials, in addition to the command-line options. */
 export interface IdentitySources {
   readonly env: NodeJS.ProcessEnv;
-  /** Certificate folder of the local cluster, if the command addresses that cluster and the cluster is secure. */
+  /** Certificate folder of the local cluster. Set only if the command connects to the local cluster and that cluster is secure. */
   readonly localCertsDir?: string | undefined;
-  /** Asks for a user's password. Absent without a terminal. */
+  /** Prompts for a user's password. Undefined if there is no terminal. */
   readonly askPassword?: ((user: string) => Promise<string>) | undefined;
 }
 
@@ -32,12 +32,12 @@ export interface Identity {
   readonly credentials?: EtcdCredentials;
   /** Certificate folder of a secure cluster. */
   readonly certsDir?: string;
-  /** User whose certificate in `certsDir` is presented. Never set together with `credentials`. */
+  /** User to authenticate as, with that user's certificate from `certsDir`. Never set together with `credentials`. */
   readonly certifiedUser?: string;
 }
 
 /**
- * Chooses the user as whom a command runs. Options take precedence over environment variables. The default is root, identified by its
+ * Chooses the user that a command authenticates as. Options take precedence over environment variables. By default, the command uses root's
  * certificate.
  * @throws {UsageError} if the settings are incomplete
  */
@@ -67,7 +67,7 @@ export async function identityOf(options: IdentityOptions, sources: IdentitySour
   return { ...secured, credentials: { user, password: await askPassword(user) } };
 }
 
-/** Rejects the form `user:password` of etcdctl. Otherwise the password would appear as a user's name in errors and logs. */
+/** Rejects a user name in etcdctl's `user:password` form. Otherwise the password would appear in errors and logs as part of the name. */
 export function checkUserName(name: string): void {
   if (name.includes(':')) throw new UsageError('a user name has no colon; give the name without the password');
 }

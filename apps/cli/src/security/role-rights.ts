@@ -4,7 +4,7 @@ import { UsageError } from '../failure';
 import { escapeBytes } from '../format';
 import { SYNOD } from '../terminal';
 
-/** Command-line options that name rights. */
+/** Command-line options that select the permissions to grant or revoke. */
 export interface RightOptions {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
@@ -18,10 +18,10 @@ export interface RightOptions {
 export type PermissionChange = EtcdPermission | Omit<EtcdPermission, 'permType'>;
 
 const USES = { READ: 'read', WRITE: 'write', READWRITE: 'read and write' };
-/** Key and range end that together mean all keys in etcd's API. */
+/** A single zero byte. When used as both the key and the range end, it selects all keys in etcd's API. */
 const ALL = Buffer.alloc(1);
 
-/** Returns the permissions that the options name, with one permission for each key range. */
+/** Converts the command-line options to permissions, one for each key range. */
 export function permissionsIn({ read = [], write = [], coordination, jobs, operate }: RightOptions): EtcdPermission[] {
   const permissions = [...new Set([...read, ...write])].map((prefix) => {
     const onlyUse: KeyUse = read.includes(prefix) ? 'read' : 'write';

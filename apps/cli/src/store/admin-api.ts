@@ -39,7 +39,7 @@ export function fetchStore(options: EndpointOptions): Promise<StoreState> {
   return withClient(options, ({ coordination }) => readStoreState(coordination));
 }
 
-/** Prints `data` with `--json`, and `text` otherwise. */
+/** Prints `data` as JSON if `--json` is set, and prints `text` otherwise. */
 export function show({ json }: ViewOptions, data: object, text: string): void {
   process.stdout.write(json === true ? `${JSON.stringify(data)}\n` : text);
 }

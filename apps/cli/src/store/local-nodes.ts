@@ -20,7 +20,10 @@ import { lineOf } from '../failure';
 export const PLAN_LOCK = 'plan.lock';
 const POLL_MS = 500;
 
-/** Polls the saved cluster plan, and starts or stops processes to match it. Never resolves, and does not keep this process alive. */
+/**
+ * Polls the saved cluster plan, and starts or stops processes to match the plan. The promise never resolves, but the polling does not keep
+ * this process alive.
+ */
 export async function followPlan(folder: string, supervisor: Supervisor): Promise<never> {
   let reported = '';
   for (;;) {

@@ -19,7 +19,7 @@ export interface NodeSummary {
   readonly bytes: number;
 }
 
-/** Summarizes the storage nodes. Omits a removed node once it has stopped and holds nothing. */
+/** Summarizes the storage nodes. Omits a removed node once it has stopped and holds no replicas. */
 export function summarizeNodes(store: StoreState): NodeSummary[] {
   const roster = new Roster(store);
   const replicas = store.shards.flatMap(({ report }) => report.members.map((member) => ({ ...member, report })));

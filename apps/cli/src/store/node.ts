@@ -122,7 +122,7 @@ async function followFilling(coordination: Coordination, nodeId: string): Promis
   say(`${nodeId} holds ${countText(replicas, 'replica')} with ${sizeText(bytes)}`);
 }
 
-/** Shows progress until the node has left all its shards. */
+/** Shows progress until no shard has a replica on the node. */
 async function followEmptying(coordination: Coordination, nodeId: string): Promise<void> {
   await followMoves(coordination, (store) => {
     if (summaryOf(store, nodeId)?.state === 'active') {

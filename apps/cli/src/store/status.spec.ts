@@ -8,10 +8,10 @@ import { problemsOf, statusText } from './status';
 
 const MIB = 1 << 20;
 
-/** Returns the data folder with a given name: `c` is the first disk of node c, and `c2` is its replacement. */
+/** Returns the node id and incarnation for a disk name. For example, `c` is the first disk of node c, and `c2` is its replacement. */
 const folder = (name: string) => ({ nodeId: name.slice(0, 1), incarnation: name });
 
-/** Returns a store with two shards of 99 MiB, both with replicas on the `members`. */
+/** Returns a store state with two shards of 99 MiB each. Both shards have a replica on each of the `members`. */
 function aStore(members: string[], running = members): StoreState {
   const current = new Map([...members, ...running].map(folder).map((each) => [each.nodeId, each]));
   const voters = members.map((name, index) => ({ ...folder(name), replicaId: index + 1, learner: false }));

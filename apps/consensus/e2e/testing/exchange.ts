@@ -17,7 +17,7 @@ exec ${program} --name $1 --data-dir data/$1 --wal-dir log/$1 \\
   -heartbeat-interval 100 --election-timeout 1000 --logger zap --log-outputs stderr --max-wals 5 --enable-v2=false ${security}
 `;
 
-/** Commands whose output must be the same. Each line is one command. */
+/** Test commands, one per line. Each must print the same output with etcd and with Synod. */
 const COMMANDS = `
 put greeting hello
 put greeting hallo --prev-kv

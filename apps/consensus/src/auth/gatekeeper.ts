@@ -25,13 +25,16 @@ export type AccessCheck<Result = EtcdErrorName | undefined> = (
  */
 export type Identification = 'tokens' | 'certificates' | 'secure';
 
-/** User or job behind a credential. */
+/** User or job that a credential belongs to. */
 type Holder = Extract<Authority, { readonly kind: 'user' | 'job' }>;
 
-/** Limits on running and waiting reads of unidentified callers. Together they are far below the server's limit on concurrent calls. */
+/** Limits on the running and the queued reads of unauthenticated callers. Their sum is far below the server's limit on concurrent calls. */
 const STRANGER_READS = { runningMax: 192, waitingMax: 64 };
 
-/** Identifies the callers of one member and checks their permissions. While authentication is disabled, a check only reads one flag. */
+/**
+ * Authenticates the callers of one member and checks their permissions. While authentication is disabled, each check is cheap: it reads
+ * only one flag.
+ */
 export class Gatekeeper implements BackgroundTask {
   private readonly listeners = new Set<(tokens: Applied['tokens']) => void>();
   private readonly strangerReads = new FairQueue(STRANGER_READS);
@@ -50,8 +53,8 @@ export class Gatekeeper implements BackgroundTask {
   }
 
   /**
-   * Whether this member checks its callers. Always true in a secure cluster. Otherwise the value comes from the local state, which may be
-   * stale.
+   * Whether authentication is enabled. Always true in a secure cluster. In other clusters, the value comes from this member's state, which
+   * may be stale.
    */
   get enabled(): boolean {
     return this.secure || this.meta.enabled;
@@ -111,7 +114,7 @@ export class Gatekeeper implements BackgroundTask {
   }
 
   /**
-   * Looks up a credential of a secure cluster in this member's state. Returns undefined if the credential is invalid.
+   * Looks up a caller's credential in this member's state, in a secure cluster. Returns undefined if the credential is invalid.
    * @throws {EtcdError} `no-leader` until a leader has created the first user
    */
   holderOf(credential: Credential): Holder | undefined {
@@ -121,8 +124,8 @@ export class Gatekeeper implements BackgroundTask {
   }
 
   /**
-   * Runs a linearizable read for an unidentified caller. A secure cluster limits these reads, so that they cannot use up the server's
-   * capacity for concurrent calls.
+   * Runs a linearizable read for an unauthenticated caller. A secure cluster limits the number of these reads, so that they cannot use up
+   * the server's capacity for concurrent calls.
    * @throws {EtcdError} `too-many-requests`
    */
   readForStranger<T>(peer: string, read: () => Promise<T>): Promise<T> {
@@ -133,7 +136,10 @@ export class Gatekeeper implements BackgroundTask {
     return accessCheck(this.authorities, this.store, authority);
   }
 
-  /** Returns the caller's identity with the current auth revision, so that permission checks do not reject it as stale. */
+  /**
+   * Returns a copy of the caller's identity with the current auth revision (the version of the users and roles). Permission checks then do
+   * not reject the identity as stale.
+   */
   renewed(authority: Authority): Authority {
     return authority.kind === 'user' ? { ...authority, revision: this.meta.revision } : authority;
   }
@@ -150,7 +156,7 @@ export class Gatekeeper implements BackgroundTask {
   }
 
   /**
-   * Registers a listener for changes of users and roles. The listener receives the effects on tokens.
+   * Registers a listener for changes to users and roles. The listener receives the resulting token changes, such as revocations.
    * @returns a function that removes the listener
    */
   whenChanged(listener: (tokens: Applied['tokens']) => void): () => void {

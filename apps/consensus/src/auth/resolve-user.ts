@@ -4,7 +4,7 @@ import { encodePermission } from '../state/auth/auth-space';
 import type { Authorities } from '../state/auth/authority';
 import type { StoreReader } from '@synod/runtime';
 
-/** Authenticated user, with the user's rights in all services except the coordination service. */
+/** Authenticated user and the user's permissions. Permissions for the coordination service are not included. */
 export interface ResolvedUser {
   readonly name: string;
   /** Whether the credential has all rights. If true, `rights` is ignored. */
@@ -17,8 +17,9 @@ export interface ResolvedUser {
 const WHOLE_STORE: Right = { kind: 'store', prefix: Buffer.alloc(0), use: 'read-write' };
 
 /**
- * Looks up the user that a credential belongs to. A job inherits its submitter's rights to the store, but no other rights.
- * Property `resolved-rights-are-current`: the answer reflects every change that was acknowledged before the call.
+ * Looks up the user that a credential belongs to. A job's token gets only the store permissions of the user who submitted the job.
+ *
+ * Property `resolved-rights-are-current`: the result reflects every change that was acknowledged before the call.
  * @returns undefined if the credential is invalid
  */
 export async function resolveUser(host: CoordinationHost, credential: Credential): Promise<ResolvedUser | undefined> {

@@ -9,7 +9,7 @@ export interface Security {
 }
 
 export interface AuditEntry {
-  /** Name of the gRPC method, or of a change that the cluster makes by itself. */
+  /** Name of the gRPC method. For an automatic change, the name of that change. */
   readonly action: string;
   /** Author of the change, such as `user root`. */
   readonly by: string;
@@ -32,7 +32,7 @@ export class AuditLog {
     this.log.info('audit', { ...entry, ...details });
   }
 
-  /** Writes an audit entry for a change that this member made on its own initiative. */
+  /** Writes an audit entry for a change that this member made automatically, without a request. */
   recordOwn(action: string, details: LogFields): void {
     this.record({ action, by: `consensus node ${this.nodeId}`, outcome: 'done' }, details);
   }

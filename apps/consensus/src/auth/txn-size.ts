@@ -9,8 +9,8 @@ const TOTAL_FACTOR = 8;
 /** Maximum number of comparisons and operations in a transaction sent by a Synod node. */
 const NODE_TOTAL_MAX = 1_024;
 /**
- * Maximum number of accesses to Synod's internal keys in one transaction of a user or a worker. Prevents abuse, because reading these keys
- * needs no permission.
+ * Maximum number of accesses to Synod's internal keys in one transaction from a user or a MapReduce worker. The limit prevents abuse,
+ * because reading these keys needs no permission.
  */
 const RESERVED_USES_MAX = 8;
 

@@ -83,11 +83,13 @@ export function readConfig(given: ConfigSources) {
     times: timesOf(read),
     limits: { requestBytesMax: values.maxRequestBytes, txnOperationsMax: values.maxTxnOps },
     logLimits: logLimitsOf(read),
-    /** Options of the leader's lease. If absent, there is no lease, and each linearizable read asks a majority of the members. */
+    /**
+     * Options for the leader lease. If undefined, the lease is disabled, and a majority of the members must confirm each linearizable read.
+     */
     leases: values.leaseReads ? { maxClockDriftPpm: values.maxClockDriftPpm } : undefined,
     quotaBytes: quotaOf(values.quotaBackendBytes),
     diskReserveBytes: values.diskReserveBytes,
-    /** Time between two comparisons of the members' states. */
+    /** Time between two corruption checks, which compare the members' states. */
     stateCheckUs: values.experimentalCorruptCheckTime || values.stateCheckSeconds * 1_000_000,
     initialCorruptCheck: values.initialCorruptCheck,
     retention: retentionOf(read),

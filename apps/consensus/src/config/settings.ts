@@ -119,7 +119,7 @@ const cipherSuites = z
   })
   .describe("cipher suites to allow, in etcd's notation and with commas; TLS 1.3 is then off");
 
-/** Returns a setting for a set of names, separated by commas. */
+/** Returns the schema of a setting whose value is a comma-separated set of names. */
 const namesSetting = (description: string) =>
   z
     .string({ error: 'names are wanted' })

@@ -46,7 +46,7 @@ export class Alarms implements BackgroundTask {
     return resultOf('alarms', await this.log.propose({ kind: 'alarm', ...change }, caller));
   }
 
-  /** Raises or clears an alarm on the member's own initiative. Ignores errors. */
+  /** Raises or clears an alarm automatically, without an operator's request. Ignores errors. */
   async changeAutomatically(action: AlarmChange['action'], { member, type }: Omit<Alarm, 'automatic'>): Promise<void> {
     await this.change({ action, member, type, automatic: true }, 'service').catch(() => undefined);
   }

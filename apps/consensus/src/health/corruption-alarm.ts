@@ -8,7 +8,7 @@ const CHECK_US = 1_000_000;
 
 export interface CorruptionAlarmOptions {
   readonly alarms: Alarms;
-  /** Returns the number that identifies this member in alarms. */
+  /** Returns this member's etcd member id, which identifies it in alarms. */
   readonly self: () => bigint;
   /** Reports whether a current member has this etcd member id. */
   readonly isMember: (member: bigint) => boolean;
@@ -20,9 +20,9 @@ export interface CorruptionAlarmOptions {
  * Raises a CORRUPT alarm when the members' states differ, and clears the alarm after the repair.
  *
  * If a majority agrees on one state, the alarm names the member whose state differs. That member leaves the cluster, and rejoins as a new
- * replica with the majority's state. After that, the leader clears the alarm.
+ * replica with the majority's state. The leader then clears the alarm.
  *
- * If no majority agrees, nobody knows which state is right. So the alarm names no member, and stays until an operator clears it.
+ * If no majority agrees, the correct state is unknown. In that case the alarm names no member, and stays until an operator clears it.
  */
 export class CorruptionAlarm implements BackgroundTask {
   private cancel: Cancel;

@@ -101,7 +101,7 @@ export async function recoverDisk(corruption: SynodError, options: DiskRecoveryO
   });
 }
 
-/** Returns a transport that opens connections but accepts none. */
+/** Returns a transport that makes outgoing connections but accepts no incoming ones. */
 function withoutServing(transport: Transport): Transport {
   return {
     connect: (protocol, address, handler) => transport.connect(protocol, address, handler),

@@ -18,14 +18,14 @@ export interface MemberHashes {
   ofPeer(peer: NodeId, revision: Revision, timeoutUs: number): Promise<PeerHash>;
 }
 
-/** Base timeout for fetching a peer's hash. It is extended by twice the time that the local hash took. */
+/** Base timeout for fetching a peer's hash. The full timeout adds twice the time that this member needed to compute its own hash. */
 const ANSWER_US = 3_000_000;
 
 /**
- * Runs the startup corruption check (`--initial-corrupt-check`), which compares key-value hashes with the peers. Peers without a comparable
- * hash are skipped, so that members can start one at a time.
- * Source: etcd, `CheckInitialHashKV`.
- * Differs from etcd: agreement with a majority is enough, so one corrupt member cannot block the others.
+ * Runs the startup corruption check (`--initial-corrupt-check`), which compares this member's key-value hash with those of its peers. Skips
+ * peers that cannot supply a comparable hash, so that members can start one at a time.
+ *
+ * Source: etcd, `CheckInitialHashKV`. Unlike in etcd, agreement with a majority is enough, so one corrupt member cannot block the others.
  * @throws {SynodError} `corrupt` if a peer disagrees and no majority confirms the local hash
  */
 export async function checkInitialState(

@@ -27,7 +27,7 @@ export class NodeStorage {
     });
   }
 
-  /** Incarnation and cluster membership of this node, as recorded in the data folder. */
+  /** Identity of this node as recorded in its data folder: the folder's random id (incarnation), and the node's cluster membership. */
   get identity(): Pick<ConsensusNodeOptions, 'incarnation' | 'joined' | 'returnsTo'> {
     const { incarnation, clusterId, returnsTo } = this.data.version;
     return { incarnation, joined: clusterId !== undefined, ...(returnsTo === undefined ? {} : { returnsTo }) };
@@ -47,7 +47,7 @@ export class NodeStorage {
     return new SynodError('corrupt', `store: ${this.storeFolder} ${text}`);
   }
 
-  /** Returns the free bytes on the disk of the data folder or on the disk of the log, whichever has less space. */
+  /** Returns the free bytes on the data folder's disk or on the log's disk, whichever is smaller. */
   freeBytes(): Promise<number> {
     return freeBytesOf([this.data.folder, path.join(this.data.folder, WAL_FOLDER)]);
   }

@@ -2,7 +2,7 @@ import type { Cancel, Clock, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 
 const CHECK_US = 1_000_000;
-/** Grace period after a loss of quorum, in election timeouts. The member still reports ready for at least this long. */
+/** Time for which a member still reports ready after it loses the quorum, in election timeouts. This is a minimum. */
 const TIMEOUT_ELECTIONS = 4;
 
 /** Periodically runs a read barrier to check whether this member can serve linearizable requests. The health service reports the result. */

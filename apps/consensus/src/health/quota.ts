@@ -24,7 +24,10 @@ const MEASURE_US = 500_000;
 const OVERHEAD_BYTES = 512;
 /** Threshold for clearing a NOSPACE alarm, as a fraction of the quota. The margin keeps the alarm from flapping. */
 const RESUME_QUOTA_PART = 0.9;
-/** Fraction of the quota at which the store counts as full. In a full store, an out-of-space rejection also raises the NOSPACE alarm. */
+/**
+ * Fraction of the quota at which the store counts as full. If a write is rejected for lack of space while the store is full, the member
+ * also raises the NOSPACE alarm.
+ */
 const FULL_QUOTA_PART = 0.95;
 
 /**
@@ -48,7 +51,7 @@ export class Quota implements BackgroundTask {
     private readonly gauge: StorageGauge,
     private readonly limits: QuotaLimits,
     private readonly alarms: Alarms,
-    /** Number that identifies this member in alarms. */
+    /** This member's etcd member id, which identifies it in alarms. */
     private readonly member: bigint,
   ) {
     this.reserve = new DiskReserve(gauge, limits.reserveBytes, ports.log);

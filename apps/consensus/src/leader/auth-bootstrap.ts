@@ -7,7 +7,9 @@ import type { AuthSpace } from '../state/auth/auth-space';
 
 const CHECK_US = 1_000_000;
 
-/** Commands that create `root` and enable authentication. Each is safe to repeat, so a new leader can start again from the first. */
+/**
+ * Commands that create `root` and enable authentication. Each command is idempotent, so a new leader can safely run the whole list again.
+ */
 const STEPS: readonly AuthCommand[] = [
   { kind: 'user-add', user: ROOT, passwordHash: undefined },
   { kind: 'role-add', role: ROOT },

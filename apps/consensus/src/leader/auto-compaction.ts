@@ -5,7 +5,7 @@ import type { Retention } from './retention';
 
 const REVISION_CHECK_US = 300_000_000;
 const PERIODIC_CHECK_US_MAX = 3_600_000_000;
-/** Number of revision samples taken per compaction interval. */
+/** Number of times per compaction interval that the leader records the current revision. */
 const SAMPLES_PER_CHECK = 10;
 
 interface Sample {

@@ -4,7 +4,7 @@ import type { MemberCommands } from '../requests/member-commands';
 import { compactionPending } from '../state/compaction';
 import type { KeySpace } from '../state/key-space';
 
-/** Number of events in the history that one compaction step examines. */
+/** Maximum number of history entries that one compaction step examines. */
 const STEP_EVENTS = 1_000;
 /** Pause between two compaction steps, so that the members can serve requests during a compaction. */
 const PAUSE_US = 10_000;

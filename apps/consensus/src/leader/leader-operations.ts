@@ -12,7 +12,7 @@ import type { KeySpaces } from '../state/key-spaces';
 import type { LeaseId } from '../state/requests';
 import type { ApplyResult } from '../state/results';
 
-/** Executes leader-only requests, both local and forwarded. */
+/** Executes requests that only the leader can handle. They come from this member or are forwarded by other members. */
 export class LeaderOperations {
   constructor(
     private readonly group: Group<ApplyResult>,

@@ -19,7 +19,7 @@ export type LeaderRequest =
   | { readonly kind: 'keep-alive'; readonly lease: LeaseId }
   | { readonly kind: 'time-to-live'; readonly lease: LeaseId }
   | { readonly kind: 'change-members'; readonly operation: MemberOperation }
-  /** Sends the leader a member's hash for one state range. */
+  /** Reports a member's hash of one part of its state to the leader, for the corruption check. */
   | { readonly kind: 'report-state'; readonly report: StateReport };
 
 export type LeaderResponse =
@@ -221,7 +221,7 @@ function operationFromWire(message: consensusV1.ChangeMembers__Output): MemberOp
   }
 }
 
-/** Errors that the leader can report. Other errors are treated as `outcome-unknown`. */
+/** Error kinds that the leader passes on to a member that forwarded a request. All other errors are treated as `outcome-unknown`. */
 const KINDS: readonly ErrorKind[] = ['not-leader', 'overloaded', 'unavailable'];
 
 function errorFromWire({ kind, message, hint }: consensusV1.Error__Output): RemoteError {

@@ -4,7 +4,7 @@ import type { MemberCommands } from '../requests/member-commands';
 import type { LeaseId, LeaseRemaining } from '../state/requests';
 import type { LeaseLog } from './lessor';
 
-/** Writes the lessor's decisions to the replicated log. */
+/** Writes lease revocations and checkpoints to the replicated log, on behalf of the lessor. */
 export class LeaseCommands implements LeaseLog {
   constructor(
     private readonly ports: { readonly log: Log; readonly probes: Probes },

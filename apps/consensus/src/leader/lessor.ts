@@ -8,16 +8,16 @@ import type { Applied } from '../state/state-machine';
 
 const SECOND_US = 1_000_000;
 const SWEEP_US = 500_000;
-/** Maximum number of leases to revoke in one sweep. There are two sweeps a second. */
+/** Maximum number of leases to revoke in one scan for expired leases. The leader scans twice a second. */
 const REVOKED_PER_SWEEP_MAX = 500;
 
 /** Minimum interval between lease checkpoints. A checkpoint records a lease's remaining TTL in the log. */
 const CHECKPOINT_MIN_US = 5_000_000;
 const CHECKPOINT_MAX_US = 300_000_000;
-/** Maximum number of leases to checkpoint in one sweep. */
+/** Maximum number of leases whose remaining TTL is written to the log in one scan of the leases. */
 const CHECKPOINTS_PER_SWEEP_MAX = 1_000;
 
-/** Log to which the lessor writes its decisions. */
+/** Replicated log to which the lessor writes lease revocations and checkpoints. */
 export interface LeaseLog {
   /** Proposes to revoke a lease. Resolves when the attempt has ended, even if it failed. Never rejects. */
   revoke(id: LeaseId): Promise<void>;
@@ -33,8 +33,8 @@ interface Held {
   expiresAtUs: number;
   checkpointAtUs: number;
   /**
-   * Whether the log may contain a checkpoint of the lease's remaining TTL. If so, the next renewal must be logged too. Otherwise a new
-   * leader would use the old checkpoint and expire the lease early. Invariant `renewal-outlives-its-leader`.
+   * Whether the log may contain a checkpoint of the lease's remaining TTL. If so, the next renewal must be written to the log too.
+   * Otherwise a new leader would count down from the old checkpoint and expire the lease early. Invariant `renewal-outlives-its-leader`.
    */
   checkpointed: boolean;
   /** Number of renewals still being written to the log. The lease must not expire until they finish. */

@@ -4,7 +4,7 @@ import type { Membership } from '../membership/membership';
 import type { MemberCommands } from '../requests/member-commands';
 import type { KeySpaces } from '../state/key-spaces';
 
-/** First peer protocol version that supports the `separate` command. */
+/** First peer protocol version that supports the `separate` command, which moves internal keys to their own key space. */
 const PEER_VERSION = 2;
 const CHECK_US = 1_000_000;
 
@@ -14,7 +14,7 @@ const CHECK_US = 1_000_000;
  */
 export class Separation implements BackgroundTask {
   private leads = false;
-  /** Whether the store may still be empty. Once false, it stays false. */
+  /** Whether the cluster may still be new, with an empty store. Once false, the value stays false. */
   private maybeNew = true;
   private proposing = false;
   private cancelNext: Cancel = () => undefined;

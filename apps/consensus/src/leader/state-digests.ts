@@ -7,7 +7,7 @@ import type { Membership } from '../membership/membership';
 import { encodeCommand } from '../state/command-codec';
 import type { ApplyResult } from '../state/results';
 
-/** Maximum number of records that one step hashes. */
+/** Maximum number of records to hash in one step of the corruption check. */
 const STEP_ENTRIES = 500;
 /** Pause between steps of the state hash check. At this rate, hashing a million keys takes about seven minutes. */
 const STEP_PAUSE_US = 100_000;
@@ -17,14 +17,14 @@ const OPEN_MAX = 64;
 /** Default pause between two corruption checks of the entire replicated state. */
 export const DIGEST_PERIOD_US = 600_000_000;
 
-/** Partial state hash reported by a member for a given log position. */
+/** A member's hash of one part of its state, computed at a given log position. */
 export interface StateReport {
   readonly nodeId: NodeId;
   readonly position: Position;
   readonly hash: bigint;
 }
 
-/** Partial state hash reported by one node. */
+/** Hash of one part of the state, and the node that reported the hash. */
 interface Found {
   readonly nodeId: NodeId;
   readonly member: bigint;
@@ -35,9 +35,9 @@ interface Found {
 type Verdict = Found | undefined;
 
 /**
- * Compares the members' states continuously. The leader appends checks to the log. At each check, every member hashes the same part of its
- * state and reports the hash to the leader. The leader raises an alarm for each member whose hash differs from the majority's. Invariant
- * `replicas-are-equal`.
+ * Detects corruption by comparing the members' states continuously. The leader appends check commands to the log. For each command, every
+ * member hashes the same part of its state and reports the hash to the leader. The leader raises an alarm for each member whose hash
+ * differs from the majority's. Invariant `replicas-are-equal`.
  */
 export class StateDigests implements BackgroundTask {
   private readonly open = new Map<string, Map<NodeId, Found>>();
@@ -78,7 +78,10 @@ export class StateDigests implements BackgroundTask {
     for (const verdict of verdicts) this.reportDifference(place, verdict);
   }
 
-  /** Finishes the oldest state-hash comparisons early, leaving at most `openMax` pending. Reports any members with mismatched hashes. */
+  /**
+   * Ends the oldest hash comparisons without waiting for the missing hashes, until at most `openMax` comparisons remain. Reports members
+   * whose hashes differ.
+   */
   private closeOldest(openMax: number): void {
     for (const [place, hashes] of this.open) {
       if (this.open.size <= openMax) return;

@@ -1,7 +1,10 @@
 import type { GroupConfiguration, Member } from '@synod/groups';
 import { type Disk, SynodError } from '@synod/runtime';
 
-/** Bootstrap record: the cluster id, the initial members and their data folder ids. It is immutable and identical on all initial members. */
+/**
+ * Bootstrap record: the cluster id, the initial members, and the ids of their data folders. The record never changes, and is identical on
+ * all initial members.
+ */
 export interface BootstrapRecord {
   readonly clusterId: string;
   /** Initial members, sorted by node id. */

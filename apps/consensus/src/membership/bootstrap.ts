@@ -45,19 +45,17 @@ const BACKOFF_SPREAD_US = 200_000;
 const CLUSTER_ID_BYTES = 8;
 
 /**
- * Bootstraps a cluster, once.
+ * Bootstraps a new cluster. Each data folder has a random id, called its incarnation. The initial members exchange their incarnations. The
+ * member with the lowest node id then writes all members and their incarnations to the bootstrap record.
  *
- * Each data folder has a random id, called incarnation. The initial members exchange these ids. Then the member with the lowest node id
- * writes all members and their incarnations to the bootstrap record.
- *
- * Invariant `founding-names-every-disk`: an initial member votes only if the record contains its incarnation. A member with an empty disk
- * must therefore join as a new replica.
+ * Invariant `founding-names-every-disk`: an initial member votes only if the record contains its incarnation. A member that loses its disk
+ * gets a new incarnation, so it must join as a new replica.
  */
 export class Bootstrap {
   private readonly protocol = bootstrapProtocol();
   private readonly incarnations = new Map<NodeId, string>();
   private readonly connections = new Set<Connection<BootstrapReport>>();
-  /** Cluster id of each peer from a different cluster, kept so that each mismatch is logged only once. */
+  /** Cluster ids of peers that belong to a different cluster. Used to log each mismatch only once. */
   private readonly foreignClusters = new Map<NodeId, string>();
   /** Peers that claimed a different id than the id in their certificate. Used to log each peer only once. */
   private readonly impostors = new Set<NodeId | undefined>();

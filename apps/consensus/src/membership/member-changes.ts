@@ -17,7 +17,7 @@ export type MemberOperation =
   | { readonly kind: 'remove'; readonly replicaId: ReplicaId }
   | { readonly kind: 'update'; readonly replicaId: ReplicaId; readonly address: string }
   | { readonly kind: 'promote'; readonly replicaId: ReplicaId }
-  /** A member joins with an empty data folder. */
+  /** Admits a node that joins the cluster with an empty data folder. */
   | { readonly kind: 'take'; readonly address: string; readonly nodeId: NodeId; readonly incarnation: string };
 
 /** State of the cluster as its leader sees it. */
@@ -83,7 +83,7 @@ function add(view: MemberView, address: string, learner: boolean): GroupConfigur
   return withMember(located(view), { learner, address });
 }
 
-/** Rejects adding a voter if too few voters have started to form the new quorum. */
+/** Rejects the addition of a voter if the voters that have already started could not form a quorum of the enlarged cluster. */
 function rejectTooFewStarted(configuration: GroupConfiguration): void {
   const started = startedVoters(configuration).length;
   const count = voters(configuration).length;
@@ -172,7 +172,7 @@ function replace(view: MemberView, changed: GroupMember): GroupConfiguration {
   return withChanged(located(view), changed);
 }
 
-/** Returns the current configuration, completed with all known peer addresses. */
+/** Returns a copy of the current configuration with each member's peer address filled in, where known. */
 function located({ configuration, addressOf }: MemberView): GroupConfiguration {
   const members = configuration.members.map((member) => {
     const address = addressOf(member);

@@ -5,7 +5,10 @@ import type { BackgroundTask } from '../background-task';
 /** Interval at which a rejoined member asks to be promoted to voter. Retries are cheap: a rejected request costs only one message. */
 const PERIOD_US = 1_000_000;
 
-/** Task that restores this member's voter status after a disk loss. It keeps asking the leader until the request succeeds. */
+/**
+ * Background task for a member that rejoined as a learner after losing its disk. Asks the leader to promote the member to voter, and
+ * retries until the request succeeds.
+ */
 export class Rejoin implements BackgroundTask {
   private cancel: Cancel = () => undefined;
   private stopped = false;

@@ -15,8 +15,8 @@ export function requestTimeoutUs(electionTimeoutUs: number): number {
 const RETRY_MIN_US = 10_000;
 const RETRY_SPREAD_US = 20_000;
 /**
- * Interval between checks for a new leader while a request is pending. After a leader change, the old leader gets one more interval to
- * answer.
+ * Interval at which a pending request checks whether the leader has changed. After a change, the request waits one more interval for the
+ * old leader's response.
  */
 const LOOK_US = 200_000;
 
@@ -40,7 +40,7 @@ export interface Waiter {
   reject(error: unknown): void;
 }
 
-/** Command queued for the batch that is proposed at the end of this event-loop turn. */
+/** Command that waits to be proposed. All commands from one event-loop turn are proposed as one batch. */
 interface Gathered {
   readonly command: Buffer;
   readonly waiter: Waiter;
@@ -164,8 +164,8 @@ export class LeaderAccess {
   }
 
   /**
-   * Waits for the answer to a forwarded request. Fails with `outcome-unknown` if another member replaces `leader`. An election alone does
-   * not end the wait, because the same leader often wins again.
+   * Waits for the response to a request that was forwarded to `leader`. Fails with `outcome-unknown` if another member becomes the leader.
+   * Keeps waiting during an election, because the same leader often wins again.
    */
   private whileLeading<T>(leader: NodeId, answer: Promise<T>): Promise<T> {
     const { timers } = this.ports;

@@ -48,7 +48,9 @@ const PROOF_TIMEOUT_US = 1_000_000;
 /** Connection to one member, with the state of its connectivity probe. */
 interface Link {
   readonly stream: RequestStream<LeaderRequest, LeaderResponse>;
-  /** Connectivity probe, which resolves on the member's first reply. Undefined before probing and after a disconnect. */
+  /**
+   * Promise of the connection test, which resolves on the member's first reply. Undefined before the test starts and after a disconnect.
+   */
   probed: Promise<void> | undefined;
 }
 

@@ -11,8 +11,8 @@ import type { KeySpaces } from '../state/key-spaces';
 import type { LeaseId, Revision } from '../state/requests';
 
 /**
- * Maximum number of leases that a member grants to one worker per second. The limit is needed because the storage quota does not apply to
- * these leases.
+ * Maximum number of leases that a member grants to one MapReduce worker per second. The limit is needed because the storage quota does not
+ * apply to these leases.
  */
 const WORKER_LEASES_MAX = 4;
 

@@ -13,7 +13,7 @@ import { EtcdError } from '../state/errors';
 import type { RequestLimits } from '../state/request-check';
 import type { ApplyResult } from '../state/results';
 
-/** Maximum number of attempts to propose a command, if concurrent changes to users or roles force retries. */
+/** Maximum number of attempts to propose a command. A command is retried if users or roles change while it is in progress. */
 const ATTEMPTS_MAX = 8;
 
 /** Dependencies of `Proposals`. */
@@ -65,7 +65,7 @@ export class Proposals {
     quota?.admit(bytes);
   }
 
-  /** Reports whether the caller's commands enter the log with an identity. */
+  /** Reports whether the caller's identity is stored in the log together with its commands. */
   private isNamed(caller: Caller): boolean {
     return this.proposer.gatekeeper.enabled || caller === 'service';
   }

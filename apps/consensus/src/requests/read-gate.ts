@@ -2,7 +2,10 @@ import { invariant } from '@synod/invariant';
 import type { Timers } from '@synod/runtime';
 
 interface Waiter {
-  /** Number of leader round trips started before this read arrived. Only a later round trip can confirm the read. */
+  /**
+   * Number of round trips to the leader that had started before this read arrived. Only a round trip that starts later can confirm the
+   * read.
+   */
   readonly after: number;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;

@@ -26,7 +26,7 @@ export interface TimestampServiceOptions {
   readonly group: Pick<ReconfigurableGroup<unknown>, 'quorumBarrier'>;
   readonly clientTransport: Transport;
   readonly peerTransport: Transport;
-  /** Present in a secure cluster. */
+  /** Access check and rate limit for callers that request timestamps. Present only in a secure cluster. */
   readonly guard?: TimestampGuard | undefined;
   /** Returns the leader if it is known and is another member; undefined otherwise. */
   readonly otherLeader: () => NodeId | undefined;
@@ -39,7 +39,7 @@ export interface TimestampServiceOptions {
 export class TimestampService implements BackgroundTask {
   private readonly protocol = oracleProtocol();
   private readonly oracle: TimestampOracle;
-  /** Cached record of the timestamp oracle. The cache is valid until this member applies another log entry. */
+  /** Cached copy of the timestamp oracle's entry in the coordination store. Valid until this member applies another log entry. */
   private cached: { readonly applied: number; readonly record: CoordinationEntry | undefined } | undefined;
   /** Connection for forwarding requests to the leader. It may still point to a former leader. */
   private forwarding: RequestStream<TimestampRequest, TimestampResponse> | undefined;

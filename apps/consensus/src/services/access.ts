@@ -3,7 +3,9 @@ import type { ServiceHandlers } from '@synod/rpc';
 import { resolveUser } from '../auth/resolve-user';
 import type { ServedMember } from './member';
 
-/** Serves the gRPC service `Access`, which tells the other services of a secure cluster who their callers are. */
+/**
+ * Serves the gRPC service `Access`. In a secure cluster, the other services call it to look up the user and permissions for a credential.
+ */
 export function accessService(member: ServedMember): ServiceHandlers<'synod.consensus.v1.Access'> {
   return {
     Resolve: ({ credential, token = '', certifiedUser = '' }, context) =>

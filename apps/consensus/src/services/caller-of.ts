@@ -2,8 +2,8 @@ import type { CallContext } from '@synod/rpc';
 import type { RemoteCaller } from '../auth/caller';
 
 /**
- * Returns the caller of a gRPC method, classified as a service or a client. A node that sends a user's token is treated as a client. Other
- * callers can claim to be a service in the call's metadata, but a secure cluster requires a node certificate.
+ * Returns the caller of a gRPC method, classified as a Synod service or a client. A caller with a node certificate is a service, unless it
+ * sends a token. A caller without one can claim to be a service in the call's metadata, but a secure cluster requires the certificate.
  */
 export function callerOf(context: CallContext): RemoteCaller {
   const { node, token } = context;

@@ -39,7 +39,7 @@ const COMPARE_RESULTS: Readonly<Record<string, CompareResult>> = {
   NOT_EQUAL: 'not-equal',
 };
 
-/** Converts a decimal 64-bit integer. Most fields of a request are zero, and a comparison is faster than parsing. */
+/** Parses a decimal string as a 64-bit integer. Has a fast path for "0", because most fields of a request are zero. */
 function int64(text: string): bigint {
   return text === '0' ? 0n : BigInt(text);
 }

@@ -9,15 +9,15 @@ import { decodePut } from './decode';
 import { encodePut } from './encode';
 import { asStatus, type ServedMember, wantsLeader } from './member';
 
-/** Receiver of the outcomes of a stream's puts. Each put causes exactly one call. */
+/** Callbacks that receive the result of each put on a stream. Each put causes exactly one callback. */
 export interface PutOutcomes {
   succeeded(id: number, response: etcdserverpb.PutResponse): void;
   failed(id: number, error: unknown): void;
 }
 
 /**
- * Passes the puts of one stream to the host. Avoids promises, so that a waiting put needs only one small object. The host makes the same
- * checks as for a `Put` call.
+ * Passes the puts of one stream directly to the `CoordinationHost`, which makes the same checks as for a `Put` call. Uses callbacks instead
+ * of promises, so that a pending put needs only one small object.
  */
 export class DirectPuts {
   private readonly caller: RemoteCaller;
@@ -32,7 +32,10 @@ export class DirectPuts {
     this.needsLeader = wantsLeader(context);
   }
 
-  /** Whether puts may bypass the `Put` handler now. False in a secure cluster, on a learner, or if a required leader is missing. */
+  /**
+   * Whether puts may currently bypass the `Put` handler. False in a secure cluster and on a learner. Also false if the client requires a
+   * leader and there is none.
+   */
   get areAllowed(): boolean {
     const { host, isLearner } = this.member;
     return host.security === undefined && !isLearner && (!this.needsLeader || host.hasLeader);

@@ -2,10 +2,7 @@ import type { Timers } from '@synod/runtime';
 import { EtcdError } from '../state/errors';
 import type { ServedMember } from './member';
 
-/**
- * Number of consecutive checks that must find no leader before a stream fails.
- * Source: etcd, `maxNoLeaderCnt`.
- */
+/** Number of consecutive checks without a leader after which a stream fails. Source: etcd, `maxNoLeaderCnt`. */
 const LOOKS_MAX = 3;
 
 /** Returns the result of `work`. Fails with `no-leader` if this member has no leader for several election timeouts. Source: etcd, `monitorLeader`. */

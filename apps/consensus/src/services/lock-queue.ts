@@ -18,7 +18,7 @@ export interface Place {
   readonly key: Buffer;
   readonly createRevision: Revision;
   readonly lease: LeaseId;
-  /** Revision of the store when this object was created. */
+  /** Revision of the store when this queue position was created or looked up. */
   readonly revision: Revision;
 }
 

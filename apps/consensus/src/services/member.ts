@@ -49,7 +49,9 @@ export class ServedMember {
   readonly header = (revision: Revision = this.host.revision): etcdserverpb.ResponseHeader =>
     this.headersOfThisTurn()(revision);
 
-  /** Returns a response header factory. The factory caches the election term, so it is valid only in this event-loop turn. */
+  /**
+   * Returns a function that creates response headers. The function caches the election term, so use it only in the current event-loop turn.
+   */
   headersOfThisTurn(): MakeHeader {
     const { clusterId, memberId } = this.signature;
     const raftTerm = this.host.group.status().promised.round;

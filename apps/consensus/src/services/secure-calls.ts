@@ -22,8 +22,8 @@ const WRITERS = ['user', ...SERVICES] as const;
 const READERS = ['job', ...WRITERS] as const;
 
 /**
- * Kinds of caller that may use each method in a secure cluster. Unlisted methods are closed to nodes and jobs, and `ACCESS_RULES` decides
- * for users.
+ * Kinds of caller that may use each method in a secure cluster. Nodes and jobs may not call an unlisted method. For users, `ACCESS_RULES`
+ * decides who may call it.
  */
 const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof ServiceTypes[Name]]?: readonly Audience[] } } =
   {

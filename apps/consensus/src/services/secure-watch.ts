@@ -6,10 +6,10 @@ import { isReservedRange } from '../state/reserved';
 import { callerOf } from './caller-of';
 import { asStatus, type ServedMember } from './member';
 
-/** Number of watches on a stream at which new watches on Synod's internal keys are rejected. */
+/** Limit on a stream's open watches. At this limit, the member rejects new watches on Synod's internal keys. */
 const WATCHES_MAX = 16;
 const KEY_BYTES_MAX = 512;
-/** Interval at which a watch opened by a job checks that the job is still running. */
+/** Interval at which a job's watch stream checks that the job is still running. */
 const JOB_CHECK_US = 5_000_000;
 
 /**

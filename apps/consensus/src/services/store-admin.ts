@@ -19,7 +19,7 @@ export function storeAdminService({ node }: ServedMember): Handlers {
   };
 }
 
-/** Returns the settings that are present in a request. */
+/** Converts a `ChangeSettings` request to a settings change. Includes only the fields that the request sets. */
 export function settingsChangeOf(request: Parameters<Handlers['ChangeSettings']>[0]): SettingsChange {
   const { paused, replicas, moveBytesPerSecond, graceMs, retentionMs } = request;
   return {

@@ -9,7 +9,9 @@ import { BUCKETS, decodePlace } from './etcd-records';
 import { DIGEST_BYTES } from './snapshot-file';
 import type { RestoreStep, SnapshotSource, SnapshotStatus } from './snapshot-source';
 
-/** Block size used to detect a snapshot's trailing checksum. Without the checksum, the length of the file is a multiple of this size. */
+/**
+ * Block size used to detect whether a snapshot file ends with a digest. The size of a file without a digest is a multiple of this number.
+ */
 const ALIGNMENT = 512;
 const READ_BYTES = 1 << 20;
 

@@ -7,7 +7,7 @@ import type { VersionPlace } from '../state/results';
 
 // The functions in this file convert between Synod's state and the records in a database of etcd. Most values there are protobuf messages.
 
-/** Buckets of etcd's database. Each of them must exist, in this order. */
+/** Names of the buckets in etcd's database, in sorted order. A database must contain all of them. */
 export const BUCKETS = {
   alarm: 'alarm',
   auth: 'auth',
@@ -89,8 +89,8 @@ export function decodeVersion({ key: place, value: message }: Entry): StoredVers
 }
 
 /**
- * Returns a dummy record that advances etcd to `revision`, because etcd takes its revision from the last record. The record is harmless: it
- * deletes the empty key, which never exists.
+ * Returns a dummy record that makes etcd start at `revision`. etcd reads its current revision from the last record in the database. The
+ * dummy record is harmless: it deletes the empty key, which never exists.
  */
 export function revisionMark(revision: Revision): Entry {
   return encodeVersion({

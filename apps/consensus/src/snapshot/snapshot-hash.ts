@@ -50,7 +50,10 @@ function addVersion({ meta, keySpace, reader }: StateSnapshot, hash: SetHash, ve
   if (isKept(version, compacted)) hash.add(hashVersion(version));
 }
 
-/** Reports whether a key's latest version survives compaction. Only tombstones older than the compaction revision are dropped. */
+/**
+ * Reports whether compaction keeps the latest version of a key. Compaction drops that version only if it is a tombstone older than the
+ * compaction revision.
+ */
 function isKept({ place, version }: Version, compacted: Revision): boolean {
   return version > 0n || place.revision >= compacted;
 }

@@ -33,7 +33,7 @@ export interface FolderSnapshot {
   readonly round: number;
   /** Number of log entries that were replayed on top of the store to build the snapshot. */
   readonly fromLog: number;
-  /** Number of log entries in the snapshot that are not known to be chosen. */
+  /** Number of log entries that the snapshot includes although the member did not know whether Paxos had chosen them. */
   readonly unconfirmed: number;
   /** Whether this member was removed from the cluster before it stopped. */
   readonly removed: boolean;

@@ -20,7 +20,9 @@ export interface RestoreOptions {
   readonly folder: string;
   /** Node ids of the new cluster. */
   readonly members: readonly NodeId[];
-  /** Amount added to the snapshot's revision on restore. The result should exceed every revision that clients saw in the old cluster. */
+  /**
+   * Number to add to the snapshot's revision during the restore. The sum should exceed every revision that clients saw in the old cluster.
+   */
   readonly bumpRevision: bigint;
   /**
    * Whether to mark all revisions of the old cluster as compacted. A client that resumes a watch from the old cluster then gets an error,
@@ -39,7 +41,7 @@ export interface Restored {
 }
 
 const STORE_FILE = 'data.mdb';
-/** Initial applied index of a restored store. It is nonzero because 0 marks an empty store. */
+/** Log position that a restored store records as already applied. It is not 0, because 0 marks an empty store. */
 const RESTORED_THROUGH = 1;
 
 /**

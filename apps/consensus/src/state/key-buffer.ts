@@ -1,12 +1,12 @@
 import { STORE_KEY_BYTES_MAX } from '@synod/runtime';
 import type { VersionPlace } from './results';
 
-/** Size of an encoded `VersionPlace`: eight bytes for the revision, and four for the number of the change. */
+/** Size of an encoded `VersionPlace`: eight bytes for the revision, and four for the index of the change within that revision. */
 const PLACE_BYTES = 12;
 
 /**
- * Builds store keys with a common prefix in one reused buffer, because every put needs several keys. Each key overwrites the previous one.
- * The caller must therefore pass a key to `get`, `put` or `remove` of the store at once, or copy it.
+ * Builds store keys that share a prefix. Reuses one buffer to avoid allocations, because every put needs several keys. Each new key
+ * overwrites the previous one, so the caller must copy a key or pass it immediately to the store's `get`, `put` or `remove`.
  */
 export class KeyBuffer {
   private readonly bytes = Buffer.alloc(STORE_KEY_BYTES_MAX);
@@ -28,7 +28,7 @@ export class KeyBuffer {
     return this.first(size);
   }
 
-  /** Returns the prefix, followed by the location of a version. */
+  /** Returns the key prefix followed by a version's position in the history. */
   withPlace({ revision, sub }: VersionPlace): Buffer {
     this.numbers.setBigInt64(this.prefixBytes, revision);
     this.numbers.setUint32(this.prefixBytes + 8, sub);

@@ -63,9 +63,9 @@ const NEW_STORE: Meta = {
 };
 const NO_ALARMS: readonly Alarm[] = [];
 /**
- * Special value of the alarm count in the `Meta` record. It marks a store that keeps Synod's internal keys in a separate key space.
- * A deliberately invalid alarm, `SEPARATED_ALARM`, comes next in the record. Older releases cannot read it, so they stop and ask for an
- * upgrade.
+ * Sentinel value for the alarm count in the `Meta` record. It marks a store that keeps Synod's internal keys in a separate key space. In
+ * the record, the deliberately invalid alarm `SEPARATED_ALARM` follows this value. Older releases cannot decode that alarm, so they stop
+ * and ask for an upgrade.
  */
 const SEPARATED = 1_000;
 const SEPARATED_ALARM = Buffer.alloc(9, 0xff);
@@ -174,7 +174,7 @@ export class KeySpace {
     return bytes === undefined ? undefined : decodeVersion(place, bytes);
   }
 
-  /** Yields the stored versions of all keys from `start` on, oldest first. */
+  /** Yields the stored versions of all keys, oldest first, beginning at the history position `start`. */
   *versionsFrom(reader: StoreReader, start: VersionPlace): Generator<Version> {
     const first = Buffer.from(this.versionKeys.withPlace(start));
     for (const { key, value } of reader.range({ start: first, end: this.after(VERSION) })) {
@@ -258,7 +258,7 @@ export function moveLease(from: KeySpace, to: KeySpace, transaction: StoreTransa
   if (from.attachedKeys(transaction, id).length === 0) from.removeLease(transaction, id);
 }
 
-/** Returns the client key in a raw record, or undefined if the record has none. */
+/** Returns the user-visible key that a raw store record refers to. Returns undefined for other records, such as leases. */
 export function keyOfRecord({ key, value }: Entry): Buffer | undefined {
   switch (key[0]) {
     case LATEST[0]:

@@ -55,7 +55,10 @@ export interface DeleteRangeRequest {
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
   readonly previous: boolean;
-  /** Whether the deletion skips Synod's internal keys. Set only in log entries, and irrelevant once internal keys have their own key space. */
+  /**
+   * Whether the deletion skips Synod's internal keys. Set only on requests decoded from the log. Has no effect once internal keys have
+   * their own key space.
+   */
   readonly spareReserved?: boolean;
 }
 

@@ -50,7 +50,7 @@ export type ApplyResult =
     }
   | { readonly kind: 'lease-revoked'; readonly revision: Revision }
   | { readonly kind: 'lease-checkpointed'; readonly revision: Revision }
-  /** Result of an alarm command: the alarms raised or cleared. Empty if clearing failed. */
+  /** Result of an alarm command: the alarms that it raised or cleared. The list is empty if a command to clear an alarm had no effect. */
   | { readonly kind: 'alarms'; readonly revision: Revision; readonly alarms: readonly Alarm[] }
   /** Result of the `check-state` command, which hashes one key range of the state. `next` is the first key after this range. */
   | { readonly kind: 'state-checked'; readonly revision: Revision; readonly next: Buffer | undefined }

@@ -20,8 +20,8 @@ export class RevisionWriter {
     readonly keySpace: KeySpace,
     readonly transaction: StoreTransaction,
     /**
-     * The other of the two key spaces (client and internal); see `KeySpaces`. A lease moves from there to this writer's key space when the
-     * writer attaches a key to the lease.
+     * Key space that this writer does not write to: the internal one for a client write, and vice versa (see `KeySpaces`). If the writer
+     * attaches a key to a lease from that key space, the lease moves to the writer's key space.
      */
     private readonly other: KeySpace,
   ) {

@@ -11,8 +11,9 @@ import type { RevisionWriter } from './revision-writer';
  * Applies the `separate` command: moves Synod's internal keys and their leases from the client key space to the internal one. Clients see
  * the keys as deleted.
  *
- * The keys keep their revisions, and the internal key space continues from the current revision, so old and new revisions stay comparable.
- * The history is not moved: a watch that needs older events gets a compaction error and must read the keys again.
+ * The keys keep their revisions, and the internal key space continues from the current revision. Revisions from before and after the move
+ * therefore stay comparable. The history is not moved: a watch that needs older events gets a compaction error and must read the keys
+ * again.
  */
 export function separate({ clients, cluster }: KeySpaces, writer: RevisionWriter): void {
   const { transaction, revision: present } = writer;

@@ -17,7 +17,7 @@ import type { OperationResult, TxnResult } from './results';
 import type { RevisionWriter } from './revision-writer';
 import { spanOf } from './span';
 
-/** Branch of a transaction that its conditions selected, with the operations to run. */
+/** Branch of a transaction (`success` or `failure`) that will run, given the result of its conditions. Contains the branch's operations. */
 export interface TxnPath {
   readonly kind: 'path';
   readonly succeeded: boolean;

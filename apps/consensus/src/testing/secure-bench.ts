@@ -25,7 +25,7 @@ interface TestWatch {
 
 type Handler = (...args: unknown[]) => Promise<never>;
 
-/** The gRPC methods of a secure cluster with the members `n1` and `n2`. */
+/** Test fixture that calls the gRPC handlers of a simulated secure cluster. The cluster has the members `n1` and `n2`. */
 export class SecureBench {
   readonly audited: LogFields[] = [];
   readonly refused: LogFields[] = [];
@@ -51,7 +51,7 @@ export class SecureBench {
     }
   }
 
-  /** Returns a cluster that `n1` leads and that has its first user. */
+  /** Returns a cluster in which `n1` is the leader and the user `root` already exists. */
   static async ready(tokens?: TokenProvider): Promise<SecureBench> {
     const bench = new SecureBench(tokens);
     await bench.cluster.lead('n1');

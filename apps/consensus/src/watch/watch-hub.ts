@@ -40,7 +40,7 @@ export interface WatchSink {
 export interface Watch {
   /** Whether the watch has caught up with the latest processed revision. */
   readonly caughtUp: boolean;
-  /** The watch has received all its events up to this revision. */
+  /** Revision up to which the watch has received all of its events. */
   readonly through: Revision;
   /** Latest revision of the watched key space. */
   readonly revision: Revision;
@@ -141,7 +141,7 @@ export class WatchHub implements BackgroundTask {
     }
   }
 
-  /** Cancels the matching watches with a compaction error at `revision`. */
+  /** Cancels every watch for which `ends` returns true. Each receives a compaction error at `revision`. */
   endAsCompacted(ends: (request: WatchRequest) => boolean, revision: Revision): void {
     for (const watcher of [...this.watchers].filter(({ request }) => ends(request))) {
       this.end(watcher);

@@ -192,8 +192,9 @@ export class WatchStream {
   }
 
   /**
-   * Sends a progress notification for some watches of the stream. Invariant `progress-after-events`: a notification follows all events up
-   * to its revision.
+   * Sends one progress notification that covers the watches in `informed`.
+   *
+   * Invariant `progress-after-events`: a notification is sent only after all events up to its revision.
    */
   private sendProgress(watchId: bigint, informed: readonly Open[]): void {
     // The watches may observe different key spaces. Then only the lower revision holds for all of them.

@@ -19,7 +19,7 @@ export interface ClientServiceParts extends RequestParts {
   readonly channels: Pick<GrpcChannels, 'callUnary' | 'callServerStream'>;
 }
 
-/** Returns the gRPC service for clients. The leader answers each call, and a standby passes the call on. */
+/** Returns the gRPC service for clients. The leader answers each call. A standby master forwards the call to the leader. */
 export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof SERVICE> {
   const { master, guard, channels } = parts;
   const methods = serviceDefinition(SERVICE);
@@ -87,7 +87,9 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
   });
 }
 
-/** Makes a handler reject unidentified calls from other machines. A master without users trusts only local clients. */
+/**
+ * Wraps a handler so that it rejects unauthenticated calls from other machines. Without user accounts, a master trusts only local clients.
+ */
 function trusted<Request, Response>(
   handle: (request: Request, context: CallContext, permit: Permit) => Response,
 ): typeof handle {

@@ -13,7 +13,10 @@ import { jobMessage, taskMessage } from './job-view';
 const REQUEST_ID_LENGTH_MAX = 128;
 /** Minimum time between two updates to a client that watches a job. */
 const WATCH_INTERVAL_US = 100_000;
-/** Maximum number of intervals without an update to a watching client. Regular updates let the client notice a frozen master. */
+/**
+ * Maximum number of update intervals that may pass before a watching client gets an update, even if nothing has changed. Regular updates
+ * let the client detect a frozen master.
+ */
 const QUIET_INTERVALS_MAX = 10;
 /** Maximum time for which a cancellation waits for the job's end. */
 const CANCEL_US = 5_000_000;
@@ -27,7 +30,7 @@ export interface RequestParts {
   readonly sessions: WorkerSessions;
 }
 
-/** Answers one call of a client at the leader, within the rights of the caller. */
+/** Handles one client call on the leading master, and enforces the caller's permissions. */
 export class JobRequests {
   constructor(
     private readonly parts: RequestParts,

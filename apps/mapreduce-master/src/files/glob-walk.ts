@@ -30,7 +30,10 @@ const FILES_MAX = 1_000_000;
 const FOLDERS_MAX = 1_000_000;
 /** Maximum number of concurrent `stat` calls. */
 const STATS_AT_ONCE = 32;
-/** Maximum number of input files that may grow during a job; the most recently changed files are chosen. Each costs one extra read. */
+/**
+ * Maximum number of input files that may grow during a job. The most recently modified files get this allowance. Each of them costs one
+ * extra read.
+ */
 const GROWING_FILES_MAX = 100;
 
 /**

@@ -8,7 +8,7 @@ import { syncFolder } from './sync-folder';
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;
 
-/** Reports whether a folder's name marks the uncommitted files of a job. */
+/** Reports whether a folder's name is that of a staging folder, which contains the uncommitted files of a job. */
 export function isStagingFolder(name: string): boolean {
   return /^\..+\.synod-[a-z0-9]+-[0-9a-f]+(\.\w+)?$/s.test(name);
 }
@@ -107,7 +107,7 @@ export class OutputFolder {
     await rm(removed, { recursive: true, force: true, maxRetries: 3 });
   }
 
-  /** Reports whether this job's output is visible. Valid until `release`. */
+  /** Reports whether this job's output has been published. The answer is reliable only until `release` is called. */
   async published([first]: readonly AttemptId[], extension: string): Promise<boolean> {
     if (!(await exists(this.result))) return (await exists(this.staging)) && exists(this.folder);
     // A deposed master's late `prepare` can create `result` again. The checks follow the first part in the order of its moves.

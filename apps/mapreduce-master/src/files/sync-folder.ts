@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 
-/** Makes the names in a folder durable. */
+/** Syncs a folder, so that its directory entries are durable. */
 export async function syncFolder(folder: string): Promise<void> {
   const directory = await open(folder, 'r');
   try {

@@ -5,7 +5,7 @@ import type { Journal } from './journal';
 
 /** Maximum size of a value that a node may write in a secure cluster. */
 const CHUNK_BYTES = 16 * 1024;
-/** Number of keys in one read. A page of full chunks has half the size of the largest gRPC message. */
+/** Number of keys per read. Even if every value is a full-size chunk, the response is only half as large as the largest gRPC message. */
 const PAGE_KEYS = 512;
 
 /**

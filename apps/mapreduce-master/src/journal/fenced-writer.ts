@@ -6,10 +6,10 @@ import { GroupCommit } from './group-commit';
 
 /** Maximum number of operations in a transaction. With values of 16 KiB, a transaction stays below the default limits of etcd. */
 const OPERATIONS_MAX = 64;
-/** Time for which a leader repeats a failed transaction. The leader then ends its term, because another master may be able to write. */
+/** Time for which a leader retries a failed transaction. After that, the leader steps down, because another master may be able to write. */
 const PATIENCE_US = 5_000_000;
 
-/** Returns the condition that holds until another master takes over. */
+/** Returns a transaction condition that is true until another master takes over. */
 export function epochIs(epoch: number): Compare {
   return { key: jobKeys.epoch, target: 'version', equals: BigInt(epoch) };
 }

@@ -14,7 +14,10 @@ const GROWTH_MIN = 2 ** 20;
 export class FileJournal implements Journal {
   private readonly entries = new Map<string, string>();
   private readonly batches: GroupCommit<Change>;
-  /** Number of characters that may be appended before the file is rewritten. Starts at 0, so that the first write drops a torn line. */
+  /**
+   * Number of characters that may still be appended before the file is rewritten. Starts at 0, so that the first write rewrites the file
+   * and drops any incomplete last line.
+   */
   private room = 0;
 
   constructor(

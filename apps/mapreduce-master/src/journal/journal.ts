@@ -1,4 +1,4 @@
-/** Durable map of texts that one leader hands on to the next. Each change is atomic, and changes become durable in the order of the calls. */
+/** Durable map of strings that passes from one leader to the next. Each change is atomic, and changes become durable in call order. */
 export interface Journal {
   /** Returns all entries by key. Called once, before the first change. */
   load(): Promise<ReadonlyMap<string, string>>;

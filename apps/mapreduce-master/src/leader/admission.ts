@@ -12,7 +12,7 @@ import type { Bundles } from './bundles';
 import { jobError } from './job-error';
 import type { ResourcePorts } from './job-resources';
 
-/** Limits on all jobs that have not ended. They bound the memory of a master and the duration of a takeover. */
+/** Limits on all unfinished jobs together. They bound a master's memory use and the duration of a failover. */
 const JOBS_MAX = 2_000;
 const JOURNAL_BYTES_MAX = 256 * 2 ** 20;
 
@@ -76,7 +76,7 @@ export class Admission {
     }
   }
 
-  /** Notes a job that an earlier leader has admitted. */
+  /** Registers a job that a previous leader has admitted. */
   inherit(id: JobId, { owner, output }: AcceptedJob, plan: Plan | undefined): void {
     this.reserved.set(id, { owner, output, bytes: plan === undefined ? 0 : journalBytes(plan) });
   }

@@ -2,7 +2,7 @@ import { bytesOf, type Program } from '../job';
 import type { Journal } from '../journal/journal';
 
 const PREFIX = 'bundles/';
-/** Maximum size of the bundles that are kept only for retries. */
+/** Maximum total size of the program bundles that are kept only so that users can retry their jobs. */
 const RETRY_BYTES_MAX = 16 * 2 ** 20;
 
 /** Code of user programs, in memory and in the journal. Jobs with the same code share one bundle. */

@@ -24,7 +24,7 @@ export interface ResourcePorts extends Ports {
 export class JobResources {
   /** Error that currently blocks this job. Cleared when a retry succeeds. */
   obstacle: string | undefined;
-  /** Controller that aborts when planning has finished or is delayed. The submission then stops waiting for the plan. */
+  /** Controller that is aborted when planning has finished or is delayed. This tells the submit call to stop waiting for the plan. */
   readonly underway = sharedController();
   private readonly hold: { release(): void } | undefined;
   private readonly planning = new AbortController();

@@ -11,8 +11,9 @@ import { pause } from '../waiting';
 const CHECK_US = 2_000_000;
 
 /**
- * Secrets with which jobs act as their owners. Invariant `token-ends-with-its-job`: tokens are granted and revoked through the journal's
- * writer. A token therefore survives any outage, and a deposed leader cannot bring a revoked token back.
+ * Secret tokens that give jobs their owners' permissions.
+ * Invariant `token-ends-with-its-job`: tokens are granted and revoked through the same fenced writer as the journal. A token therefore
+ * survives any outage, and a deposed leader cannot restore a revoked token.
  */
 export class JobTokens {
   private readonly watched = new Map<JobId, AcceptedJob>();
@@ -32,7 +33,7 @@ export class JobTokens {
       this.term.writer?.write({ kind: 'put', key: jobTokenKey(token), value: jobTokenCodec.encode({ user, job }) });
   }
 
-  /** Adds a job's valid token to the periodic check. */
+  /** Adds a job's valid token to the periodic check that its owner still exists. */
   watch(id: JobId, job: AcceptedJob): void {
     if (job.token !== undefined) this.watched.set(id, job);
   }

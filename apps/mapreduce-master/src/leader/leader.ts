@@ -24,7 +24,7 @@ import { JobTokens } from './job-tokens';
 
 /** Prefix of the scheduler's entries in the journal. */
 const SCHEDULER = 'scheduler/';
-/** Maximum time for which a submission waits to learn whether the job's input in the store is empty. */
+/** Maximum time for which a submit call waits to find out whether the job's input in the store is empty. */
 const SURVEY_US = 2_000_000;
 
 export interface LeaderParts extends ResourcePorts {
@@ -52,7 +52,7 @@ export class Leader {
   private readonly retryable = new Map<JobId, Program>();
   /** Wall time at which the monotonic clock was zero. Fixed for the term, so that a jump of the wall clock triggers no timeout. */
   private readonly originMs: number;
-  /** Position of the latest journal write that no flush covers yet. */
+  /** Position of the latest journal write for which no flush has started yet. */
   private unflushed: number | undefined;
   private cancelTick: Cancel = () => undefined;
 
@@ -155,8 +155,8 @@ export class Leader {
   }
 
   /**
-   * Waits briefly for a job's plan, and throws if the input in the store is empty. An earlier check is impossible: reading the store needs
-   * the job's token, which is valid only once the job is durable.
+   * Waits briefly for a job's plan, and throws if the job's input in the store is empty. This cannot be checked earlier. Reading the store
+   * requires the job's token, which becomes valid only after the job is durable.
    */
   private async refuseEmptyInput(id: JobId): Promise<void> {
     const running = this.running.get(id);

@@ -27,14 +27,15 @@ export interface ElectionPorts extends Ports {
 }
 
 /**
- * Chooses the leading master. Safety rests on the epoch alone, so a needless takeover costs only time. A standby takes over if the leader's
- * lease has ended, or if an established stream to the leader breaks. A stream that cannot be opened does not count: otherwise, two masters
- * without a link between them would depose each other forever.
+ * Elects the leading master. Safety depends only on the epoch number, so an unnecessary takeover only costs time.
+ *
+ * A standby takes over if the leader's lease expires, or if an established stream to the leader breaks. A failure to open the stream does
+ * not trigger a takeover. Otherwise, two masters that cannot reach each other would depose each other forever.
  */
 export class Election {
   private readonly mirror: RangeMirror;
   private readonly stopping = new AbortController();
-  /** Controller that aborts at the next change of the election's keys. */
+  /** Controller that is aborted when the election's keys next change in the coordination store. */
   private unchanged = new AbortController();
   /** Latest term that this master has won. */
   private won = { epoch: 0, term: new AbortController() };
@@ -105,7 +106,7 @@ export class Election {
     return established && !changed.aborted;
   }
 
-  /** Begins an epoch unless another master is faster, and leads until the term ends. */
+  /** Tries to begin a new epoch, and then leads until the term ends. Gives up if another master begins the epoch first. */
   private async takeOver(epoch: number): Promise<void> {
     const { coordination } = this.ports;
     this.candidate.follow(undefined);
@@ -150,7 +151,10 @@ export class Election {
     return entries.filter(({ lease }) => lease === 0n).map((entry) => entry.key);
   }
 
-  /** Renews the lease until the term ends. @throws {SynodError} if the coordination store is out of reach; clients must then look elsewhere */
+  /**
+   * Renews the lease until the term ends.
+   * @throws {SynodError} if the coordination store is unreachable; clients must then use another master
+   */
   private async holdLease(epoch: number, ended: AbortSignal): Promise<void> {
     const { coordination, timers } = this.ports;
     for (;;) {

@@ -9,13 +9,16 @@ export interface Term {
   /** Number of the term. Higher than the number of every earlier term. */
   readonly epoch: number;
   readonly journal: Journal;
-  /** Writer behind the journal; absent without a cluster. */
+  /** Fenced writer that the journal uses; absent without a cluster. */
   readonly writer?: FencedWriter;
   /** Keys of the job tokens that earlier leaders have left; absent without a cluster. */
   readonly tokenKeys?: readonly Buffer[];
   /** Signal that aborts when this master stops leading. The next term may begin before the signal aborts. */
   readonly ended: AbortSignal;
-  /** Checks that no later term had begun before this call. @throws {SynodError} `unavailable` */
+  /**
+   * Checks that this term was still the latest one when the call began.
+   * @throws {SynodError} `unavailable`
+   */
   confirm(): Promise<void>;
 }
 
@@ -23,7 +26,7 @@ export interface Term {
 export interface Candidate {
   /** Starts to lead. @param entries contents of the journal at the start of the term */
   lead(term: Term, entries: ReadonlyMap<string, string>): void;
-  /** Notes the address of another master that leads, or undefined if no such master is known. */
+  /** Called with the address of the other master that now leads; undefined if no other leader is known. */
   follow(address: string | undefined): void;
 }
 

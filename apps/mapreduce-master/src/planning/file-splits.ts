@@ -6,7 +6,10 @@ import type { SizedSplit } from '../job';
 
 const BYTE_ORDER_MARK = Buffer.from('\uFEFF');
 
-/** Reports whether a file must be read before it can be divided. Only a scan from the start shows which newlines of CSV are quoted. */
+/**
+ * Reports whether a file must be scanned before it can be split. In CSV, only a scan from the start can tell which newlines are inside
+ * quotes.
+ */
 export function needsScan({ document, size }: InputFile, settings: JobSettings, splitBytes: number): boolean {
   const { format, gzip } = fileFormat(document.toString(), settings);
   return format === 'csv' && !gzip && size > splitBytes;

@@ -11,7 +11,7 @@ export type Plan = JobPlan<JobPayloads>;
 
 /** Maximum size of all journal entries of one job. */
 const JOB_BYTES_MAX = 128 * 2 ** 20;
-/** Typical size of the journal entry of a finished task, without the one byte for each partition. */
+/** Typical size of a finished task's journal entry, in bytes. Each partition adds one more byte. */
 const COMPLETION_BYTES = 500;
 /** Maximum input size of a tiny job, whose tasks finish faster than one write to the journal. */
 const TINY_JOB_BYTES = 64 * 1024;

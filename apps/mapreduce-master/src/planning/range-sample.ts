@@ -12,7 +12,10 @@ const PROBE_BYTES = 16 * 1024;
 const LINES_PER_PROBE = 16;
 const BOUNDARY_BYTES_MAX = 128;
 
-/** Returns the beginnings of some lines from all over the input. A gzip file contributes only its first lines. */
+/**
+ * Samples lines from evenly spaced places in the input, and returns the start of each line. From a gzip file, only the first lines are
+ * sampled.
+ */
 export async function sampleLines(input: InputFiles, settings: JobSettings): Promise<Buffer[]> {
   const step = Math.max(BOUNDARY_BYTES_MAX, Math.ceil(totalBytes(input) / PROBES));
   const buffer = Buffer.alloc(PROBE_BYTES);
@@ -41,7 +44,10 @@ export async function sampleLines(input: InputFiles, settings: JobSettings): Pro
   return sample;
 }
 
-/** Returns the keys that divide a sample into partitions of equal size. Equal boundaries enclose an empty partition. */
+/**
+ * Returns the boundary keys that divide a sample into partitions of equal size. If two boundaries are equal, the partition between them is
+ * empty.
+ */
 export function boundariesOf(sample: readonly Buffer[], partitions: number): Base64[] {
   const sorted = [...sample].sort((a, b) => a.compare(b));
   return Array.from({ length: partitions - 1 }, (_, index) => {

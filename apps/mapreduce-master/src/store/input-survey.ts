@@ -4,11 +4,14 @@ import { SynodError } from '@synod/runtime';
 import type { SizedSplit } from '../job';
 import type { InputRows } from './job-store';
 
-/** Number of rows that a shard counts before it estimates the rest. */
+/** Number of rows that a shard measures exactly. It estimates the size of its remaining rows. */
 const COUNTED_ROWS = 1_000;
-/** Split size below which shards count as many rows as possible. Size estimates omit recent writes, and are too coarse for small splits. */
+/**
+ * Split size below which shards measure as many rows as possible exactly. Estimates omit recent writes, and are too coarse for such small
+ * splits.
+ */
 const SMALL_SPLIT_BYTES = 1 << 20;
-/** Size that a shard is assumed to have during an upgrade. */
+/** Size to assume for each shard during an upgrade, when storage nodes may be unable to estimate sizes. */
 const ASSUMED_BYTES = 1 << 20;
 const PARALLEL_MAX = 16;
 const SAMPLE = { places: 64, rowsPerPlace: 16, bytesPerRow: 128 } as const;
@@ -27,7 +30,10 @@ export class InputSurvey {
     private readonly rows: InputRows,
   ) {}
 
-  /** Cuts large shards and joins small shards. @throws {SynodError} `not-found` if there are no rows */
+  /**
+   * Divides the input into splits. A large shard is cut into several splits, and small shards share a split.
+   * @throws {SynodError} `not-found` if there are no rows
+   */
   async splits(splitBytesFor: (inputBytes: number) => number): Promise<SizedSplit[]> {
     const limit = splitBytesFor(0) < SMALL_SPLIT_BYTES ? SCAN_ROWS_MAX : COUNTED_ROWS;
     const shards = await this.wholeShards(limit);
@@ -39,7 +45,10 @@ export class InputSurvey {
     return grouped(pieces, splitBytes).map((group) => this.splitOf(group));
   }
 
-  /** Returns the beginnings of values from all parts of the largest shard. Keys are hashed to shards, so a shard is itself a sample. */
+  /**
+   * Samples values from all parts of the largest shard, and returns the start of each value. One shard is representative, because keys are
+   * assigned to shards by hash.
+   */
   async sample(): Promise<Buffer[]> {
     const largest = (await this.wholeShards(COUNTED_ROWS)).reduce((a, b) => (b.bytes > a.bytes ? b : a));
     const sample: Buffer[] = [];

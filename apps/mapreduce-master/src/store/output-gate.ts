@@ -6,9 +6,9 @@ import { SynodError } from '@synod/runtime';
 // Invariant `no-write-after-the-end`: each transaction of an attempt reads the job's row, and writes only if the row exists.
 
 /**
- * Opens a job's output by creating the job's row. A deposed master cannot reopen an output that its successor closes:
+ * Opens a job's output in the store by creating the job's row. A deposed master cannot reopen an output that the new leader closes:
  * - If the output is closed before this transaction reads the row, `confirm` fails.
- * - Otherwise, this transaction either conflicts or commits before the output is closed.
+ * - Otherwise, this transaction either aborts with a conflict, or commits before the output is closed.
  * @param confirm throws if another master has taken over
  */
 export function openOutput(client: SynodClient, job: JobId, confirm: () => Promise<void>): Promise<void> {
@@ -35,7 +35,10 @@ function remove(client: SynodClient, rows: readonly { readonly key: Buffer }[]):
   return transact(client, async (transaction) => rows.forEach(({ key }) => transaction.delete(key)));
 }
 
-/** Runs a transaction. Reports an expired transaction as a transient error, so that a master tries again after a long pause. */
+/**
+ * Runs a transaction. A transaction can expire if the master pauses for a long time. That error is reported as transient, so that the
+ * master retries.
+ */
 async function transact<T>(client: SynodClient, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   try {
     return await client.transaction(work);

@@ -31,7 +31,7 @@ export class MasterBench {
   readonly coordination = new MemoryCoordination();
   readonly masters = new Map<string, BenchMaster>();
   readonly workers: ScriptedWorker[] = [];
-  /** Link between the masters. Aborting the controller cuts the link for good. */
+  /** Network link between the masters. Aborting the controller cuts the link permanently. */
   readonly link = new AbortController();
   readonly holds = new Set<{ ts: bigint }>();
   guard: Guard = openGuard;

@@ -44,7 +44,7 @@ export class ScriptedWorker {
     this.stream?.closed('reset');
   }
 
-  /** Finishes the running attempts, or the oldest `count`. A part file receives the worker's node id. */
+  /** Finishes all running attempts, or only the oldest `count`. Writes the worker's node id into each output file. */
   finish(count = Infinity): void {
     for (const { attempt, outputFile, program } of [...this.running.values()].slice(0, count)) {
       if (outputFile === '') this.outputs.push(attempt);

@@ -3,7 +3,7 @@ import { parseAddress } from '@synod/rpc';
 
 const TIMEOUT_MS = 1_000;
 
-/** Reports whether a machine refuses connections to a port. A refusal shows that the process is gone; silence shows nothing. */
+/** Reports whether a machine refuses connections to a port. A refusal proves that the process is gone, whereas a timeout proves nothing. */
 export function refusesConnections(address: string): Promise<boolean> {
   return new Promise<boolean>((resolve) => {
     const socket = connect({ ...parseAddress(address), timeout: TIMEOUT_MS }).unref();

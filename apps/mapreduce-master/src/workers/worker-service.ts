@@ -41,8 +41,8 @@ export function masterService(
 }
 
 /**
- * Accepts a worker session in a secure cluster. Closes the connection unless the caller has a worker's certificate and registers under
- * the certified node id. A foreign id would end the session of another worker.
+ * Accepts a worker session in a secure cluster. Closes the connection unless the caller has a worker's certificate and registers under the
+ * certified node id. Otherwise, a caller could end another worker's session by using that worker's id.
  */
 export function acceptCertifiedWorker(
   sessions: Pick<WorkerSessions, 'accept'>,

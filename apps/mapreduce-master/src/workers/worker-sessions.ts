@@ -10,7 +10,7 @@ import { reportOf } from './task-messages';
 const HEARTBEAT_MS = 500;
 
 export interface SessionPorts extends Ports {
-  /** Silence after which a worker counts as lost. */
+  /** Time without messages after which a worker is considered lost. */
   readonly sessionTimeoutMs: number;
   readonly refusesConnections: (address: string) => Promise<boolean>;
 }
@@ -27,7 +27,9 @@ interface Session {
   readonly logReaders: Map<number, (logs: readonly mapreduceV1.AttemptLog[]) => void>;
 }
 
-/** Streams of all workers. A standby keeps the streams waiting. A leader turns their messages into events for the scheduler. */
+/**
+ * Streams of all workers. A standby master keeps the streams open but idle. A leader turns their messages into events for the scheduler.
+ */
 export class WorkerSessions {
   private readonly greeted = new Set<Session>();
   private readonly registered = new Map<WorkerId, Session>();

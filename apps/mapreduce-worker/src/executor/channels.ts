@@ -10,7 +10,7 @@ export const WATCHDOG_FD = 4;
 /** Name of the global function that answers the probe `source` on the executor's main thread. */
 export const SOURCE_FUNCTION = '__synodUserSource';
 
-/** Message of an executor that cannot continue. */
+/** Message that an executor sends when it cannot continue. */
 export interface LastWords {
   readonly kind: 'exit' | 'uncaught';
   readonly cause: string;
@@ -19,7 +19,7 @@ export interface LastWords {
 
 export type ExecutorMessage = ExecutorReport | LastWords | { readonly kind: 'print'; readonly text: string };
 
-/** Answers of the watchdog, by the name of the probe. */
+/** Result types of the watchdog thread's probes, by probe name. */
 export interface ProbeAnswers {
   readonly memoryBytes: number;
   readonly source: string | null;

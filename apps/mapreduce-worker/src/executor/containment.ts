@@ -27,7 +27,9 @@ export function containUserCode(send: Send, bundle: () => string | undefined): v
   keepChildrenInGroup();
 }
 
-/** Sends console output in order with the reports, so that each line belongs to the right attempt. */
+/**
+ * Sends console output over the same channel as the reports. This preserves their order, so each line is attributed to the right attempt.
+ */
 function captureConsole(send: Send): void {
   for (const [name, fd] of Object.entries({ stdout: 1, stderr: 2 })) {
     const decoder = new StringDecoder();

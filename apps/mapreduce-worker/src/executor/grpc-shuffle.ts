@@ -6,7 +6,10 @@ import type { FetchedPiece, ShuffleClient } from '@synod/engine';
 
 /** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;
-/** Tick of the idle timeout. The timeout counts ticks instead of elapsed time, so that the reducer's own long spill cannot trigger it. */
+/**
+ * Tick interval of the idle timeout. The timeout counts ticks instead of elapsed time, so it does not fire when the reducer itself is
+ * blocked by a long spill.
+ */
 const TICK_MS = 500;
 
 /** Returns the interface for fetching map outputs from other workers over gRPC. A secure cluster requires the job's token. */

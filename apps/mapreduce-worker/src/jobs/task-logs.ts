@@ -2,7 +2,7 @@ import type { AttemptId, JobId } from '@synod/mapreduce';
 
 /** Memory for console output. All logs of a job must fit into one message to the master. */
 export const LOG_LIMITS = { attemptBytes: 64 * 1024, jobBytes: 4 * 2 ** 20, totalBytes: 32 * 2 ** 20 };
-/** Smallest buffer of an attempt. The minimum also bounds the number of logs. */
+/** Minimum size of an attempt's log buffer. Because total memory is limited, this minimum also limits the number of logs. */
 const BUFFER_BYTES_MIN = 512;
 
 interface JobLog {

@@ -26,9 +26,15 @@ interface LinkPorts {
 
 /** Delay before reconnecting a broken stream. Must be short, because a master reassigns the worker's tasks after one second. */
 const REDIAL = { minUs: 50_000, jitterUs: 200_000 };
-/** Maximum time for which a message waits to be batched with other messages. A separate write would cost more than running a tiny task. */
+/**
+ * Maximum time for which a message waits to be batched with others. Sending each message separately would cost more than running a tiny
+ * task.
+ */
 export const LINGER_US = 50_000;
-/** Delay before reconnecting to a master that refused this worker. The delay is long, because only an upgrade ends the refusals. */
+/**
+ * Delay before reconnecting to a master that rejected this worker. The delay is long, because the master will keep rejecting the worker
+ * until one of them is upgraded.
+ */
 const REFUSED_US = 5_000_000;
 
 /** Keeps a stream open to every master, so that a new leader reaches this worker without a search. */

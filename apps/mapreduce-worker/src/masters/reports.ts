@@ -5,7 +5,7 @@ import type { AttemptEnd } from '../pool/assignment';
 
 const FAILURE_FIELDS = { user: 'userError', input: 'inputError', path: 'pathError', machine: 'machineFault' } as const;
 
-/** Converts the end of an attempt into the report for the master. */
+/** Converts the outcome of an attempt into the report for the master. */
 export function reportOf(attempt: AttemptId, end: AttemptEnd): mapreduceV1.AttemptReport {
   switch (end.kind) {
     case 'finished':

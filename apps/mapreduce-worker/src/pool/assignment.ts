@@ -3,7 +3,7 @@ import type { JobId } from '@synod/mapreduce';
 
 type ExecutorPaths = 'scratchPrefix' | 'placeFile';
 
-/** Order without the paths that depend on the executor. */
+/** Instruction for an attempt, without the paths that depend on which executor runs it. */
 export type TaskOrder = Omit<MapOrder, ExecutorPaths> | Omit<ReduceOrder, ExecutorPaths>;
 
 /** Attempt that the worker hands to its pool of executors. */

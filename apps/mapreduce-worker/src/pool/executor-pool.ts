@@ -14,9 +14,12 @@ interface Waiting extends Assignment {
   readonly resolve: (end: AttemptEnd) => void;
 }
 
-/** Maximum number of executors for each slot. With only one, jobs that alternate in a slot would start a new process for every task. */
+/**
+ * Maximum number of executor processes per slot. Each executor serves only one job. With one executor per slot, jobs that take turns would
+ * need a new process for every task.
+ */
 const EXECUTORS_PER_SLOT = 3;
-/** Delay before a spare executor starts. The start would otherwise compete with the commit of the job that has just ended. */
+/** Delay before a spare executor starts. Starting it at once would slow down the commit of the job that has just finished. */
 const SPARE_DELAY_US = 30_000;
 
 /** Executors of a worker, and the attempts that wait for a slot. Executors start on demand and stay for further attempts. */
@@ -119,7 +122,7 @@ export class ExecutorPool {
     return executor;
   }
 
-  /** Replaces the executors of an ended job, so that the next job need not wait for a process to start. */
+  /** Starts spare executors to replace those of a finished job, so that the next job need not wait for a process to start. */
   private startSpares(count: number): void {
     const missing = Math.min(count, this.options.slots - this.busy - this.idle.length);
     try {

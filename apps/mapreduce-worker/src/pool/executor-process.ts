@@ -33,16 +33,16 @@ export interface ProcessOptions {
 
 export interface ProcessListener {
   receive(message: ExecutorMessage): void;
-  /** Handles the end of the process, after its last message. */
+  /** Called when the process has exited, after its last message. */
   died(death: Death): void;
 }
 
-/** Amount of standard error output to keep. V8 prints a native stack trace after the cause of a crash. */
+/** Amount of standard error output to keep. It must cover the cause of a crash and the native stack trace that V8 prints afterwards. */
 const STDERR_CHARACTERS = 16_384;
-/** Time to wait for the last output of a dead executor. A descendant that has escaped could keep the pipes open forever. */
+/** Maximum time to wait for the last output of a dead executor. A surviving child process could otherwise keep the pipes open forever. */
 const DRAIN_US = 1_000_000;
 
-/** Child process that runs attempts. Its descendants and its temporary files end with the process. */
+/** Child process that runs attempts. When it exits, its descendants are killed and its temporary files are removed. */
 export class ExecutorProcess {
   /** Folder for the temporary files of the engine and of user code. */
   readonly folder: string;
@@ -90,7 +90,7 @@ export class ExecutorProcess {
     this.child.send(order, () => undefined);
   }
 
-  /** Asks the watchdog thread. If several calls wait for the same probe, only the latest call gets the answer. */
+  /** Sends a probe to the executor's watchdog thread. If several calls wait for the same probe, only the latest call gets the answer. */
   probe<Name extends ProbeName>(name: Name): Promise<ProbeAnswers[Name]> {
     if (!this.probes.has(name)) this.pipe(WATCHDOG_FD).write(`${name}\n`);
     return new Promise((resolve) => this.probes.set(name, resolve));
@@ -145,13 +145,13 @@ export class ExecutorProcess {
     return this.child.stdio[fd] as Duplex;
   }
 
-  /** Removes the job's token from a text of the executor, because the text reaches logs and clients. */
+  /** Removes the job's token from text that the executor has produced, because that text is shown in logs and to clients. */
   private redacted(text: string): string {
     return this.token === undefined ? text : text.replaceAll(this.token, '[token]');
   }
 }
 
-/** Returns undefined for a line that the death of the executor has cut off. */
+/** Parses a line of JSON. Returns undefined if the line is invalid, for example because the executor died while writing it. */
 function parseObject(line: string): object | undefined {
   try {
     return Object(JSON.parse(line)) as object;

@@ -13,7 +13,10 @@ export interface Limits extends Required<Omit<JobLimits, 'outputMb'>> {
 }
 
 export const MB = 2 ** 20;
-/** Default memory beside the heap: the engine's tables, copies of the largest record, and the buffers of user code. */
+/**
+ * Default memory allowance in addition to the heap. It covers the engine's tables, copies of the largest record, and the buffers of user
+ * code.
+ */
 const BUFFERS_MB = 1_536;
 const DISK_MB = 65_536;
 

@@ -33,9 +33,12 @@ const START_SECONDS_MAX = 60;
 /** Interval between two checks of the memory of an idle executor. */
 const IDLE_CHECK_US = 200_000;
 
-/** Executor that runs one attempt at a time under a `Supervisor`. A failed attempt kills the executor, because user code may still run. */
+/**
+ * Executor that runs one attempt at a time under a `Supervisor`. The process is killed after a failed attempt, because user code may still
+ * be running.
+ */
 export class SupervisedExecutor {
-  /** Only job that may use this executor. Sharing would expose the job's token, and the state that user code leaves behind. */
+  /** The only job that may use this executor. Another job could see this job's token, and any state that its user code has left behind. */
   owner: JobId | undefined;
   private phase: 'starting' | 'ready' | 'dead' = 'starting';
   private running: Running | undefined;

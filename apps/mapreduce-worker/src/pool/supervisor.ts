@@ -4,7 +4,7 @@ import type { LastWords } from '../executor/channels';
 import { type Assignment, type AttemptEnd, machineFault } from './assignment';
 import { type Limits, MB } from './limits';
 
-/** View into a running executor. A promise never settles if the executor cannot answer. */
+/** Interface for inspecting a running executor. If the executor cannot answer, the returned promises never settle. */
 export interface Probes {
   memoryBytes(): Promise<number>;
   diskBytes(): Promise<number>;
@@ -14,7 +14,7 @@ export interface Probes {
   place(): Place | undefined;
 }
 
-/** End of an executor process. */
+/** Description of how an executor process exited. */
 export interface Death {
   readonly code: number | null;
   readonly signal: string | null;
@@ -25,7 +25,10 @@ export interface Death {
 /** Interval between two checks of an attempt's limits. Shorter in careful mode, to locate the code that fills the heap. */
 const CHECK_MS = { normal: 100, careful: 10 };
 const DISK_CHECK_MS = 500;
-/** Maximum time that one check adds to an attempt's running time. A pause of the whole machine therefore causes no timeout. */
+/**
+ * Maximum time that one periodic check adds to an attempt's measured running time. This cap prevents a timeout after a pause of the whole
+ * machine.
+ */
 const STEP_MS_MAX = 500;
 /** Time to wait for the executor's main thread, which cannot answer during a system call. */
 const SOURCE_WAIT_MS = 1_000;
@@ -35,8 +38,8 @@ const FROZEN_MS = 10_000;
 const CRASH_SIGNALS = ['SIGABRT', 'SIGSEGV', 'SIGILL', 'SIGTRAP', 'SIGFPE'];
 
 /**
- * Enforces the limits of one attempt, and decides whether user code or the machine caused a failure. Blames a record only with evidence,
- * because the job may then skip that record.
+ * Enforces the limits of one attempt, and decides whether user code or the machine caused a failure. Attributes a failure to a record only
+ * if there is evidence, because the job may then skip that record.
  */
 export class Supervisor {
   private ageMs = 0;

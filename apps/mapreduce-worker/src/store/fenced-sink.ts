@@ -5,9 +5,12 @@ import { isJobRowKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import type { Clock, Entry } from '@synod/runtime';
 import { TaskFence } from './task-fence';
 
-/** Size at which a batch is written. Below the limit of a transaction, to leave room for the results of the batch's last record. */
+/**
+ * Size at which a batch is written. It is below the limit of a transaction, because the batch's last record may add results beyond this
+ * size.
+ */
 const BATCH = { pairs: 3_000, bytes: 1 << 20 } as const;
-/** Age at which a batch is written, even an empty batch. The age bounds the work that a crash repeats. */
+/** Maximum age of a batch before it is written, even if it is empty. This limits the work that must be repeated after a crash. */
 const BATCH_US = 1_000_000;
 const CURSOR_BYTES_MAX = VALUE_BYTES_MAX / 2;
 
@@ -27,7 +30,7 @@ export class FencedSink implements ResultSink {
     this.savedUs = clock.monotonicUs();
   }
 
-  /** Claims the output of a task for an attempt. */
+  /** Makes an attempt the only writer of its task's output in the store. */
   static async open(client: SynodClient, clock: Clock, attempt: AttemptId, prefix: Uint8Array): Promise<FencedSink> {
     const fence = new TaskFence(client, attempt);
     return new FencedSink(fence, clock, prefix, await fence.claim());

@@ -3,7 +3,10 @@ import type { RowPage, ShardRange, SplitOrder } from '@synod/engine';
 import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
 import { successor, SynodError, type Timers } from '@synod/runtime';
 
-/** Target size of a page. A shard ends a page at 1 MiB, and wastes the rows that it has read ahead. */
+/**
+ * Target size of a page, just below the 1 MiB at which a shard cuts a page short. Asking for more would make the shard read rows and then
+ * discard them.
+ */
 const PAGE_BYTES = 1_000_000;
 const PAGE_ROWS = { first: 256, max: 4_000 } as const;
 /** Time limit for one page. Long enough for the election of a shard's leader. */
@@ -52,7 +55,7 @@ async function firstPage(
   return { bytes: rows, bounds, rest: { ranges, limit: Math.min(fitting, PAGE_ROWS.max) } };
 }
 
-/** Returns the packed form of an answer. A storage node of an earlier release answers with single rows. */
+/** Converts a scan response to the packed format. Storage nodes of an earlier release return unpacked rows. */
 function packed(shard: number, answer: StorageResponse): StorageResponse & { kind: 'packed' } {
   if (answer.kind === 'packed') return answer;
   if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);

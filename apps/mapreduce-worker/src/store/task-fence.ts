@@ -14,14 +14,20 @@ import {
 import { jobRowKey } from '@synod/messages';
 import { type Entry, type ErrorKind, SynodError } from '@synod/runtime';
 
-/** Checkpoint in a fence row. Each skipped record has a row of its own, because the whole list may not fit into one value. */
+/**
+ * Checkpoint as stored in a task's fence row, which names the only attempt that may write. Skipped records are stored in separate rows,
+ * because the whole list may not fit into one value.
+ */
 type Saved = Omit<Checkpoint, 'skipped'> & { readonly skippedCount: number };
 
 /** Errors after which a transaction is retried. Failing the attempt would also be safe, but would run user code again. */
 const TRANSIENT: readonly ErrorKind[] = ['outcome-unknown', 'expired', 'unavailable', 'overloaded', 'conflict'];
 const TRIES_MAX = 2;
 
-/** Runs the transactions of one attempt. Each transaction obeys the fence row of the attempt's task (invariant `results-are-written-once`). */
+/**
+ * Runs the transactions of one attempt. Each transaction checks the task's fence row, which names the only attempt that may write
+ * (invariant `results-are-written-once`).
+ */
 export class TaskFence {
   private readonly attempt: AttemptName;
   /** Fence row that this attempt wrote last. */
@@ -76,7 +82,10 @@ export class TaskFence {
     });
   }
 
-  /** Runs `work` in a transaction that has read the fence. The transaction cannot commit after a newer claim or after the job's end. */
+  /**
+   * Runs `work` in a transaction that has read the task's fence row. The transaction therefore cannot commit after a newer attempt has
+   * claimed the task, or after the job has ended.
+   */
   private async transact<T>(work: (transaction: Transaction, fence: Fence<Saved>) => T | Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
       try {

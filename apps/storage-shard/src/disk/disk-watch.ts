@@ -24,7 +24,7 @@ export class DiskWatch {
   private readonly repair: SelfRepair;
   private readonly scrubber: Scrubber;
   private cancelCheck: Cancel | undefined;
-  /** Damage that the node cannot run with. */
+  /** Corruption that forces the node to stop or restart. */
   private fatal: SynodError | undefined;
   private stopped = false;
 

@@ -72,8 +72,8 @@ export class NodeStorage {
   }
 
   /**
-   * Checks the log and opens the store. Migrates a folder of an earlier format first.
-   * @param recover called if this start or an earlier run has found corruption; must empty the folder, or reject
+   * Checks the log and opens the store. First migrates a folder that has an older format.
+   * @param recover called if corruption is found now, or was recorded by an earlier run; must empty the folder or reject
    */
   async openStore(recover: (corruption: SynodError) => Promise<void>): Promise<LevelStore> {
     try {
@@ -85,7 +85,7 @@ export class NodeStorage {
     }
   }
 
-  /** Returns an error if a part of the folder was deleted. Open files stay writable after a deletion, so writes do not notice. */
+  /** Returns an error if a part of the data folder was deleted. Writes cannot detect a deletion, because open files stay writable. */
   async findLoss(): Promise<SynodError | undefined> {
     if (this.data.version.clusterId === undefined) return undefined;
     for (const file of [this.pathOf('VERSION'), this.pathOf(WAL_FOLDER), this.pathOf(LEVEL_FOLDER)]) {

@@ -2,7 +2,7 @@ import { TIMESTAMP_MAX } from '@synod/messages';
 import { ByteWriter, type Entry, type PointStore, type PointTransaction, readRange, successor } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
-/** Earliest deadline of an empty index. */
+/** Value of `earliest` while the deadline index is empty. */
 export const NEVER = TIMESTAMP_MAX;
 
 /** Maximum number of keys in one `expire` command. */

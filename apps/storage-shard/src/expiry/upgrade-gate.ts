@@ -4,7 +4,7 @@ import { SynodError } from '@synod/runtime';
 
 /**
  * Rejects writes with a time to live until the upgrade is finished, because the previous release cannot read them from the log.
- * @throws {SynodError} `unavailable`, so that the client retries: the upgrade may have finished without this node knowing yet
+ * @throws {SynodError} `unavailable`, which makes the client retry. This node may not know yet that the upgrade has finished.
  */
 export function checkTtlAllowed(request: StorageRequest, store: StoreView): void {
   if (request.kind !== 'mutate' || request.mutations.every(({ ttlMs }) => ttlMs === undefined) || store.upgraded)

@@ -28,8 +28,8 @@ interface DrivingNode {
 export class FloorDriver implements BackgroundTask {
   private horizon: Timestamp = 0n;
   /**
-   * Timestamp of the previous round, used as the clock for expiring snapshot holds. Lagging by one round gives clients time to renew their
-   * holds after an outage.
+   * Oracle timestamp from the previous round. It serves as the current time when snapshot leases (holds) are checked for expiry. The lag of
+   * one round gives clients time to renew their leases after an outage.
    */
   private clockTs: Timestamp = 0n;
   /**

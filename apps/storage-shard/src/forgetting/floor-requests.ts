@@ -12,18 +12,21 @@ import { later, spanOf } from './timestamps';
 const LEASE_MIN_MS = 3_000;
 const LEASE_MAX_MS = 60_000;
 /**
- * Rounding step for the expiry times of snapshot leases (holds). Leases with equal expiry times are merged, so their number stays small
- * even with many clients.
+ * Step to which the expiry times of snapshot leases (holds) are rounded up. Leases with equal expiry times are merged, so the number of
+ * leases stays small even with many clients.
  */
 const LEASE_STEP = spanOf(1_000);
 /** Maximum time for which a client can keep a snapshot readable beyond the retention time: one day. */
 const HOLD_MAX_MS = 86_400_000;
 /**
- * Maximum time for which a client can extend a snapshot's life, as a multiple of the retention time. Lowering the retention time thus also
- * releases old snapshots.
+ * Second limit on how long a client can extend a snapshot's life, as a multiple of the retention time. Because the limit is relative, an
+ * operator can release old snapshots by lowering the retention time.
  */
 const HOLD_RETENTIONS_MAX = 600;
-/** Maximum time by which a transaction's id may be ahead of the oracle. Large enough that most checks can use a cached oracle timestamp. */
+/**
+ * Maximum amount by which the timestamp in a transaction id may exceed the oracle's time. The margin is large, so that most checks can use
+ * a cached oracle timestamp.
+ */
 const ID_LEAD_MAX = spanOf(120_000);
 
 /**
@@ -80,14 +83,14 @@ export class FloorRequests {
     };
   }
 
-  /** Reports whether a transaction's id needs `checkNotFromFuture`. */
+  /** Reports whether the timestamp in a transaction's id may be too far in the future. If so, the caller must run `checkNotFromFuture`. */
   mayBeFromFuture(txn: TxnHandle): boolean {
     return (beginTsOf(txn) ?? 0n) >= this.idLimitTs;
   }
 
   /**
-   * Refuses a transaction whose id lies far in the future, because garbage collection would not remove its records (invariant
-   * `every-record-expires`).
+   * Rejects a transaction whose id contains a timestamp far in the future. Garbage collection would not remove the records of such a
+   * transaction (invariant `every-record-expires`).
    * @throws {SynodError} `invalid-argument`
    */
   async checkNotFromFuture(txn: TxnHandle): Promise<void> {
@@ -105,8 +108,8 @@ export class FloorRequests {
   }
 
   /**
-   * Reports whether raising the garbage-collection horizon would free nothing. Also looks for transaction records, because an abort writes
-   * a record without raising `highestTs`.
+   * Reports whether the shard has no writes and no transaction records above the garbage-collection horizon. The records need a separate
+   * check, because an abort writes a record without raising `highestTs`.
    */
   private async isIdle(): Promise<boolean> {
     const { limits, highestTs, rows } = this.state;

@@ -15,8 +15,8 @@ export interface FloorState {
   readonly horizon: Timestamp;
   readonly cutoverTs: Timestamp | undefined;
   /**
-   * Holds (leases that protect clients' snapshots from garbage collection); empty except at `FLOOR_SHARD`. Redundant holds are dropped, so
-   * at most one remains for each expiry time.
+   * Leases (holds) that protect clients' snapshots from garbage collection. Only `FLOOR_SHARD` stores them. Redundant leases are dropped,
+   * so at most one remains for each expiry time.
    */
   readonly holds: readonly Hold[];
 }
@@ -49,7 +49,9 @@ export function raised(state: FloorState, target: FloorTarget): FloorState {
   return { floor: later(state.floor, allowed), horizon: later(state.horizon, target.horizon), cutoverTs, holds };
 }
 
-/** Returns a shard's settled timestamp. Transactions that began earlier hold no locks at the shard, and cannot acquire any. */
+/**
+ * Returns a shard's settled timestamp. A transaction that began before this timestamp holds no locks at the shard, and cannot acquire any.
+ */
 export function settledTs({ floor, cutoverTs }: FloorState, prepared: Iterable<{ readonly lock: Lock }>): Timestamp {
   return [...prepared].map(({ lock }) => beginTsOf(lock.txn) ?? cutoverTs ?? floor).reduce(earlier, floor);
 }

@@ -1,21 +1,24 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /**
- * Garbage-collection budget: the number of versions that may be scanned per write. With 4, a scan starts when about a quarter of the
+ * Number of versions that the garbage collector may scan for each write. With the value 4, a scan starts when about a quarter of the stored
  * history is garbage.
  */
 const VISITS_PER_WRITE = 4;
 /**
- * Rate at which the budget for garbage searches grows, in versions per second. Ensures that even a rarely written shard is eventually
- * searched.
+ * Number of versions per second that are added to the garbage collector's scan budget. This ensures that even a shard with few writes is
+ * eventually scanned.
  */
 const VISITS_PER_SECOND = 200;
-/** Maximum number of entries in the `young` queue. While the queue is full, new writes are left for a later entry to count. */
+/**
+ * Maximum number of entries in `young`, the queue of write counts. While the queue is full, no entry is added. The next entry then includes
+ * the uncounted writes.
+ */
 const YOUNG_MAX = 4_096;
 
 /**
- * Decides when a shard may have enough obsolete versions to make a search for them worthwhile. Counts only writes older than the
- * garbage-collection floor, because newer writes have not made any version obsolete yet.
+ * Decides when a shard probably has enough obsolete versions to justify a garbage scan. A write counts only once it is older than the
+ * garbage-collection floor. Until then, the version that it replaced must stay readable.
  * Source: the threshold of PostgreSQL's autovacuum.
  */
 export class SearchSchedule {
@@ -30,7 +33,7 @@ export class SearchSchedule {
   private last: { readonly kept: number; readonly atUs: number } | undefined;
 
   /**
-   * Updates the count of writes that the garbage-collection floor has passed.
+   * Updates the number of writes that are older than the garbage-collection floor.
    * @param written total number of writes so far
    */
   advance(floor: Timestamp, highestTs: Timestamp, written: number): void {

@@ -9,7 +9,7 @@ import type { ShardStateMachine } from '../state/shard-state-machine';
 import { SearchSchedule } from './search-schedule';
 import { later, spanOf } from './timestamps';
 
-/** Number of value bytes that the garbage collector counts as one extra write, so that large writes trigger a collection sooner. */
+/** Number of written bytes that the garbage collector counts as one extra write. Large values thus trigger a collection sooner. */
 const BYTES_PER_WRITE = 512;
 /** Limit on the total size of the keys in one `collect` command. */
 const COMMAND_BYTES = 512 << 10;
@@ -19,7 +19,10 @@ export class ShardCollector {
   private schedule = new SearchSchedule();
   /** Rows object for which `schedule` was created. Used to detect that an installed snapshot has replaced the rows. */
   private scheduledRows: object | undefined;
-  /** Last seen time of the cutover to store version 3. The cutover makes duplicate values obsolete, even in a shard without writes. */
+  /**
+   * Last seen timestamp of the switch (cutover) to store version 3. The switch makes duplicate values obsolete, so even a shard without
+   * writes has garbage afterwards.
+   */
   private scheduledCutoverTs: Timestamp | undefined;
   private scheduledFloor: Timestamp = 0n;
   /** Timestamp below which all transaction records have been garbage-collected. */

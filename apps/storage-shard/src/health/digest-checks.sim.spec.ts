@@ -5,10 +5,10 @@ import { MoveBench } from '../testing/move-bench';
 
 /** Pause between two periodic checks. Leaves time for a move before the first check. */
 const PERIOD_SECONDS = 12;
-/** Last byte of a stray row's key. No other row of a shard sorts behind the stray row. */
+/** Last byte of the key of a stray row, which the test plants in one replica. The stray row sorts after all other rows of the shard. */
 const STRAY = 0xff;
 
-/** Returns a cluster in which s1 leads shard 0, and a new replica needs a snapshot. */
+/** Starts a cluster in which s1 leads shard 0. The log is already truncated, so a new replica needs a snapshot. */
 async function ledByS1(seed: number, periodSeconds = PERIOD_SECONDS): Promise<MoveBench> {
   const bench = await MoveBench.start(seed, periodSeconds * 1e6);
   await bench.elect('s1');
@@ -17,7 +17,7 @@ async function ledByS1(seed: number, periodSeconds = PERIOD_SECONDS): Promise<Mo
   return bench;
 }
 
-/** Writes a row into a founding replica of shard 0, bypassing the log. */
+/** Writes a row directly into one of the initial replicas of shard 0, bypassing the log. */
 function plant(bench: MoveBench, name: string, key = STRAY, value = Buffer.of(1)): void {
   bench.storeOf(name).transaction((tx) => tx.put(Buffer.of(...slotPrefix(prefixOf(0), 0), key), value));
 }

@@ -10,27 +10,28 @@ import { DigestExchange, type PartDigests } from './digest-exchange';
 export const CHECK_PERIOD_US = 600_000_000;
 /** Pause between two digests of the periodic check. Limits the check to 8 MiB or 8,000 rows per second. */
 const STEP_PAUSE_US = 250_000;
-/** Pause before a replica move repeats a comparison in which a voter's digest was missing or different. */
+/** Pause before a replica move compares the voters again, after a voter's digest was missing or different. */
 const RETRY_US = 1_000_000;
 
 /** Progress of a comparison of a shard's voters. */
 interface Pass {
   readonly shard: ShardId;
-  /** Start of the next part; undefined at the end of the shard. */
+  /** First key of the next part to compare; undefined at the end of the shard. */
   readonly start: Buffer | undefined;
-  /** Whether all voters have proved equal in all rows before `start`. */
+  /** Whether all voters had identical rows in every part before `start`. */
   readonly equal: boolean;
   /** Log position of the newest snapshot that any voter had installed when the comparison began. */
   readonly snapshotThrough?: number;
-  /** Digests of the latest part. Absent unless the digests were equal. */
+  /** Digests of the part that was compared last. Present only if they were all equal. */
   readonly agreed?: PartDigests | undefined;
 }
 
 /**
- * Task that compares the replicas of the shards that this node leads, part by part (invariant `replicas-are-equal`). A replica that differs
- * from the majority is removed from its shard, and the planner then adds a new replica.
+ * Task that compares the replicas of each shard that this node leads, one key range at a time (invariant `replicas-are-equal`). A replica
+ * that differs from the majority is removed from its shard, and the planner then adds a new replica.
  *
- * A replica that has installed a snapshot counts in no majority until a whole pass has found all voters equal (decision 0044).
+ * A replica that has installed a snapshot may have copied corrupt data. It counts toward a majority only after a comparison of the whole
+ * shard has found all voters equal (decision 0044).
  */
 export class DigestChecks implements BackgroundTask {
   /** Number of comparisons so far, by result. */
@@ -69,15 +70,15 @@ export class DigestChecks implements BackgroundTask {
   }
 
   /**
-   * Returns the log position of the newest verified snapshot, or 0. A snapshot is verified once the replica that installed it has matched
-   * all voters.
+   * Returns the log position of the newest verified snapshot, or 0. A snapshot becomes verified when a comparison of the whole shard, made
+   * after its installation, finds all voters equal.
    */
   verifiedThrough(shard: ShardId): number {
     return Math.max(this.verified.get(shard) ?? 0, this.node.routing.reportOf(shard)?.verifiedThrough ?? 0);
   }
 
   /**
-   * Compares all rows of all voters at full speed. Repeats each part until the voters agree on the part.
+   * Compares all rows of all voters at full speed. Repeats the comparison of each key range until the voters' digests match.
    * @param leaving id of the replica that a move wants to remove
    * @returns true after the last part; false as soon as `isWanted` returns false
    */
@@ -105,7 +106,10 @@ export class DigestChecks implements BackgroundTask {
     }
   }
 
-  /** Compares the rest of a shard slowly. Resumes an interrupted comparison, even if an earlier leader began it. */
+  /**
+   * Compares a shard's replicas at a limited rate. Resumes where the last comparison stopped, even if a previous leader began that
+   * comparison.
+   */
   private async checkShard(shard: ShardId): Promise<void> {
     const { replicas } = this.node;
     const start = await replicas.hosts.get(shard)?.digesting.nextStart();
@@ -134,7 +138,9 @@ export class DigestChecks implements BackgroundTask {
     }
   }
 
-  /** Removes the replicas that are outvoted. Reports whether at least two voters have answered, all with the same digest. */
+  /**
+   * Removes the replicas whose digests differ from the majority. Returns true if at least two voters answered and all digests are equal.
+   */
   private async judge(shard: ShardId, { digests, voterCount }: PartDigests): Promise<boolean> {
     const { log, probes } = this.ports;
     if (digests.length < 2) return false;
@@ -164,8 +170,8 @@ export class DigestChecks implements BackgroundTask {
   }
 
   /**
-   * Reports whether enough voters have sent equal digests to let a voter leave. All remaining voters must answer. If the leaving voter is
-   * silent, two remaining voters must be witnesses, not unverified copies.
+   * Reports whether enough voters have sent equal digests to remove the voter `leaving` safely. All other voters must have answered. If
+   * `leaving` has not answered, at least two of the others must have data that does not come from an unverified snapshot.
    */
   private canSpare(shard: ShardId, leaving: number, { digests, voterCount }: PartDigests): boolean {
     if (digests.length === voterCount) return true;

@@ -18,7 +18,7 @@ export interface PartDigests {
   /** One digest for each voter that has answered. */
   readonly digests: readonly (GroupMember & Digest)[];
   readonly voterCount: number;
-  /** Start of the next part; undefined at the end of the shard. */
+  /** First key of the next part to compare; undefined at the end of the shard. */
   readonly next: Buffer | undefined;
 }
 
@@ -33,7 +33,10 @@ export class DigestExchange {
     this.nodes = new FailoverClient<StorageRequest, StorageResponse>(ports, storageProtocol());
   }
 
-  /** Makes all voters hash the part that begins at `start`. Returns undefined if the shard has one voter, or the command has failed. */
+  /**
+   * Makes all voters hash a part of the shard, from the key `start` on. Returns undefined if the shard has only one voter, or if the digest
+   * command fails.
+   */
   async collect(shard: ShardId, start: Buffer): Promise<PartDigests | undefined> {
     const { groups, hosts } = this.node.replicas;
     const group = groups.get(shard);

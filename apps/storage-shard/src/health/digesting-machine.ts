@@ -31,7 +31,10 @@ export class DigestingMachine implements StateMachine<ShardResult> {
     return this.latest?.instance === instance ? this.latest.digest : undefined;
   }
 
-  /** Returns the key at which the latest digest ended, or else the start of the shard. Followers know the key too. */
+  /**
+   * Returns the key at which the next digest should start: the end of the latest digest, or else the start of the shard. Followers track
+   * this key too, so a new leader can continue the comparison.
+   */
   async nextStart(): Promise<Buffer> {
     const digest = await this.latest?.digest.catch(() => undefined);
     return digest?.next ?? Buffer.alloc(0);

@@ -27,7 +27,7 @@ export async function checkLog(disk: Disk): Promise<void> {
 /**
  * Moves the contents of a corrupt data folder to quarantine. The node then starts as if its disk were blank.
  *
- * Invariant `last-copy-stays`: no file is moved until each of the node's shards confirms that its other replicas form a majority.
+ * Invariant `last-copy-stays`: files are moved only after each of the node's shards has confirmed that it has a majority without this node.
  * @throws {SynodError} `corrupt` if the other nodes cannot replace the data
  */
 export async function recoverDisk(corruption: SynodError, options: DiskRecoveryOptions): Promise<void> {

@@ -37,7 +37,7 @@ export class DiskSpace implements BackgroundTask {
   }
 
   /**
-   * Checks a request for a shard on this node. Reads, deletions and the completion of prepared transactions always pass.
+   * Checks that there is enough disk space for a request. Always allows reads, deletions and the completion of prepared transactions.
    * @throws {SynodError} `no-space` if the request adds data and a replica of the shard is on a full disk
    */
   check(request: StorageRequest): void {

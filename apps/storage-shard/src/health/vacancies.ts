@@ -2,7 +2,7 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { ShardReplicas } from '../replicas/shard-replicas';
 
-/** Number of ticks (two seconds) for which a shard may lack a leader. Every leadership transfer causes a short vacancy. */
+/** Number of ticks (two seconds) before a shard without a leader is reported. A short gap is normal during every leadership transfer. */
 const GRACE_TICKS = 4;
 
 /** Task that finds the shards that lack a leader for longer than an election takes. */

@@ -35,7 +35,7 @@ export class Withdrawal implements BackgroundTask, Standing {
     });
   }
 
-  /** Number of corrupt peers that restart before this node. */
+  /** Position of this node in the restart order: the number of corrupt peers that restart first. */
   get position(): number {
     const { replicas, nodeId } = this.node;
     const peers = [...replicas.groups.values()].flatMap((group) => this.responsiveOthers(group));
@@ -55,7 +55,7 @@ export class Withdrawal implements BackgroundTask, Standing {
   }
 
   /**
-   * Removes a replica from a shard that this node leads. A leader that must remove itself transfers the leadership instead.
+   * Removes a replica from a shard that this node leads. If that replica is the leader itself, transfers the leadership instead.
    * @throws {SynodError} `unavailable` if the replica is still a member; the caller must ask again
    */
   async expel({ shard, replicaId }: StorageRequest & { kind: 'expel' }): Promise<StorageResponse> {

@@ -46,7 +46,7 @@ export class KeyQueues {
     return [...this.queues.keys()];
   }
 
-  /** Returns an older write that is queued for one of the same keys, directly ahead of the given write; undefined if there is none. */
+  /** Returns an older write that is directly ahead of the given write in one of its key queues; undefined if there is none. */
   ahead({ keys, priority }: Place): { readonly key: Key; readonly place: Place } | undefined {
     for (const key of keys) {
       const place = this.queues.get(key)?.findLast((other) => other.priority < priority);

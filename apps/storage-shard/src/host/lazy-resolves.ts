@@ -9,8 +9,8 @@ interface Pending {
 }
 
 /**
- * Delays phase 2 of transactions, so that it can share a log entry with the shard's next write. The committing clients already have their
- * answers and do not wait.
+ * Delays phase 2 of two-phase commit, so that a transaction's outcome can share a log entry with the shard's next write. The delay does not
+ * slow the commit, because the client already has its answer.
  */
 export class LazyResolves {
   /** Outcomes that have arrived and are not applied yet. */

@@ -78,8 +78,8 @@ export class ShardPrepares {
   }
 
   /**
-   * Aborts a failed one-phase commit to release its locks, because the sender may never request the abort. A committed attempt stays
-   * committed.
+   * Aborts a failed one-phase commit to release its locks, because the sender may never request the abort. Has no effect if the attempt has
+   * in fact committed.
    */
   private async abort({ attempt: { txn, attempt } }: Prepare): Promise<void> {
     try {
@@ -132,8 +132,8 @@ export class ShardPrepares {
   }
 
   /**
-   * Writes the locks of a transaction attempt to the log. This step needs no timestamp and no latch against reads, because the commit
-   * timestamp is chosen only after this shard has voted.
+   * Writes the locks of a transaction attempt to the log. The commit timestamp is chosen only after this shard has voted. This step
+   * therefore needs no timestamp, and need not block reads with a latch.
    */
   private async lock(work: Work<Value>): Promise<PrepareOutcome> {
     const result = await new Promise<ShardResult>((resolve, reject) => {
@@ -158,8 +158,8 @@ export class ShardPrepares {
   }
 
   /**
-   * Tries to remove the conflict that made this shard refuse a prepare. To prevent deadlocks, a multi-shard attempt never waits for an
-   * older transaction that is still undecided (wait-die).
+   * Tries to clear the lock conflict that made this shard reject a prepare. Uses wait-die to prevent deadlocks: a multi-shard attempt never
+   * waits for an older, undecided transaction.
    * @returns whether to retry the prepare
    */
   private async overcome(refusal: Refusal, { attempt, alone }: Prepare, place: Place): Promise<boolean> {

@@ -2,9 +2,9 @@ import { SynodError, type Timers } from '@synod/runtime';
 
 /** Size of the values that a node may read in one event-loop turn, in bytes. */
 const TURN_BYTES_MAX = 64 << 20;
-/** Number of bytes read before a timer is set to reset the read budget. Saves setting a timer for every small read. */
+/** Number of bytes that may be read before the timer that resets the read budget is started. This avoids a timer for every small read. */
 const CARRY_BYTES_MAX = 1 << 20;
-/** Number of surveys that a node runs at the same time. Each survey holds up to 10,000 keys in memory. */
+/** Maximum number of concurrent surveys (size estimates of key ranges) on a node. Each survey keeps up to 10,000 keys in memory. */
 const SURVEYS_MAX = 32;
 
 /** Limits the memory that a node uses to answer reads. Without a limit, one small request could load gigabytes. */
@@ -30,7 +30,7 @@ export class ReadBudget {
   }
 
   /**
-   * Runs a survey, if the node has room for one more.
+   * Runs a survey (a size estimate of a key range), unless the node is at its limit of concurrent surveys.
    * @throws {SynodError} `overloaded` if too many surveys are in progress
    */
   async admitSurvey<T>(survey: () => Promise<T>): Promise<T> {

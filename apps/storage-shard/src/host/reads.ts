@@ -21,8 +21,8 @@ import type { Sequencer } from './sequencer';
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 
 /**
- * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: an arriving read waits for every write that has already
- * requested a timestamp. It never waits for later writes, so writers cannot starve it.
+ * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: a read waits for every write that requested its timestamp
+ * before the read arrived. A read never waits for later writes, so writers cannot starve readers.
  */
 export class ShardReads {
   constructor(
@@ -79,11 +79,12 @@ export class ShardReads {
   }
 
   /**
-   * Returns the first `limit` key-value pairs of a range, or fewer. If the response sets `more`, resume the scan after the last returned
-   * key. An empty `end` means no upper bound. Only a scan that starts among the rows of jobs returns such rows.
+   * Returns up to `limit` key-value pairs from the start of a range. An empty `end` means no upper bound. If the response sets `more`,
+   * resume the scan after the last returned key.
    *
-   * A packed scan never returns the rows of jobs. It answers even with an empty page, because a long run of deleted or newer keys would
-   * outlast the time limit of every request.
+   * The internal rows of MapReduce jobs are left out, unless `start` is the key of such a row and the scan is not packed.
+   *
+   * A packed scan may return an empty page. Otherwise, skipping many deleted or newer keys could take longer than any request timeout.
    */
   async scan({ start, end, limit, readTs, packed }: Request<'scan'>): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
@@ -100,7 +101,7 @@ export class ShardReads {
     }
   }
 
-  /** Divides a range into pieces. The sizes are estimates, so a survey waits for no write. */
+  /** Divides a key range into pieces and estimates their sizes. Does not wait for pending writes, because the sizes need not be exact. */
   async survey({ start, end, limit, pieceBytes }: Request<'survey'>): Promise<StorageResponse> {
     this.leadership.current();
     const options = { start, end: end.length === 0 ? undefined : end, limit, pieceBytes };

@@ -9,8 +9,8 @@ import type { ShardRouter } from './ports';
 import type { ReadBudget } from './read-budget';
 
 /**
- * Log position that includes every write completed before `askedUs`. `askedUs` is the local time at which this replica asked the leader for
- * the position.
+ * Log position (read index) that covers every write completed before `askedUs`. `askedUs` is the local time at which this replica requested
+ * the position from the leader.
  */
 interface ReadIndex {
   readonly instance: number;
@@ -23,9 +23,9 @@ interface ReadIndex {
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.4. Differs from the thesis: later reads reuse a read index.
  */
 export class ReplicaReads {
-  /** Number of key reads that this replica answered itself, and number that it redirected to the leader. */
+  /** Counts of key reads: those that this replica answered itself, and those that it redirected to the leader. */
   readonly counts = { answered: 0, redirected: 0 };
-  /** This replica has applied every write that finished before this time. */
+  /** Local time up to which this replica is current: it has applied every write that finished earlier. */
   private currentAtUs = -Infinity;
   /** Next read index that this replica must catch up to; `requested` while waiting for the leader to send it. */
   private next: ReadIndex | 'requested' | undefined;

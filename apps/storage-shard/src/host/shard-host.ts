@@ -39,8 +39,8 @@ import { Sequencer } from './sequencer';
 import type { WriteFlow } from './write-flow';
 
 /**
- * Tolerance for commit timestamps: one second above the shard's highest timestamp. The shard checks any higher commit timestamp with the
- * oracle.
+ * Margin within which a commit timestamp is trusted: one second above the shard's highest timestamp. Higher commit timestamps are checked
+ * with the oracle.
  */
 const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
 
@@ -217,8 +217,8 @@ export class ShardHost {
   }
 
   /**
-   * Starts recovery for transactions that have been in doubt too long. Otherwise, a dead coordinator's locks would remain until they block
-   * another request. Also starts to delete expired keys.
+   * Starts recovery for transactions that have been in doubt too long, and starts deleting expired keys. Without this recovery, a dead
+   * coordinator's locks would remain until they block another request.
    */
   sweep(): void {
     if (this.leads) void this.expiry.sweep();
@@ -231,8 +231,8 @@ export class ShardHost {
   }
 
   /**
-   * Throws if this replica was removed. Its data may have been partly erased while a read waited for the disk (invariant
-   * `no-read-after-removal`).
+   * Throws if this replica was removed from its shard. The replica's data may have been partly erased while a read waited for the disk
+   * (invariant `no-read-after-removal`).
    */
   private checkNotRetired(): void {
     if (this.retired) throw new SynodError('not-leader', `shard ${this.parts.shard} has left this node; try again`);
@@ -346,7 +346,9 @@ export class ShardHost {
     });
   }
 
-  /** Rejects an anchor outside the cluster. No shard could decide the transaction, so its locks would stay forever. */
+  /**
+   * Rejects a transaction whose anchor shard does not exist. No shard could decide the transaction, so its locks would never be released.
+   */
   private checkAnchorExists(anchor: ShardId): void {
     const { shardCount } = this.parts;
     if (anchor >= shardCount)

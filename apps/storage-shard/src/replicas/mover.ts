@@ -15,8 +15,8 @@ type Group = ReconfigurableGroup<unknown>;
 /** Interval between two checks of a learner's progress. */
 const POLL_US = 100_000;
 /**
- * Minimum time before a newly elected leader transfers leadership to the planner's preferred node. The delay is needed because the
- * preferred node may be shutting down.
+ * Minimum time before a newly elected leader transfers leadership to the planner's preferred node. Without the delay, leadership could go
+ * straight back to a node that is shutting down.
  */
 const TENURE_MIN_US = 2_000_000;
 /** Pause after a failed leadership transfer. Each failure blocks the shard's writes for up to an election timeout. */
@@ -60,7 +60,9 @@ export class Mover implements BackgroundTask {
     else this.yieldAtUs.delete(shard);
   }
 
-  /** Stops the task, and transfers every leadership of this node to another voter. Takes at most one election timeout. */
+  /**
+   * Stops the task, and transfers the leadership of every shard that this node leads to another voter. Takes at most one election timeout.
+   */
   async resign(): Promise<void> {
     this.stop();
     await Promise.all(this.replicas.led().flatMap(([shard, group]) => this.handOver(shard, group) ?? []));
@@ -100,7 +102,10 @@ export class Mover implements BackgroundTask {
     await group.change(next);
   }
 
-  /** Compares the voters, and then changes the members. Gives up if the leader, the members or the order change, or a voter is lost. */
+  /**
+   * Checks that all voters have equal data, and then changes the shard's members. Gives up if the leader, the members or the planned move
+   * change, or if a voter is lost.
+   */
   private async changeIfEqual(shard: ShardId, group: Group, leaving: number, next: GroupConfiguration): Promise<void> {
     const isWanted = (): boolean =>
       !this.stopped &&

@@ -6,7 +6,7 @@ import { prepareOf, commitOf, handleOf, readOf, scanOf } from '../testing/reques
 
 const ARCHIVES = Buffer.of(0, 1);
 
-/** Returns a cluster in which a new replica of shard 0 needs a snapshot. */
+/** Starts a cluster in which the log of shard 0 is already truncated, so a new replica needs a snapshot. */
 async function filled(seed: number, values = 6): Promise<MoveBench> {
   const bench = await MoveBench.start(seed);
   await bench.write(values);

@@ -2,7 +2,7 @@ import type { GroupConfiguration, GroupMember, GroupStatus, NodeId } from '@syno
 import { isReady, keepsQuorum, type LeaderView, withChanged, withMember, withoutMember } from '@synod/membership';
 import type { MoveStep } from '@synod/metadata';
 
-/** Action of a shard's leader that advances a move. */
+/** Next action that a shard's leader takes in a replica move. */
 export type MoveAction =
   | { readonly kind: 'change'; readonly next: GroupConfiguration }
   /**
@@ -18,8 +18,8 @@ export type MoveAction =
 /**
  * Returns the action for one step of a replica move.
  *
- * Invariant `demoted-before-erased`: a voter is demoted to learner before it is removed. After a crash, the other members may return to an
- * older configuration and need its vote again. A demoted replica can still answer them, but an erased replica cannot.
+ * Invariant `demoted-before-erased`: a voter is demoted to learner before it is removed. After a crash, the other members may fall back to
+ * an older configuration in which that replica is still a voter. A demoted replica can then still vote, but an erased replica cannot.
  * @param lost voters that are not expected back
  */
 export function nextAction(

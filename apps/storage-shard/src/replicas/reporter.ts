@@ -83,7 +83,10 @@ export class Reporter implements BackgroundTask {
   }
 }
 
-/** Checks whether a shard's report has changed enough to be published again. Returns false if its version is below the published version. */
+/**
+ * Reports whether a shard's report has changed enough to be published again. Returns false if the report's version is older than the
+ * published one.
+ */
 function supersedes(report: ShardReport, published: ShardReport): boolean {
   if (report.version !== published.version) return report.version > published.version;
   if (report.leader !== published.leader || report.sentBytes !== published.sentBytes) return true;

@@ -6,7 +6,10 @@ import type { StorageNodeOptions } from '../node-options';
 
 /** Maximum interval at which a waiting transfer checks for changed settings. */
 const RECHECK_US = 250_000;
-/** Allowed burst, as a duration of copying at the full rate. Without bursts, the waits for round trips would keep transfers below that rate. */
+/**
+ * Allowed burst size, expressed as a time of copying at the full rate. Without bursts, a transfer could not make up for its network round
+ * trips, and would stay below the rate.
+ */
 const BURST_US = 100_000;
 
 /**

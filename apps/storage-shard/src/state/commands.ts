@@ -72,7 +72,7 @@ const KIND = {
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. The command stores the owner of the session after the mutations. */
 const OWNED_MUTATE_KIND = 11;
-/** Tag of a `raise-floor` command that ends with a cutover. */
+/** Tag of a `raise-floor` command whose last field is the cutover timestamp (the time of the switch to store version 3). */
 const CUTOVER_KIND = 24;
 /** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
 export const DIGEST_KIND = 19;
@@ -83,7 +83,9 @@ const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } 
 const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;
-/** Offset of the mutations in an encoded `mutate` command. They follow the kind, three timestamps and the sequence number. */
+/**
+ * Offset of the mutations in an encoded `mutate` command. The mutations come after the tag byte, three timestamps and the sequence number.
+ */
 const MUTATIONS_OFFSET = 1 + 3 * 8 + 4;
 
 /**

@@ -26,9 +26,12 @@ export type SessionRefusal = 'expired' | 'superseded' | 'other-content' | 'table
 const SESSION_BYTES = 256;
 const RESULT_BYTES = 48;
 const TABLE_BYTES_MAX = 32 << 20;
-/** Maximum bytes of the session table for one user, so that no user can fill the table and block other users' writes. */
+/**
+ * Maximum space that one user may take in the session table, in bytes. Prevents a user from filling the table and blocking other users'
+ * writes.
+ */
 const OWNER_BYTES_MAX = TABLE_BYTES_MAX / 2;
-/** Maximum number of sessions that a batch of mutations removes. */
+/** Maximum number of expired sessions that are removed while one batch of mutations is applied. */
 const COLLECTED_MAX = 16;
 
 /**
@@ -54,7 +57,7 @@ export class Sessions {
     return this.floor_;
   }
 
-  /** Time of the last batch of the least recently used session; undefined without sessions. */
+  /** Time at which the least recently used session ran its last batch; undefined if there are no sessions. */
   get oldestTs(): Timestamp | undefined {
     const [oldest] = this.sessions.values();
     return oldest?.firstTs;

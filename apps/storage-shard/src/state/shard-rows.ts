@@ -126,7 +126,7 @@ export class RowKeys {
     return to.finish();
   }
 
-  /** Returns the rows of the transactions whose ids contain a timestamp in `[fromTs, toTs)`. */
+  /** Returns the key range of the rows of all transactions that began in `[fromTs, toTs)`, according to the timestamps in their ids. */
   datedTxns(kind: number, fromTs: Timestamp, toTs: Timestamp): KeyRange {
     const bound = (ts: Timestamp): Buffer => this.txn(kind, { id: datedTxnId(ts), anchor: 0 });
     return { start: bound(fromTs), end: bound(toTs) };
@@ -149,7 +149,7 @@ export class RowKeys {
 /** State that a replica keeps in memory beside its rows. */
 export class ShardMemory {
   readonly locks = new LockTable();
-  /** Copy of the floor row. */
+  /** In-memory copy of the row that stores the garbage-collection limits. */
   limits = NO_FLOOR;
   /** Number of versions written since the replica started. Not replicated. */
   versionsWritten = 0;
@@ -259,7 +259,7 @@ export class ShardRowsReader extends ShardRows {
     return this.keys.versions.survey(this.store, options);
   }
 
-  /** Timestamp before which no key expires. It may be lower than necessary until `findEarliestDeadline` updates it. */
+  /** Lower bound on the expiry deadlines of all keys. The bound may be too low until `findEarliestDeadline` updates it. */
   get earliestDeadline(): Timestamp {
     return this.keys.deadlines.earliest;
   }

@@ -163,7 +163,9 @@ const plans = fc.array(
   { minLength: 5, maxLength: 5 },
 );
 
-/** Test run that interleaves the steps of five transactions on two shards. Skips steps that a correct coordinator would never take. */
+/**
+ * Test run that interleaves the steps of five transactions on two shards. Steps that a correct coordinator would never take are skipped.
+ */
 class Schedule {
   readonly replicas = [new Replica(0), new Replica(1)];
   readonly twins = [new NaiveShard(0), new NaiveShard(1)];

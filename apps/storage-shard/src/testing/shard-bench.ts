@@ -25,11 +25,11 @@ export interface BenchShard {
 export class ShardBench {
   readonly time = new ManualTime();
   readonly shards: readonly BenchShard[];
-  /** Names of the rare situations that the test has reached. */
+  /** Names of the probes (markers of rare code paths) that the test has hit. */
   readonly reached = new Set<string>();
   /** Last timestamp that the oracle has issued. Tests may change it. */
   clock: Timestamp = 0n;
-  /** Retention time; undefined imitates an unfinished upgrade. */
+  /** Retention time; undefined simulates an unfinished upgrade. */
   retentionMs: number | undefined = 1_000;
   /** While true, the timestamp oracle does not answer. */
   oracleHeld = false;

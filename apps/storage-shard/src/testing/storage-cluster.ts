@@ -53,7 +53,7 @@ export class StorageCluster {
     return node;
   }
 
-  /** Routing of the client. */
+  /** Routing information that the test client uses. */
   get routing(): Routing {
     return (this.client.host as { routing: Routing }).routing;
   }
@@ -145,7 +145,10 @@ export class StorageCluster {
     return Promise.resolve(node);
   }
 
-  /** Returns the coordination store for one process. Answers and events arrive through the process's timers, so a dead process gets none. */
+  /**
+   * Returns the coordination store as one process sees it. Answers and events are delivered through the process's timers, so a dead process
+   * receives nothing.
+   */
   private coordinationOf({ timers }: NodePorts): Coordination {
     const { coordination } = this;
     const turn = (): Promise<void> => new Promise((resolve) => timers.after(0, resolve));

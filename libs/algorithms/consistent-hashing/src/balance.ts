@@ -14,8 +14,8 @@ export interface Transfer<Node> {
 
 export interface Transfers<Node> {
   /**
-   * Starts a search, and returns a function that lists the possible transfers from a node. Within one search, the function may skip target
-   * nodes that it has already listed.
+   * Starts a search for a chain of transfers. Returns a function that lists the possible load transfers from a given node.
+   * Within one search, that function may skip target nodes that it has already listed.
    */
   search(): (from: Node) => Iterable<Transfer<Node>>;
   apply(transfer: Transfer<Node>): void;
@@ -56,7 +56,8 @@ export function balance<Node extends Loaded>(nodes: readonly Node[], transfers: 
 
 /**
  * Searches for the shortest chain of load transfers between nodes that improves the balance.
- * @returns `last`: the chain's last transfer, if a chain exists; `reached`: the transfer into each visited node
+ * @returns `last`: the final transfer of the chain, or undefined if no chain exists; `reached`: for each visited node, the transfer through
+ *   which the search reached it
  */
 function searchChain<Node extends Loaded>(
   start: Node,

@@ -104,8 +104,8 @@ export class Draft {
   }
 
   /**
-   * Returns the first suitable node on the ring that has less than its fair share of replicas. If there is none, returns the first suitable
-   * node.
+   * Chooses a node for a new replica of a shard. Walks the hash ring, and returns the first suitable node that has less than its fair share
+   * of replicas. If there is no such node, falls back to the first suitable node.
    */
   private propose(shard: number): Holder {
     this.ring ??= new Ring(this.nodes);
@@ -125,8 +125,8 @@ export class Draft {
   }
 
   /**
-   * Yields the possible transfers of a node's planned replicas to other nodes.
-   * @param unlisted zones to search for receivers; a zone is removed from this set once it has no new receivers to offer
+   * Yields the ways to reassign a node's planned replicas to other nodes.
+   * @param unlisted zones to search for target nodes; the method removes a zone from this set once the zone has no further targets
    */
   private *plannedTransfers(from: Holder, unlisted: Set<readonly Holder[]>): Generator<Transfer<Holder>> {
     for (const shard of from.planned) {
@@ -140,8 +140,8 @@ export class Draft {
   }
 
   /**
-   * Finds a replica transfer from a node above its maximum load, or to a node below its minimum load. `givers` and `takers` must list the
-   * most urgent node first.
+   * Finds a replica transfer that relieves a node above its maximum load, or that fills a node below its minimum load.
+   * `givers` (source nodes) and `takers` (target nodes) must each list the most urgent node first.
    */
   private neededTransfer(givers: readonly Holder[], takers: readonly Holder[]): Transfer<Holder> | undefined {
     for (const from of givers) {

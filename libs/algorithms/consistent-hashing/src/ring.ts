@@ -24,7 +24,7 @@ export class NotEnoughNodesError extends Error {
 /** Number of positions on the ring for a node of weight 1. More positions distribute the shards more evenly. */
 export const VNODES_PER_WEIGHT = 256;
 
-/** Hash seed for all positions on the consistent-hash ring. Keys are hashed with another seed. */
+/** Hash seed for computing positions on the consistent-hash ring. The hash that maps keys to slots uses a different seed. */
 const TOKEN_SEED = 0x53796e6f;
 const UTF8 = new TextEncoder();
 

@@ -44,7 +44,7 @@ export function escapeGlob(path: string): string {
   return path.replace(SPECIAL, '\\$&');
 }
 
-/** Returns the path that a plain pattern names. */
+/** Returns the file path of a glob pattern that has no wildcards. */
 export function unescapeGlob(pattern: string): string {
   return pattern.replace(ESCAPED, '$1');
 }
@@ -76,9 +76,9 @@ function nameSegment(pattern: string): GlobSegment {
   return { kind: 'name', matches: (name) => (hidden || !name.startsWith('.')) && matchTokens(tokens, [...name]) };
 }
 
-/** A star, or the test for one character. */
+/** Token of a glob pattern: either the wildcard `*`, or a predicate that matches one character. */
 type Token = '*' | ((character: string) => boolean);
-/** Text of a token: a run of stars, a set in brackets, or one character with an optional backslash. */
+/** Regular expression for one glob token: a run of `*`, a character class in brackets, or a single character that may be escaped. */
 const TOKEN = /\*+|\[[!^]?.[^\]]*\]|\\?./gsu;
 
 function tokenOf(text: string): Token {

@@ -20,7 +20,7 @@ export class CatchUp {
   private highestChosen: Instance = 0;
   /** Peer that receives the next request for missing values. */
   private holder: ReplicaId | undefined;
-  /** Peer that last reported `highestChosen`. A replica that is far behind may not know this peer as a member. */
+  /** Peer that last reported `highestChosen`. If this replica is far behind, the peer may be missing from its member list. */
   private reporter: ReplicaId | undefined;
   private pending: PendingRequest | undefined;
 
@@ -54,7 +54,7 @@ export class CatchUp {
     this.outbox.sendNow(peer, { kind: 'catch-up', firstInstance: knownThrough + 1 });
   }
 
-  /** Handles a catch-up page from a peer. A page with no new values delays the next request until a timeout. */
+  /** Handles a page of chosen values from a peer. If the page has no new values, the next request is sent only after a timeout. */
   replied(from: ReplicaId, progress: boolean, theirs: Instance, knownThrough: Instance): void {
     if (!progress) return;
     this.pending = undefined;
@@ -69,8 +69,8 @@ export class CatchUp {
   }
 
   /**
-   * Returns the next peer to ask for chosen values, in round-robin order. Includes `reporter` even if it is not a known member, because
-   * this replica's member list may be completely out of date.
+   * Returns the next peer to ask for chosen values, in round-robin order. The rotation includes the peer that reported the highest chosen
+   * instance, even if that peer is not a known member. This replica's member list may be completely out of date.
    */
   private peerAfter(peer: ReplicaId): ReplicaId | undefined {
     const { reporter } = this;

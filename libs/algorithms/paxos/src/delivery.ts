@@ -7,8 +7,8 @@ import type { ChosenEntry } from './messages';
 const NO_COMMANDS: readonly never[] = Object.freeze([]);
 
 /**
- * Prepares a chosen log entry for delivery. An entry with a fencing ballot below `term` comes from a deposed leader, so its commands are
- * dropped (invariant `deposed-values-change-nothing`).
+ * Prepares a chosen log entry for delivery. Drops the entry's commands if a deposed leader proposed them (invariant
+ * `deposed-values-change-nothing`). That is the case if the entry's fencing ballot, the ballot that first proposed it, is below `term`.
  * @param term highest fencing ballot of all earlier entries
  */
 export function deliveryOf({ instance, value }: ChosenEntry, term: Ballot): Delivery {

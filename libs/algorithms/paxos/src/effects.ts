@@ -29,7 +29,7 @@ export type Input =
    * effect with the same `token` reports the result.
    */
   | { readonly kind: 'transfer'; readonly token: number; readonly to: ReplicaId }
-  /** Monotonic clock reading. While `Replica.needsTime` is true, it must be the first input in each event-loop turn. */
+  /** Reading of the monotonic clock. While `Replica.needsTime` is true, the host must send this input first in each event-loop turn. */
   | { readonly kind: 'time'; readonly nowUs: number }
   /** Notice that the monotonic clock may have paused, for example while the machine was suspended. A leader responds by giving up its lease. */
   | { readonly kind: 'clock-unreliable' }
@@ -65,7 +65,7 @@ export interface Delivery extends ChosenEntry {
 
 /** Result of a client's request: a proposal, a read or a leadership transfer. */
 export type Settled =
-  /** The proposal was chosen at `instance`. This result never reaches the host before the chosen value does. */
+  /** The proposal was chosen at `instance`. The host receives the chosen value no later than this result. */
   | { readonly token: number; readonly outcome: 'chosen'; readonly instance: Instance }
   /**
    * The host may answer the read once it has applied every entry up to `instance`.

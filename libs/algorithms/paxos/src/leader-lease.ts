@@ -17,11 +17,11 @@ interface LeaseRequest {
 }
 
 /**
- * Computes the leader's usable lease duration, `termUs`. After granting a lease, an acceptor rejects other candidates for a hold period.
- * The lease must end within that period despite clock drift (invariant `lease-within-the-hold`).
- *
- * With maximum drift ε, the lease lasts at most `termUs` / (1 − ε), and the hold period at least `holdUs` / (1 + ε).
- * @param holdUs hold period, in microseconds
+ * Computes `termUs`, the time for which a leader may rely on its lease.
+ * After granting a lease, an acceptor rejects other candidates for `holdUs`. The leader's lease must expire before that period ends, even
+ * if clocks drift (invariant `lease-within-the-hold`).
+ * With a maximum drift of ε, the lease lasts at most `termUs` / (1 − ε) in real time. The acceptor waits at least `holdUs` / (1 + ε).
+ * @param holdUs time for which an acceptor rejects other candidates, in microseconds
  * @param maxClockDriftPpm maximum drift of any clock in the group, in parts per million
  */
 export function leaseTerms(holdUs: number, maxClockDriftPpm: number): LeaseTerms {

@@ -43,8 +43,8 @@ interface Proposal {
 
 const LARGE_VALUE_BYTES = 128 << 10;
 /**
- * Multiplier of the retransmission timeout for large values. With the default limits, a value is still resent once before the election
- * timeout.
+ * Factor by which the retransmission timeout is longer for large values. With the default limits, the longer timeout still allows one
+ * retransmission before the election timeout.
  */
 const LARGE_VALUE_PATIENCE = 3;
 
@@ -76,7 +76,10 @@ export class Leadership {
   private settledThrough: Instance;
   /** Last chosen instance that this leader has announced to all members. -1 before the first announcement. */
   private announcedThrough: Instance = -1;
-  /** Last instance that must be announced as soon as it is chosen, even if the leader normally delays announcements to save messages. */
+  /**
+   * Last instance whose announcement is urgent. The leader announces instances up to this one as soon as they are chosen, even if it
+   * normally delays announcements to save messages.
+   */
   private urgentThrough: Instance;
   private readonly progress = new Map<ReplicaId, Instance>();
   private readonly reads: ReadIndex;
@@ -85,7 +88,10 @@ export class Leadership {
   private pendingTransfer: LeadershipTransfer | undefined;
   /** Instance of the configuration change that is proposed but not yet delivered. */
   private changeAt: Instance | undefined;
-  /** Configuration version known at this leader's election. It advances only when this leader itself proposes a change. */
+  /**
+   * Newest configuration version under which this leader may propose without repeating phase 1.
+   * It starts as the version at the election, and advances only when this leader itself proposes a change.
+   */
   private preparedVersion: number;
   private readonly floor: Instance;
   /** Age of the pending request to remove a voter, in ticks. */
@@ -121,14 +127,14 @@ export class Leadership {
     return this.parts.learner.chosenThrough >= this.firstOwnInstance;
   }
 
-  /** Upper bound for this leader's catch-up from peers. Instances above it may hold values from a newer leader. */
+  /** Last instance that this leader may fetch from peers during catch-up. Later instances may hold values from a newer leader. */
   get catchUpThrough(): Instance {
     return this.found.floor;
   }
 
   /**
-   * Whether this leader may propose values. A leader must repeat phase 1 if it discovers an earlier leader's membership change (decision
-   * 0010).
+   * Whether this leader's phase 1 is still valid, so that it may propose values. Becomes false when the leader discovers a membership
+   * change by an earlier leader. Phase 1 must then run again (decision 0010).
    */
   get isPrepared(): boolean {
     return this.parts.membership.version <= this.preparedVersion;
@@ -361,7 +367,10 @@ export class Leadership {
     return waits;
   }
 
-  /** Reports whether a voter's removal must wait for a quorum of the remaining voters to catch up (invariant `removed-is-not-needed`). */
+  /**
+   * Reports whether the removal of a voter must wait. It waits until a majority of the remaining voters has caught up with the log
+   * (invariant `removed-is-not-needed`).
+   */
   private removalMustWait(value: Value): boolean {
     const { membership, learner, outbox } = this.parts;
     const change = changeIn(value);

@@ -41,7 +41,7 @@ export class Learner {
   private truncatedThrough_: Instance = 0;
   /** Total size in bytes of the delivered values that are still in memory. */
   private tailBytes = 0;
-  /** Last instance of the chosen log prefix known to be durable on this replica. */
+  /** Last instance up to which all chosen values are known to be on this replica's disk. */
   private loggedThrough: Instance = 0;
   /** Instances that were recovered from the log as already chosen. */
   private readonly replayed = new Set<Instance>();
@@ -96,7 +96,10 @@ export class Learner {
     return true;
   }
 
-  /** Marks values up to instance `through` as durable. The replica triggers this after a disk sync, by sending itself a `chosen-reply`. */
+  /**
+   * Marks the values up to instance `through` as durable. Called when the replica receives the `chosen-reply` that it sends to itself after
+   * a disk sync.
+   */
   synced(through: Instance): void {
     this.loggedThrough = Math.max(this.loggedThrough, through);
   }
@@ -204,7 +207,7 @@ export class Learner {
   }
 
   /**
-   * Finishes recovery after log replay by reloading the values that are applied but not yet truncated.
+   * Finishes recovery after log replay. Reloads the values that the store has applied and that are still in the log.
    *
    * Each value comes from a `learned` record or from this replica's latest vote (invariant `applied-is-logged`). The latest vote is safe to
    * use, because higher ballots always carry the chosen value (P2c in Lamport, "Paxos Made Simple").

@@ -51,7 +51,10 @@ export class LeaseGrants {
     return this.loggedUs > 0 ? [{ kind: 'lease-granted', holdUs: this.loggedUs }] : [];
   }
 
-  /** Updates the acceptor's clock. After a restart, the first call blocks new promises until any pre-restart lease has expired. */
+  /**
+   * Updates the acceptor's clock. The first call after a restart starts a waiting period: the acceptor makes no promises until any lease
+   * that it granted before the restart has expired.
+   */
   advanceClock(nowUs: number): void {
     if (this.restarted) {
       this.hold = { granted: undefined, untilUs: nowUs + this.loggedUs };

@@ -16,8 +16,8 @@ export class Membership {
   private members: Members;
   private configuration_: Configuration;
   /**
-   * Whether this replica is still joining the group, and so must not campaign. Joining ends when its applied log reaches the configuration
-   * that it started with.
+   * Whether this replica is still joining the group, and so must not campaign. A new replica starts with a configuration received from the
+   * group. It has joined once it has applied the log up to that configuration.
    */
   private joining: boolean;
 
@@ -50,8 +50,8 @@ export class Membership {
   }
 
   /**
-   * Reports whether to accept messages from a replica. Only removed replicas are rejected, because an unknown id may belong to a new
-   * member.
+   * Reports whether to accept messages from a replica. Rejects only replicas that were removed. An unknown id is accepted, because it may
+   * belong to a new member.
    */
   acceptsFrom(id: ReplicaId): boolean {
     return this.members.has(id) || id > this.configuration_.highestId;

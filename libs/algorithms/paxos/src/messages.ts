@@ -17,7 +17,10 @@ export interface ChosenEntry {
   readonly value: Value;
 }
 
-/** Leases released for a leadership transfer, identified by the old leader's ballot and its latest read-index round. */
+/**
+ * Leases that the old leader gave up for a leadership transfer. They are identified by that leader's ballot and its latest read-index
+ * round.
+ */
 export interface ReleasedLeases {
   readonly ballot: Ballot;
   readonly round: number;

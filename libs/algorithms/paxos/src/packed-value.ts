@@ -1,9 +1,9 @@
-/** Number of commands from which a packed value is cheaper than an array. */
+/** Minimum number of commands for a packed value. For fewer commands, a plain array is cheaper. */
 const PACKED_COMMANDS_MIN = 8;
 
 /**
- * List of commands that share one buffer. Saves the garbage collector from copying one long-lived object for each command. Packing changes
- * neither the messages nor the log records.
+ * List of commands that share one buffer. This reduces garbage-collection work, because the commands need no separate long-lived objects.
+ * Packing does not affect the format of messages or log records.
  */
 export class PackedValue implements Iterable<Uint8Array> {
   /** Number of commands. */

@@ -16,7 +16,7 @@ interface Round {
   /** Members of the group at the start of the read-index round. */
   readonly members: Members;
   confirmations: Answers;
-  /** Members that were asked first in this read-index round (a majority); undefined if all members were asked. */
+  /** Majority that the leader asked first in this read-index round; undefined if the leader asked all members. */
   asked: Answers | undefined;
   ticks: number;
   /** Duration of the requested lease in microseconds; undefined if the leader requests no lease. */
@@ -31,14 +31,14 @@ interface Round {
  * requests a lease. While the lease is valid, reads need no round.
  *
  * To save messages, a leader in `thrifty` mode first asks only the fastest majority of the previous round. It asks the other members at the
- * next tick. In any mode, rounds for `quorum-read` inputs also work this way, unless they request a lease.
+ * next tick. A round for `quorum-read` inputs asks the fastest majority first in every mode, unless the round requests a lease.
  */
 export class ReadIndex {
   private rounds = 0;
   private round: Round | undefined;
   /** Whether reads have arrived since the current round was sent. These reads must wait for the next round. */
   private readsMissedRound = false;
-  /** Previous read-index round, used to find the members that answer fastest. Undefined if a timer tick occurred during that round. */
+  /** Previous read-index round, which shows the members that answer fastest. Undefined if that round was still open at a timer tick. */
   private lastConfirmed: Round | undefined;
 
   constructor(

@@ -51,11 +51,11 @@ export class Replica {
   private current: Role = FOLLOWER;
   /** Ballot of the current leader, or of a candidate that may become the leader. `undefined` if none is known. */
   private leader: Ballot | undefined;
-  /** Configuration version when `configurationChanged` was last called. */
+  /** Configuration version for which this replica last re-evaluated its role (see `configurationChanged`). */
   private roleConfigurationVersion: number;
   /** Highest ballot seen in any message. The next campaign of this replica uses a higher one. */
   private highestSeen: Ballot = NO_BALLOT;
-  /** Ballot of the leader to which this replica owes a `chosen-reply` message. */
+  /** Ballot of the leader that is waiting for a `chosen-reply` message from this replica. */
   private watermarkReplyDue: Ballot | undefined;
   /** Current time of the host's monotonic clock. Known only while `needsTime` is true. */
   private nowUs: number | undefined;
@@ -241,8 +241,8 @@ export class Replica {
   }
 
   /**
-   * Reports whether to accept a message from this sender. Removed replicas are ignored, except for a leadership transfer from a leader that
-   * removed itself.
+   * Reports whether to accept a message from this sender. Messages from removed replicas are ignored. The exception is a leadership
+   * transfer, which a leader sends after it has removed itself.
    */
   private acceptsMessage(from: ReplicaId, message: Message): boolean {
     if (this.membership.acceptsFrom(from)) return true;
@@ -521,8 +521,8 @@ export class Replica {
   }
 
   /**
-   * Re-evaluates this replica's role after a configuration change. Steps down if it may no longer lead. Reruns phase 1 if its promises no
-   * longer suffice.
+   * Re-evaluates this replica's role after a configuration change. Steps down if this replica may no longer lead. Runs phase 1 again if the
+   * promises that it collected are not enough for the new configuration.
    */
   private configurationChanged(): void {
     const { current, membership } = this;

@@ -11,7 +11,7 @@ export interface WaitingProposal {
 export class Requests {
   private proposals: WaitingProposal[] = [];
   private reads: number[] = [];
-  /** Reads that a lease must not answer. */
+  /** Waiting reads that need confirmation by a majority, even if the leader holds a lease. */
   private quorumReads: number[] = [];
 
   constructor(
@@ -58,7 +58,7 @@ export class Requests {
     return [...this.takeLeaseReads(), ...this.quorumReads.splice(0)];
   }
 
-  /** Removes and returns the waiting reads that a lease may answer. */
+  /** Removes and returns the waiting reads that the leader may answer under its lease, without asking a majority. */
   takeLeaseReads(): readonly number[] {
     const { reads } = this;
     this.reads = [];

@@ -3,11 +3,11 @@ import type { ShardId, Timestamp, TxnHandle } from './types';
 
 /** Participant's reply to a `prepare` or `commit-one-phase` request. */
 export type Vote =
-  /** Yes vote. It is durable, and from now on the participant cannot abort without the coordinator's decision. */
+  /** Yes vote. The vote is durable, and the participant may no longer abort on its own. */
   | { readonly kind: 'yes'; readonly prepTs: Timestamp }
-  /** Vote against the commit. If `final` is true, the shard holds no locks of the attempt and will never vote yes. */
+  /** No vote. If `final` is true, the shard holds no locks for this attempt and will never vote yes on it. */
   | { readonly kind: 'no'; readonly reason: string; readonly final: boolean }
-  /** The shard holds the transaction's decision, either from an earlier request or from this one-phase commit. */
+  /** The transaction is decided, and this shard has the decision. Either this one-phase commit or an earlier request made the decision. */
   | { readonly kind: 'decided'; readonly record: Decision }
   /** The participant did not answer. It may still have prepared or even committed the transaction. */
   | { readonly kind: 'unreachable'; readonly reason: string };
@@ -165,7 +165,10 @@ export class Coordinator {
     return [{ kind: 'commit-one-phase', shard: this.work.txn.anchor, afterTs }];
   }
 
-  /** Proposes an abort to the anchor shard. The proposal loses if another coordinator has already committed the attempt. */
+  /**
+   * Proposes an abort to the anchor shard, which stores the decision. The proposal has no effect if another coordinator has already
+   * committed the attempt.
+   */
   private abort(cause: Cause): CoordinatorEffect[] {
     const proposal: Decision = { state: 'aborted', attempt: this.work.attempt };
     this.state = { phase: 'deciding', proposal, cause, failed: false };

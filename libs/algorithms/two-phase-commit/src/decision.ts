@@ -18,8 +18,8 @@ export const UNDECIDED: DecisionRecord = { state: 'none' };
 /**
  * Applies a proposed commit or abort to a transaction's decision record. All decisions go through this compare-and-set.
  *
- * The proposal wins if the record is empty or holds an earlier attempt's abort. A commit is final (Gray & Lamport, "Consensus on
- * Transaction Commit", §2).
+ * The proposal takes effect only if the record is empty or contains the abort of an earlier attempt. A commit is final
+ * (Gray & Lamport, "Consensus on Transaction Commit", §2).
  * @returns the resulting decision
  */
 export function compareAndSet(record: DecisionRecord, proposal: Decision): Decision {

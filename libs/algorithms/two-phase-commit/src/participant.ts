@@ -20,7 +20,9 @@ export interface Work<V> {
   /** Read set of the transaction. Each `version` is the commit timestamp of the observed write, or 0 for a key that was never written. */
   readonly reads: readonly { readonly key: Key; readonly version: Timestamp }[];
   readonly writes: readonly { readonly key: Key; readonly value: V }[];
-  /** Ranges that the transaction has scanned. `prepare` locks the ranges, and the leader validates their rows afterwards. */
+  /**
+   * Key ranges that the transaction has scanned. `prepare` locks these ranges. Afterwards, the shard's leader validates the rows in them.
+   */
   readonly ranges?: readonly Span[];
 }
 
@@ -33,14 +35,14 @@ export type Refusal =
   | { readonly kind: 'locked'; readonly key: Key; readonly holder: Lock }
   /** An earlier attempt of this transaction is still in doubt on this shard and must be resolved first. */
   | { readonly kind: 'earlier-attempt'; readonly earlier: Lock }
-  /** The transaction began below the shard's floor. */
+  /** The transaction is too old: it began before the shard's garbage-collection floor. */
   | { readonly kind: 'too-old' }
   /** A later attempt of the same transaction has already prepared at this shard. */
   | { readonly kind: 'stale-attempt'; readonly attempt: number };
 
 /**
- * Reports whether a refusal is permanent, so that the shard will also reject every duplicate of the request. An outdated read is permanent;
- * a lock conflict is not.
+ * Reports whether a shard's refusal to prepare is permanent, so that the shard will also refuse every duplicate of the request.
+ * For example, a refusal for an outdated read is permanent, but a refusal for a lock conflict is not.
  * Invariant `unlogged-refusal-is-final`: a permanently refused attempt can never commit, so its abort needs no log entry.
  */
 export function isFinal(refusal: Refusal): boolean {
@@ -75,7 +77,10 @@ function tooOld({ floor, undatedTs }: ShardView, { txn, priority }: TxnAttempt):
   return priority < floor || beganBefore(txn, floor, undatedTs) ? refused({ kind: 'too-old' }) : undefined;
 }
 
-/** Returns the answer to a prepare request if this shard's earlier votes or decisions already determine it. */
+/**
+ * Answers a prepare request from this shard's earlier votes and decisions on the transaction. Returns undefined if they do not determine
+ * the answer.
+ */
 function ownState(view: ShardView, { txn, attempt }: TxnAttempt): PrepareOutcome | undefined {
   const record = view.decision(txn);
   if (record.state !== 'none' && outcomeOf(attempt, record) !== 'undecided') return { kind: 'decided', record };
@@ -152,7 +157,7 @@ export function prepare<V>(view: ShardView, work: Work<V>, prepTs: Timestamp): T
 /**
  * Commits a transaction at its anchor shard. All other participants must have voted yes. One log entry validates the anchor's reads, writes
  * its versions and sets the decision record. A repeated request finds the record and gets the same commit timestamp.
- * @param commitTs timestamp from the oracle; the leader must latch the written keys before it requests the timestamp
+ * @param commitTs timestamp from the oracle; before requesting it, the leader must latch the written keys so that reads of them wait
  */
 export function commitOnePhase<V>(view: ShardView, work: Work<V>, commitTs: Timestamp): Transition<PrepareOutcome, V> {
   const found = validate(view, work);
@@ -243,8 +248,8 @@ export function contradicts(state: ParticipantState, outcome: Decision): boolean
 }
 
 /**
- * Commits or discards a prepared attempt's writes, and releases its locks. Treats a commit as an abort if its timestamp precedes the
- * prepare timestamp. Only a faulty client can cause that.
+ * Commits or discards the writes of a prepared attempt, and releases the attempt's locks.
+ * If the commit timestamp is lower than the prepare timestamp, the writes are discarded. Only a faulty client can send such a commit.
  */
 function resolvePrepared<V>(state: ParticipantState & { phase: 'prepared' }, outcome: Decision): Change<V>[] {
   const { txn, attempt, prepTs } = state.lock;

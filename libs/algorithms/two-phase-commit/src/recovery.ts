@@ -1,7 +1,7 @@
 import { outcomeOf, type Decision, type DecisionRecord } from './decision';
 import type { TxnAttempt } from './types';
 
-/** Recovery action for a process that has encountered another transaction's write intent. */
+/** Next step for a process that is blocked by another transaction's write intent (an uncommitted write). */
 export type RecoveryStep =
   /** The transaction is already decided. Recovery must commit or discard its write intent, according to `outcome`. */
   | { readonly kind: 'resolve'; readonly outcome: Decision }
@@ -14,8 +14,8 @@ export type RecoveryStep =
   | { readonly kind: 'decide'; readonly proposal: Decision };
 
 /**
- * Chooses how to handle another transaction's write intent. Resolves the intent if the transaction is decided. Otherwise waits until the
- * transaction's deadline and then proposes an abort, which may lose to a concurrent commit.
+ * Chooses how to handle another transaction's write intent. If that transaction is decided, the intent is committed or discarded.
+ * Otherwise the caller waits until the transaction's deadline, and then proposes an abort. A concurrent commit may still win.
  */
 export function recover(found: TxnAttempt, record: DecisionRecord, expired: boolean): RecoveryStep {
   if (record.state !== 'none' && outcomeOf(found.attempt, record) !== 'undecided')

@@ -39,7 +39,7 @@ export const WORKING: ParticipantState = { phase: 'working' };
 export interface ShardView {
   /** Garbage-collection floor: the oldest allowed start timestamp of a transaction. Tombstones at or below it may already be removed. */
   readonly floor: Timestamp;
-  /** Assumed begin timestamp of transactions whose ids contain no timestamp. Must be the same at all shards. */
+  /** Begin timestamp to assume for a transaction whose id contains no timestamp. Must be the same on all shards. */
   readonly undatedTs?: Timestamp | undefined;
   participation(txn: TxnHandle): ParticipantState;
   /** Returns the decision record of a transaction. Returns the state `none` if this shard is not the transaction's anchor. */

@@ -18,7 +18,7 @@ export interface Guard {
 /** Guard of a cluster without users. Admits every request. */
 export const openGuard: Guard = { admit: () => Permit.OPEN };
 
-/** Returns a check that refuses only callers without valid credentials. */
+/** Returns a function that identifies a caller. It admits every user, job and node that has valid credentials. */
 export function identifyWith(guard: Guard, service: string): Identify {
   return (caller) => guard.admit(caller, service, ['user', 'job', ...NODE_ROLES]);
 }

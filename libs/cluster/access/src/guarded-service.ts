@@ -11,7 +11,10 @@ type Guarded<Handler> = Handler extends (request: infer Request, context: CallCo
     }
   : never;
 
-/** Methods of a service, each with its allowed callers. Bidirectional streams are not covered: they call `Guard.admit` for each message. */
+/**
+ * Methods of a service, each with its allowed callers. Bidirectional streams are not listed, because their handlers call `Guard.admit` for
+ * each message.
+ */
 export type GuardedMethods<Name extends ServiceName> = {
   readonly [Method in keyof ServiceHandlers<Name>]?: Guarded<NonNullable<ServiceHandlers<Name>[Method]>>;
 };

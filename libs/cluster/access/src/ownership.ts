@@ -3,13 +3,16 @@ import type { User } from './principal';
 
 // Invariant `ids-belong-to-their-owner`: a user who learns the id of another user's session or transaction can do nothing with the id.
 
-/** Number of hex digits that make the id of a user's transaction unique. The remaining 8 digits bind the id to the user. */
+/**
+ * Number of leading hex digits in a user's transaction id that make the id unique. The remaining 8 digits are a hash that binds the id to
+ * the user.
+ */
 const UNIQUE_DIGITS = 24;
 
 /**
  * Binds a transaction id to its owner, so that any node can check ownership without stored state. The id's last 32 bits become a hash of
- * its other bits and the owner's name.
- * The hash needs no secret: attackers cannot choose their own user name or another user's transaction id.
+ * its other bits and the owner's name. The hash needs no secret key, because an attacker controls neither input: the attacker's user name
+ * and the victim's transaction id are both fixed.
  * @param id 32 hex digits
  * @param owner name of the user; undefined in a cluster without users
  */

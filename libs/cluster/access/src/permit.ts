@@ -24,7 +24,8 @@ export class Permit {
   }
 
   /**
-   * Checks that the user may use a key. Only a job may write the rows that hold its progress; no role grants that right.
+   * Checks that the user may use a key. The rows that store a job's progress are special: only that job may write them, whatever roles a
+   * user has.
    * @throws {SynodError} `permission-denied`
    */
   checkKey(use: KeyUse, key: Uint8Array): void {
@@ -77,14 +78,14 @@ export class Permit {
     throw error;
   }
 
-  /** Returns the rights that a job has beyond the rights of its owner: a job may use the rows that hold its progress. */
+  /** Returns the extra rights of a job, in addition to its owner's rights. A job may read and write the rows that store its progress. */
   private jobRights(): Rights {
     const job = this.user?.job;
     return new Rights(job === undefined ? [] : [{ kind: 'store', prefix: jobRowKey(job), use: 'read-write' }]);
   }
 }
 
-/** Returns the remedy for a missing right. */
+/** Returns advice for an error message on how to obtain a missing right. */
 export function grantHint(flags: string): string {
   return `an administrator can grant the right with \`synod role grant ROLE ${flags}\``;
 }

@@ -32,7 +32,7 @@ export function permissionOf(right: Right): EtcdPermission {
 
 /**
  * Converts an etcd permission to a Synod access right. Returns undefined unless the permission has exactly the form that `permissionOf`
- * produces. A permission on a wide key range therefore never grants a right by accident.
+ * produces. The exact match prevents a broad etcd permission from granting a Synod right by accident.
  */
 export function rightOf({ permType, key, rangeEnd }: EtcdPermission): Right | undefined {
   if (startsWith(key, STORE)) {
@@ -72,8 +72,8 @@ export class Rights {
   }
 
   /**
-   * Reports whether these rights allow the given use of a key. Rights apply to prefixes, so `true` also covers all keys that start with
-   * `key`.
+   * Reports whether these rights allow the given kind of access to a key. Rights are granted on prefixes, so a result of `true` also
+   * applies to all keys that start with `key`.
    */
   allows(use: KeyUse, key: Uint8Array): boolean {
     for (const prefix of this.prefixes[use]) if (startsWith(key, prefix)) return true;

@@ -4,7 +4,7 @@ import type { User } from './principal';
 /** Proof of a user's identity: a token, or the name in a verified certificate. */
 export type Credential = { readonly token: string } | { readonly certifiedUser: string };
 
-/** Looks up the user behind a credential, linearizably. Returns undefined if the credential is invalid. */
+/** Looks up the user who owns a credential, with a linearizable read. Returns undefined if the credential is invalid. */
 export type ResolveUser = (credential: Credential) => Promise<User | undefined>;
 
 /** Interval at which a cached credential is verified again while it is in use. */

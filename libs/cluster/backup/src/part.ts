@@ -3,8 +3,8 @@ import { ByteReader, ByteWriter, type Disk } from '@synod/runtime';
 import { damaged, readFile, sha256, writeFile } from './files';
 
 /**
- * File with some rows of a backup. Each such part has its own checksum and fits in memory. An interrupted restore resumes at the start of a
- * part.
+ * Data file of a backup, called a part. Each part contains some of the rows, has its own checksum and fits in memory. An interrupted
+ * restore resumes at the start of a part.
  */
 export interface Part {
   readonly file: string;
@@ -15,10 +15,10 @@ export interface Part {
 
 export type SavedRow = Omit<Row, 'version'>;
 
-/** Stored deadline of a permanent key. */
+/** Value stored in the deadline field of a key that never expires. */
 const NO_DEADLINE = 0n;
 
-/** Collects rows in any order, and writes them to parts. Calls of `add` may overlap. */
+/** Collects rows in any order, and writes them to the backup's data files (parts). Calls of `add` may overlap. */
 export class PartWriter {
   readonly parts: Part[] = [];
   private pages: Buffer[] = [];
@@ -40,7 +40,7 @@ export class PartWriter {
     if (this.bytes >= this.partBytes) await this.flush();
   }
 
-  /** Writes the collected rows as one part. */
+  /** Writes the collected rows to one data file of the backup. */
   async flush(): Promise<void> {
     if (this.keyCount === 0) return;
     const contents = Buffer.concat(this.pages);
@@ -52,7 +52,7 @@ export class PartWriter {
 }
 
 /**
- * Reads a part and checks its checksum.
+ * Reads a data file of a backup and checks its checksum.
  * @throws {SynodError} `corrupt` if the file differs from its entry in the manifest
  */
 export async function readPart(folder: Disk, part: Part): Promise<IterableIterator<SavedRow>> {

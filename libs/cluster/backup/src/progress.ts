@@ -1,6 +1,6 @@
 export interface Progress {
   readonly phase: 'saving' | 'verifying' | 'restoring';
-  /** Progress of the phase, from 0 to 1. While a backup is being saved, the value is an estimate. */
+  /** Progress of the current phase, from 0 to 1. While a backup is being saved, the value is an estimate. */
   readonly fraction: number;
 }
 

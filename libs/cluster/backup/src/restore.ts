@@ -9,10 +9,10 @@ import { RestoreMarker } from './restore-marker';
 import { verifyBackup } from './verify';
 import { inWorkers } from './workers';
 
-/** Number of keys by outcome. */
+/** Result of a restore: the number of keys with each outcome. */
 export interface Restored {
   written: number;
-  /** Number of keys in the backup parts that were already restored by an earlier, interrupted run. */
+  /** Number of keys that an earlier, interrupted run has already restored. Counts only the backup parts that the run completed. */
   earlier: number;
   /** Keys that were left out because their deadline had passed. */
   expired: number;
@@ -49,7 +49,7 @@ export async function restoreBackup(client: SynodClient, folder: Disk, onProgres
   return counts;
 }
 
-/** Returns the time from now until a deadline, rounded up. Concurrent calls share one request to the oracle. */
+/** Returns the milliseconds left until a key expires, rounded up. Concurrent calls share one request to the timestamp oracle. */
 async function remainingMs({ timestamps }: SynodClient, { timestamp }: Manifest, deadline: Timestamp): Promise<number> {
   const now = await timestamps.next();
   // A slow clock in the new cluster must not lengthen a time to live.
@@ -57,7 +57,10 @@ async function remainingMs({ timestamps }: SynodClient, { timestamp }: Manifest,
   return Number((deadline - present - 1n) >> LOGICAL_BITS) + 1;
 }
 
-/** Inserts a row. Unlike a put, a delayed insert from an interrupted restore cannot overwrite a newer value. */
+/**
+ * Writes a row only if its key does not exist. With a plain put, a delayed request from an interrupted restore could overwrite a newer
+ * value.
+ */
 async function restoreRow(
   client: SynodClient,
   manifest: Manifest,

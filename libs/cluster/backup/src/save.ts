@@ -10,7 +10,7 @@ import { inWorkers } from './workers';
 
 interface SaveOptions {
   readonly onProgress?: OnProgress;
-  /** Size at which a part is closed. */
+  /** Size in bytes at which the backup finishes one data file and starts the next. */
   readonly partBytes?: number;
 }
 

@@ -14,7 +14,7 @@ export interface ConnectOptions extends CacheOptions {
   /** Timeout for reaching a consensus member, in milliseconds. The default of 8 s allows for about two elections. */
   readonly timeoutMs?: number;
   /**
-   * TLS certificate files. Files from `clientTlsFiles` are used for connections to all services. Any other files are used only for
+   * TLS certificate files. If they come from `clientTlsFiles`, the client uses them for all services. Otherwise it uses them only for
    * connections to consensus members.
    */
   readonly tls?: TlsFiles | undefined;
@@ -22,7 +22,7 @@ export interface ConnectOptions extends CacheOptions {
 }
 
 const TIMEOUT_MS = 8_000;
-/** Time without an answer after which the client checks whether its TLS settings fit the members. */
+/** Delay before the client checks for a TLS mismatch. The check runs only if no consensus member has answered by then. */
 const PROBE_AFTER_US = 1_000_000;
 
 /**

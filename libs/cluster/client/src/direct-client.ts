@@ -58,7 +58,7 @@ export class DirectClient {
   /**
    * Runs a mutation at most once, even if the request must be repeated. The caller must have validated the mutation.
    * @returns a result whose outcome is `written` or `mismatch`
-   * @throws {SynodError} `outcome-unknown` if the mutation may have taken effect; with any other kind it had no effect
+   * @throws {SynodError} `outcome-unknown` if the mutation may have taken effect; any other error kind means that it had no effect
    */
   async mutate(mutation: Mutation, timeoutUs: number): Promise<Mutated> {
     if (mutation.ttlMs !== undefined && !this.routing.store.upgraded) await this.checkUpgraded();
@@ -68,7 +68,10 @@ export class DirectClient {
     throw new SynodError('failed-precondition', `the value of ${name} ${reasonOf(mutation, result)}; it is unchanged`);
   }
 
-  /** Rejects a write with a TTL during an upgrade. A node of the previous release would ignore the TTL and keep the key forever. */
+  /**
+   * Rejects a write with a TTL until the cluster upgrade is finalized. A node of the previous release would ignore the TTL and keep the key
+   * forever.
+   */
   private async checkUpgraded(): Promise<void> {
     await this.routing.ready();
     if (await this.routing.store.readUpgraded()) return;

@@ -17,7 +17,7 @@ export interface Target {
 export interface AskOptions {
   /** Time limit for the whole request, including retries. */
   readonly timeoutUs: number;
-  /** Per-node timeout before the client tries the next node. It doubles once all nodes have failed. */
+  /** Timeout for one node's answer, after which the client tries the next node. The timeout doubles once all nodes have failed. */
   readonly tryTimeoutUs: number;
   /** Whether it is safe to send the request twice. If true, the client sends the request again after a lost answer. */
   readonly idempotent: boolean;
@@ -39,7 +39,7 @@ const LOGINS_MAX = 3;
  */
 export class FailoverClient<Req, Res extends { readonly kind: string }> {
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
-  /** Old streams that still use a previous access token. Each stays open until its pending requests are answered. */
+  /** Streams that were opened with a previous access token. Each stream stays open until its pending requests are answered. */
   private readonly retired = new Set<RequestStream<Req, Res>>();
   /** Time of the last connection failure, by node. */
   private readonly broken = new Map<string, number>();
@@ -48,7 +48,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   constructor(
     private readonly ports: ClientPorts,
     private readonly protocol: RequestProtocol<Req, Res>,
-    /** Returns the id of the only cluster that may run this client's requests. */
+    /** Returns the id of the cluster that this client's requests are meant for. No other cluster may run them. */
     private readonly clusterId?: () => string | undefined,
   ) {}
 
@@ -108,7 +108,8 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
 
   /**
    * Logs in again after a node has rejected a token. Reports whether there is a new token to try.
-   * @param lost error of an earlier attempt with an unknown outcome; thrown if the login service is unavailable
+   * @param lost error of an earlier attempt whose outcome is unknown. If the login service is unavailable, this error is thrown instead of
+   * the login error.
    */
   private async renewToken(rejected: string | undefined, lost: SynodError | undefined): Promise<boolean> {
     try {
@@ -130,7 +131,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     return (usable.length > 0 ? usable : candidates).find((address) => !tried.has(address));
   }
 
-  /** Returns the time since the connection to a node broke, in microseconds. Returns infinity if no break is known. */
+  /** Returns the time since the connection to a node last broke, in microseconds. Returns infinity if no failure is recorded. */
   private brokenForUs(address: string): number {
     return this.ports.clock.monotonicUs() - (this.broken.get(address) ?? -Infinity);
   }

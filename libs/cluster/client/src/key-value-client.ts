@@ -119,7 +119,9 @@ export class KeyValueClient {
     return { ...page, readTs };
   }
 
-  /** Yields all rows of a key range from one consistent snapshot. Holds the snapshot until the iteration ends. */
+  /**
+   * Yields all rows of a key range from one consistent snapshot. Protects the snapshot from garbage collection until the iteration ends.
+   */
   async *rows(options: Omit<ScanOptions, 'limit'> & { readonly pageRows?: number } = {}): AsyncGenerator<Row> {
     const range = rangeOf(options);
     const limit = limitOf(options.pageRows === undefined ? {} : { limit: options.pageRows });

@@ -5,8 +5,8 @@ import type { AttemptOutcome } from './committer';
 import type { ShardRouter, StorageAnswer } from './shard-router';
 
 /**
- * Commits an attempt without a coordinator. All keys of the attempt must belong to its anchor shard.
- * @throws {SynodError} `outcome-unknown` if the attempt may commit; with any other kind it had no effect
+ * Commits an attempt without a coordinator. All keys of the attempt must belong to its anchor shard, which stores the decision record.
+ * @throws {SynodError} `outcome-unknown` if the attempt may commit; any other error kind means that it had no effect
  */
 export async function commitAtAnchor(
   router: ShardRouter,

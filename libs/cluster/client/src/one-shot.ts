@@ -9,7 +9,10 @@ export type Condition =
 export type Operation =
   { readonly get: Bytes } | { readonly put: Bytes; readonly value: Bytes } | { readonly delete: Bytes };
 
-/** Transaction in the form of data. Runs the operations in `then` if all conditions hold, and those in `else` otherwise. */
+/**
+ * Transaction that is described as data, not as a function. It runs the operations in `then` if all conditions are true, and those in
+ * `else` otherwise.
+ */
 export interface OneShot {
   readonly conditions?: readonly Condition[];
   readonly then?: readonly Operation[];
@@ -17,7 +20,7 @@ export interface OneShot {
 }
 
 export interface OneShotResult {
-  /** Whether all conditions held. */
+  /** Whether all conditions were true. */
   readonly succeeded: boolean;
   /** One result for each `get` that ran, in order. */
   readonly gets: readonly { readonly key: Bytes; readonly value: Buffer | undefined }[];
@@ -25,7 +28,7 @@ export interface OneShotResult {
 
 /**
  * Converts a one-shot transaction into a transaction function.
- * @throws {SynodError} `invalid-argument` with the name of the invalid field, even in the branch that would not run
+ * @throws {SynodError} `invalid-argument` with the name of the invalid field. Both branches are validated, whichever one runs.
  */
 export function oneShot({
   conditions = [],

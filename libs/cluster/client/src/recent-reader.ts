@@ -18,7 +18,7 @@ interface RecentGet {
 }
 
 const CACHE_BYTES_DEFAULT = 16 << 20;
-/** Minimum advance of the local clock per real millisecond, in microseconds. Time synchronization may slow a clock by 10 %. */
+/** Lower bound on the speed of the local clock, in microseconds per real millisecond. Time synchronization may slow a clock by 10 %. */
 const SLOW_CLOCK_US_PER_MS = 900;
 
 /** Reads values with bounded staleness, from a cache or from any replica. Invariant `age-within-the-bound`. */

@@ -3,7 +3,7 @@ import { KEY_BYTES_MAX, SCAN_ROWS_MAX } from '@synod/messages';
 import { prefixEnd, successor, SynodError } from '@synod/runtime';
 import type { Bytes } from './limits';
 
-/** Selection of the rows for one page of a scan. */
+/** Options that select the rows for one page of a scan. */
 export interface RangeOptions {
   /** Prefix of the keys to return; by default all keys. Cannot be combined with `start` and `end`. */
   readonly prefix?: Bytes;
@@ -68,7 +68,10 @@ export function contains({ start, end }: ScanRange, key: Buffer): boolean {
   return key.compare(start) >= 0 && (end.length === 0 || key.compare(end) < 0);
 }
 
-/** Reports whether all keys of a range share a prefix that contains a hash tag, such as `cart/{ada}`. One shard holds all such keys. */
+/**
+ * Reports whether a range lies within one hash tag: all its keys share a prefix with a complete tag, such as `cart/{ada}`. Such a range is
+ * stored in a single shard.
+ */
 export function isWithinOneTag({ start, end }: ScanRange): boolean {
   if (hashTag(start).length === start.length || end.length === 0) return false;
   const tagEnd = prefixEnd(start.subarray(0, start.indexOf('}', start.indexOf('{')) + 1));
@@ -76,7 +79,7 @@ export function isWithinOneTag({ start, end }: ScanRange): boolean {
 }
 
 /**
- * Checks that each range scanned by a read-write transaction lies within one hash tag, so that a single shard can lock the range.
+ * Checks the ranges that a read-write transaction has scanned. Each range must lie within one hash tag, so that a single shard can lock it.
  * @throws {SynodError} `invalid-argument` if a range spans several hash tags
  */
 export function checkRangeTags(ranges: readonly ScanRange[]): void {

@@ -11,7 +11,7 @@ const SHARD_ROWS_MIN = 16;
 const SHARD_ROWS_MAX = 1_000;
 /** Maximum number of shards that are read at the same time. */
 const PARALLEL_MAX = 16;
-/** Size of the keys and values at which a page ends, in bytes. */
+/** Page size limit in bytes. A page ends when its keys and values reach this total size. */
 const PAGE_BYTES_MAX = 8 << 20;
 
 /** Progress of a scan in one shard. */
@@ -43,8 +43,8 @@ export function scanShards(
 }
 
 /**
- * Scan of a key range at one timestamp. Asks one shard if the range lies within one hash tag, and all shards otherwise. Fetches each row
- * once: rows beyond the end of a page wait for the next page.
+ * Scan of a key range at one timestamp. Reads one shard if the range lies within one hash tag, and all shards otherwise. Each row is
+ * fetched only once: rows that do not fit in a page are buffered for the next page.
  */
 export class MergedScan {
   private readonly cursors: readonly Cursor[];
@@ -78,7 +78,10 @@ export class MergedScan {
     }
   }
 
-  /** Fetches more rows in parallel for all cursors that are at least half consumed. Otherwise, the merge would wait for one shard at a time. */
+  /**
+   * Prefetches rows, in parallel, from every shard whose buffered rows are at least half consumed. Without prefetching, the merge would
+   * wait for one shard at a time.
+   */
   private refill(): Promise<void> {
     const low = this.cursors.filter(({ rows, taken }) => 2 * taken >= rows.length);
     return inParallel(low, (cursor) => this.fetch(cursor));

@@ -3,7 +3,7 @@ import { MemoryCluster } from './testing/memory-cluster';
 
 const TIMEOUT_US = 1_000_000;
 
-/** Returns a single-shard batcher and a log of the batches it sends. Operations are plain strings that double as keys. */
+/** Returns a batcher for a single shard, and a log of the batches that it sends. Each operation is a string, which is also its key. */
 async function batcherWith(send: SendBatch<string, string>) {
   const cluster = new MemoryCluster(1);
   const { time } = cluster;

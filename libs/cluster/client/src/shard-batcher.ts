@@ -25,7 +25,7 @@ interface Call<Op, Result> {
   readonly reject: (error: unknown) => void;
 }
 
-/** Queue identifier: a shard number, or the locked key that the queue is waiting for. */
+/** Queue identifier: either a shard number, or a locked key that has its own queue. */
 type QueueName = ShardId | string;
 
 /** Size at which a batch is closed, in bytes. */
@@ -35,7 +35,7 @@ const PENDING_BYTES_MAX = 256 << 20;
 /** Estimated memory overhead per call in bytes, excluding its key and values. */
 const CALL_BYTES = 256;
 /**
- * Number of pending calls at which the client starts to send the batches of all shards together. Below this number, each batch is sent
+ * Threshold of pending calls. At or above it, the client sends the batches of all shards together. Below it, each batch is sent
  * independently.
  */
 const BUSY_CALLS = 32;
@@ -63,7 +63,8 @@ export class ShardBatcher<Op, Result> {
   /**
    * Queues an operation for its shard's next batch.
    * @param size total size of the key and values, in bytes
-   * @param timeoutUs timeout while queued; once sent, all operations in a batch share the latest deadline
+   * @param timeoutUs time limit while the operation is queued. After a batch is sent, the latest deadline in the batch applies to all its
+   * operations.
    */
   run(key: Buffer, operation: Op, size: number, timeoutUs: number): Promise<Result> {
     const { routing } = this;

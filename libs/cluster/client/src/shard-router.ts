@@ -34,7 +34,7 @@ export class ShardRouter {
   }
 
   /**
-   * Sends a request to the leader of a shard. A `get-recent` goes to a random replica first.
+   * Sends a request to the leader of a shard. A `get-recent` request goes to a random replica first.
    * @throws {SynodError} `outcome-unknown` if a write may have taken effect; `unavailable` or `overloaded` if no leader answered in time;
    * otherwise the error that the leader returned
    */

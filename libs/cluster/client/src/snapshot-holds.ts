@@ -24,8 +24,8 @@ const CHECKS_PER_RETENTION = 5;
 const RENEWALS_PER_LEASE = 4;
 
 /**
- * Protects a client's open snapshots from garbage collection. A single lease on the oldest snapshot also protects the newer ones. Short
- * reads need no lease, because they end within the retention time.
+ * Protects a client's open snapshots from garbage collection. The client takes one lease, on the oldest snapshot, and this lease also
+ * protects all newer snapshots. Short reads need no lease, because they finish while the store still retains old versions.
  */
 export class SnapshotHolds {
   private readonly open = new Set<OpenHold>();

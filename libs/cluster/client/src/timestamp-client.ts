@@ -9,8 +9,8 @@ const BATCH_MAX = 1 << 18;
 /** Time limit for receiving a timestamp, including retries. */
 const TIMEOUT_US = 10_000_000;
 /**
- * Initial timeout for a timestamp request. It is short, because one transaction can wait for this timeout three times: at the client, the
- * coordinator and the shard.
+ * Initial timeout for a timestamp request. It is short, because one transaction may hit this timeout three times: at the client, at the
+ * coordinator and at the shard.
  */
 const TRY_TIMEOUT_US = 300_000;
 

@@ -2,14 +2,14 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { parseAddress, type TlsFiles } from '@synod/rpc';
 
-/** Time limit for the handshake of a connection that diagnoses TLS settings. */
+/** Handshake timeout of the test connection that diagnoses TLS settings. */
 const PROBE_MS = 2_000;
 /** Error codes of OpenSSL for an answer that is not TLS. */
 const NOT_TLS = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
 const SETTING = 'the certificate folder (--certs-dir, SYNOD_CERTS_DIR)';
 
 /**
- * Checks whether wrong TLS settings are the reason that no member answers. The check sends no credentials and never changes the settings.
+ * Checks whether a TLS mismatch explains why no consensus member answers. The check sends no credentials and never changes the settings.
  * @returns a description of the mismatch; undefined if a member might accept the settings, or if no member is running
  */
 export async function tlsMismatch(

@@ -11,7 +11,7 @@ const COORDINATOR = '/synod.txn.v1.TransactionCoordinator/Exchange';
 const T1 = 'txn-coordinator-1:2700';
 const T2 = 'txn-coordinator-2:2701';
 
-/** Key on another shard than `n`. A transaction that writes both keys needs a coordinator. */
+/** Key that is on a different shard from the key `n`. A transaction that writes both keys needs a coordinator. */
 const FAR = 'x-far';
 
 interface Sent {

@@ -47,7 +47,7 @@ const DEFAULTS = { maxAttempts: 100, timeoutUs: 30_000_000, settleUs: 30_000_000
 const CONFLICT_PAUSE_MIN_US = 4_000;
 const CONFLICT_PAUSE_MAX_US = 256_000;
 
-/** Threshold for batching. With at least this many running transactions, the client sends their requests together (see `Waves`). */
+/** Number of running transactions at which the client starts to batch their requests (see `Waves`). */
 const BUSY_TRANSACTIONS = 16;
 
 /** State shared by all attempts of one transaction. */

@@ -5,7 +5,9 @@ interface Entry {
   /** Value as a Latin-1 string. The cache avoids Buffers: they are mutable, and a small slice can keep a whole network message in memory. */
   readonly text: string | undefined;
   readonly version: Timestamp;
-  /** Time at which the value was known to be current, on the client's clock. The value reflects every write that finished earlier. */
+  /**
+   * Time on the client's clock at which the value was known to be current. The value reflects every write that finished before this time.
+   */
   readonly currentAtUs: number;
   readonly bytes: number;
 }
@@ -59,8 +61,8 @@ export class ValueCache {
   }
 
   /**
-   * Evicts entries until `bytes` fit with 1 % of the cache to spare. The spare room makes calls rare. Each call is slow, because a new Map
-   * iterator must first skip the deleted entries.
+   * Evicts entries until `bytes` more bytes fit and 1 % of the cache is still free. The extra room makes evictions rare. This matters
+   * because each eviction run is slow: a new Map iterator must first skip all deleted entries.
    */
   private makeRoom(bytes: number): void {
     for (const name of this.entries.keys()) {

@@ -2,8 +2,8 @@ import { ManualTime } from '@synod/metadata/testing';
 import { Waves } from './waves';
 
 /**
- * Sends one costly request while `chainLength` normal requests run one after another. Returns the number of the wave (batch) that contains
- * the costly request.
+ * Sends one costly request, and a sequence of `chainLength` normal requests at the same time. Returns the number of the wave (batch) in
+ * which the costly request was sent.
  */
 async function waveOfCostlyRequest(chainLength: number): Promise<number> {
   const time = new ManualTime();

@@ -6,12 +6,12 @@ import type { Timers } from '@synod/runtime';
  */
 const WAVE_US_MAX = 50_000;
 /**
- * Maximum number of waves (request batches) by which a costly request is postponed. Two waves let new transactions reach their commits,
- * which are then sent together.
+ * Maximum number of waves (request batches) for which a costly request is delayed. Two waves give new transactions time to reach the commit
+ * step, so that their commits are sent together.
  */
 const SKIPS_MAX = 2;
 
-/** Cost class of a request. Costly requests wait while normal requests are sent, so that the costly requests form larger batches. */
+/** Cost class of a request. Normal requests are sent first. Costly requests are delayed, so that they form larger batches. */
 export type Cost = 'normal' | 'costly';
 
 /**

@@ -149,8 +149,8 @@ export class EtcdCoordination implements Coordination {
   }
 
   /**
-   * Calls a blocking gRPC method, such as `Lock`. The client retries on another member after a disconnect, so `method` must keep the
-   * caller's queue position across retries.
+   * Calls a blocking gRPC method, such as `Lock`. After a disconnect, the client repeats the call on another member. `method` must
+   * therefore be safe to repeat, and keep the caller's position in its queue.
    * @param options.timeoutMs timeout; unlimited by default
    */
   wait<Request extends MessageShape, Response extends MessageShape>(
@@ -288,7 +288,10 @@ function revisionOf(header: etcdserverpb.ResponseHeader__Output | null): bigint 
   return BigInt(header?.revision ?? 0);
 }
 
-/** Reports whether an `outcome-unknown` error is a reply from the member itself. Such a member is alive, so the client does not fail over. */
+/**
+ * Reports whether a member sent this `outcome-unknown` error as its reply. A member that replies is alive, so the client does not fail
+ * over.
+ */
 function isAnswer(error: SynodError): boolean {
   return error.kind === 'outcome-unknown' && statusOf(error)?.details.startsWith('etcdserver: ') === true;
 }

@@ -12,7 +12,7 @@ const RENEW_MS = 2_500;
 
 const WATCH = serviceDefinition('etcdserverpb.Watch');
 
-/** Watches a key range over the etcd API. If the connection breaks, another member sends the remaining events. */
+/** Watches a key range over the etcd API. If the connection breaks, the watch resumes on another member. */
 export class EtcdWatch {
   private stream: ClientStream<etcdserverpb.WatchRequest> | undefined;
   private cancelRedial: Cancel = () => undefined;
@@ -103,7 +103,7 @@ export class EtcdWatch {
     this.handler.compacted(compactRevision);
   }
 
-  /** Handles a cancellation for any reason other than compaction. */
+  /** Handles a watch that the server has cancelled for a reason other than compaction. */
   private rejected(reason: string): void {
     const denied = reason.endsWith('etcdserver: permission denied');
     // etcd 3.4 reports an expired token as a denied permission, so a denial is final only after a new login.

@@ -3,15 +3,15 @@ import { address, codec, type MetadataCodec, name, reserved } from './metadata';
 
 /** Keys and prefixes of the MapReduce masters. */
 export const jobKeys = {
-  /** Prefix of all keys below. */
+  /** Common prefix of all the other keys in this object. */
   all: reserved('jobs/'),
   /** Prefix of `epoch` and `leader`. */
   election: reserved('jobs/election/'),
   /** Key that each new leader writes once. The key's version is the current epoch. */
   epoch: reserved('jobs/election/epoch'),
-  /** Key of the `LeaderRecord`, under the leader's lease. */
+  /** Key that stores the `LeaderRecord`. It is attached to the leader's lease. */
   leader: reserved('jobs/election/leader'),
-  /** Key that each transaction of the journal writes. The key's version counts these transactions. */
+  /** Counter key of the journal. Every journal transaction writes this key, so the key's version is the number of transactions. */
   sequence: reserved('jobs/sequence'),
   /** Prefix of the journal's entries. */
   journal: reserved('jobs/journal/'),

@@ -196,7 +196,7 @@ export const oracleCodec: MetadataCodec<OracleRecord> = codec(
   }),
 );
 
-/** Returns a key below `RESERVED_PREFIX`. */
+/** Returns a key that starts with `RESERVED_PREFIX`. */
 export function reserved(rest: string): Buffer {
   return Buffer.concat([RESERVED_PREFIX, Buffer.from(rest)]);
 }

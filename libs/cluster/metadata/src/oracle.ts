@@ -70,8 +70,8 @@ export class TimestampOracle {
     private readonly ports: {
       readonly coordination: Coordination;
       /**
-       * Reads the oracle's record after a majority has confirmed that the read is current. Invariant `tenure-by-quorum`: the read must not
-       * rely on a leader lease, or a wrong clock could make timestamps go back.
+       * Reads the oracle's record with a quorum read: a majority confirms that the result is current. Invariant `tenure-by-quorum`: the
+       * read must not rely on a leader lease. With a lease, a wrong clock could make timestamps go backwards.
        */
       readonly readByQuorum: () => Promise<CoordinationEntry | undefined>;
       readonly clock: Clock;
@@ -131,7 +131,7 @@ export class TimestampOracle {
 
   /**
    * Confirms that this process is still the active timestamp oracle, and then answers all waiting requests. Requests that arrive during the
-   * confirmation wait for the next one.
+   * confirmation wait for the next confirmation.
    */
   private async serve(): Promise<void> {
     const batch = this.waiting;
@@ -179,8 +179,8 @@ export class TimestampOracle {
   }
 
   /**
-   * Tries to reserve more timestamps.
-   * @returns the oracle's record in the store
+   * Tries to reserve more timestamps by raising the bound in the coordination store.
+   * @returns the oracle's stored record
    */
   private async extend(term: OracleTerm, count: number): Promise<OracleRecord> {
     const key = oracleKey();
@@ -282,7 +282,7 @@ export class TimestampOracle {
   }
 }
 
-/** Reserves `count` timestamps, beginning with `first`. */
+/** Issues `count` timestamps from the reserved range, beginning with `first`. */
 function allot(term: OracleTerm, first: bigint, count: number): TimestampRange {
   const last = first + BigInt(count) - 1n;
   invariant(first > term.last, 'timestamps-strictly-increase', () => `${first} after ${term.last}`);

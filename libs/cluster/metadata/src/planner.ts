@@ -25,9 +25,9 @@ export interface PlannerOptions extends RebalancerEvents {
   readonly cluster: ClusterRecord;
   /** Number of storage nodes to wait for before the shards are created. */
   readonly foundingNodes: number;
-  /** Replication factor of each shard. Starts at 1 if too few storage nodes have registered. */
+  /** Replication factor of each shard. If fewer storage nodes have registered, each shard starts with a single replica. */
   readonly replicas: number;
-  /** Timeout for the remaining storage nodes to register, counted from the first registration. */
+  /** Time to wait for the remaining storage nodes after the first node has registered. */
   readonly graceUs: number;
   /** Called for each placement that the planner has stored. */
   readonly placed?: (placement: ShardPlacement) => void;
@@ -44,11 +44,11 @@ export type PlannerStatus =
 const RETRY_US = 500_000;
 
 /**
- * Creates the shards of a new cluster, and assigns them to storage nodes. Afterwards runs the `Rebalancer`. The planner runs on the leader
- * of the consensus service.
+ * Creates the shards of a new cluster, and assigns them to storage nodes. Afterwards it runs the `Rebalancer`. The planner runs on the
+ * leader of the consensus service.
  * Invariant `founding-is-written-once`: one transaction writes the cluster record and all placements. The transaction fails if one of these
  * entries already exists.
- * Invariant `data-is-never-founded-over`: if a storage node already has shards, the planner creates no new shards.
+ * Invariant `data-is-never-founded-over`: the planner creates no shards if any storage node already stores some.
  */
 export class Planner {
   private readonly view: PlacementView;

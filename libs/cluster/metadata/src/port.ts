@@ -42,9 +42,15 @@ export interface CoordinationEvent {
 export interface WatchHandler {
   /** Called once per revision with all of its events, in order from `startRevision`. No events are skipped. */
   events(events: readonly CoordinationEvent[], revision: bigint): void;
-  /** Called when the watch ends because its next events were compacted. To recover, read the range again and start a new watch. */
+  /**
+   * Called when the watch ends because compaction has removed events that were not delivered yet. To recover, read the range again and
+   * start a new watch.
+   */
   compacted(revision: bigint): void;
-  /** Called when the watch ends because the caller is unknown or may not read the keys. Without this handler, the watch keeps trying. */
+  /**
+   * Called when the watch ends because the caller is not authenticated or may not read the keys. Without this handler, the watch keeps
+   * retrying.
+   */
   refused?(error: SynodError): void;
 }
 

@@ -21,8 +21,8 @@ interface RegistryPorts {
 }
 
 /**
- * Keeps a node registered in the coordination store until `stop` is called. If the node id is still registered with a different data
- * folder, this node waits for that registration to end.
+ * Keeps a node registered in the coordination store until `stop` is called. Another process may have registered the same node id with a
+ * different data folder. In that case, this node waits until the other registration ends.
  */
 export class Registration {
   private current: NodeRegistration;
@@ -39,7 +39,7 @@ export class Registration {
     this.current = { storeVersion: STORE_VERSION, ...node };
   }
 
-  /** Whether this node's stored registration is believed to be up to date. */
+  /** Whether this node's registration in the store is up to date, as far as this node knows. */
   get registered(): boolean {
     return this.announced;
   }

@@ -7,8 +7,8 @@ const PAUSE_US = 750_000;
 /** Polling interval while the client waits for the response to a health check. */
 const LOOK_US = 250_000;
 /**
- * Number of times to poll for a health-check response before giving up on the member. Polling is safer than one timeout: if the client
- * process pauses, a timeout can fire although the response has arrived.
+ * Number of times that the client polls for a health-check response before it treats the member as unresponsive. Polling is safer than a
+ * single timeout: after a pause of the client process, a timeout can fire although the response has arrived.
  */
 const LOOKS_MAX = 3;
 /** Timeout of a health check. Prevents an abandoned check from staying open forever. */
@@ -22,7 +22,7 @@ interface Observed {
   cancel: Cancel;
 }
 
-/** Detects consensus members that do not answer but keep their connections open, for example because the process is suspended. */
+/** Detects consensus members that keep their connections open but do not answer, for example because their process is suspended. */
 export class SilenceDetector {
   private readonly members = new Map<string, Observed>();
   /** Unresponsive members to avoid, each with an expiry time. */

@@ -48,8 +48,8 @@ export class Changes implements AsyncIterable<CoordinationChange> {
   }
 
   /**
-   * Whether the caller has aborted the watch. This is a getter because TypeScript would wrongly keep an inline check narrowed across an
-   * `await`.
+   * Whether the caller has aborted the watch. This is a getter, because TypeScript would wrongly assume that the result of an inline check
+   * stays the same after an `await`.
    */
   private get isAborted(): boolean {
     return this.signal?.aborted === true;

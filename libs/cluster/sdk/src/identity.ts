@@ -14,8 +14,8 @@ export interface Identity {
 type Login = { readonly [Name in 'user' | 'password' | 'token']?: string | undefined };
 
 /**
- * Returns the identity for `connect`. The login (user, password or token) comes from the options. If they have no login and TLS is on, it
- * comes from environment variables.
+ * Returns the certificates and credentials for `connect`. The login (user, password or token) comes from the options. If the options
+ * contain no login and TLS is on, the login comes from environment variables.
  * @throws {SynodError} `invalid-argument` if the settings contradict each other or are incomplete
  */
 export function identityOf(options: ConnectOptions, environment: NodeJS.ProcessEnv): Identity {
@@ -36,8 +36,8 @@ export function identityOf(options: ConnectOptions, environment: NodeJS.ProcessE
 }
 
 /**
- * Returns the login from the options; undefined if they contain none. An empty login is an error, so that a missing secret cannot cause a
- * fallback to root.
+ * Returns the login from the options; undefined if no login option is present. Throws if the options are present but empty. Otherwise, an
+ * unset secret would silently connect the client as root.
  */
 function loginIn(options: ConnectOptions): Login | undefined {
   const login = { ...options, ...options.credentials };

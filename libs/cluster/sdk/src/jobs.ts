@@ -88,7 +88,10 @@ export class ClusterJobs implements Jobs {
   }
 }
 
-/** Runs a call like `bounded`, and stops the call when the caller has given up. An abandoned call must not start a job seconds later. */
+/**
+ * Runs a call like `bounded`, but also cancels the call on timeout or abort. Otherwise, an abandoned call could still start a job seconds
+ * later.
+ */
 function stoppable<T>(
   options: CallOptions,
   kind: 'unavailable' | 'outcome-unknown',

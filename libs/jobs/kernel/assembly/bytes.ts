@@ -1,6 +1,6 @@
 // Comparison and hashing of byte strings, 16 bytes at a time.
 
-/** Loads the first `size` bytes of a string, at most 16. The rest of the vector is zero. */
+/** Loads the first `size` bytes of a string, at most 16, into a SIMD vector. The rest of the vector is zero. */
 export function loadPrefix(start: usize, size: usize): v128 {
   const positions = i8x16(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
   return v128.and(v128.load(start), i8x16.lt_s(positions, i8x16.splat(i8(min<usize>(size, 16)))));

@@ -7,9 +7,9 @@ import { prefetch, PREFETCH_COUNT } from './prefetch';
 import { countUpTo, Item, ITEM_BYTES, itemAt, rankFrom, setItem, sortByBytes, sortByRank } from './sort';
 import { keyCount, slotAt, slotCount, Value } from './table';
 
-/** Items of all keys. The rank is the key's partition, and the payload is the key's list of values. */
+/** Sort items, one for each key. An item's rank is the key's partition, and its payload is the key's list of values. */
 let keys = changetype<Region>(0);
-/** Items of the current key's values. The payload is the number of repeats. */
+/** Sort items, one for each value of the current key. An item's payload is the number of times that the value occurs. */
 let values = changetype<Region>(0);
 let scratch = changetype<Region>(0);
 /** Offsets of the next items to write. */
@@ -23,7 +23,7 @@ export function orderByKey(): void {
   for (let at = keys.start; at < keys.start + keys.size; at += ITEM_BYTES) itemAt(at).rank = 0;
 }
 
-/** Partitions by range if `input` contains a block with the boundaries as keys. Partitions by hash if `input` is empty. */
+/** Assigns the keys to partitions: by range if `input` contains a block whose keys are the boundaries, or by hash if `input` is empty. */
 export function orderByPartition(count: u32): void {
   const boundaries = Region.create();
   const reader = BlockReader.create();
@@ -83,7 +83,7 @@ function prefetchKeys(offset: usize): void {
   }
 }
 
-/** Fills `values` in byte order. Starts from the order of arrival, which is often sorted already. */
+/** Fills `values` with a key's values, sorted by their bytes. The sort starts from insertion order, which is often sorted already. */
 function listValues(newest: Value): void {
   let size: usize = 0;
   for (let value: Value | null = newest; value != null; value = value.next) size += ITEM_BYTES;
@@ -96,7 +96,7 @@ function listValues(newest: Value): void {
   if (size > ITEM_BYTES) sortByBytes(values, scratch);
 }
 
-/** Writes the next value of a key. Equal strings become one pair. */
+/** Writes the next value of a key. Equal string values are merged into one pair with a repeat count. */
 function writeNextValue(key: Item): void {
   const value = itemAt(values.start + nextValue);
   let repeats = value.payload;

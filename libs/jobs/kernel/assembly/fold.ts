@@ -6,7 +6,7 @@ import { prefetch, PREFETCH_COUNT } from './prefetch';
 import { ITEM_BYTES, setItem } from './sort';
 import { copyValue, createTable, firstSlot, hashKey, SHORT_KEY_BYTES_MAX, Value, valuesOf } from './table';
 
-/** Same order as `FOLDS` in `../src/table.ts`. */
+/** Ways to combine the values of a key. The order must match `FOLDS` in `../src/table.ts`. */
 export const enum Fold {
   List,
   Distinct,
@@ -45,7 +45,7 @@ let shared: usize = 0;
 let sharedSize: usize = 0;
 let sharedHash: u64 = 0;
 
-/** Items of the keys that bypass the table. The payload of each item is `once`. */
+/** Sort items for the keys that bypass the hash table. They all share the value list `once` as their payload. */
 export let looseKeys = changetype<Region>(0);
 /** List of values for a key that occurs once, with an empty value. */
 const once = changetype<Value>(memory.data(offsetof<Value>()));
@@ -151,7 +151,7 @@ function record(keyHash: u64, valueHash: u64, repeats: u32): void {
   digest += mix(keyHash + rotl<u64>(valueHash, 23)) * repeats;
 }
 
-/** Returns whether a pair repeats the key's newest value, and can be counted without overflowing that value's counter. */
+/** Returns whether a pair has the same value as the key's newest entry, and that entry's repeat count can grow without overflow. */
 function repeatsNewest(values: Value, pair: QueuedPair): bool {
   return equal(values.start, values.size, pair.value, pair.valueSize) && values.repeats <= u32.MAX_VALUE - pair.repeats;
 }
@@ -175,8 +175,8 @@ function foldNumber(values: Value, number: f64): void {
 }
 
 /**
- * Adds a number to a list of terms without loss. The rounding error of each addition goes to the next term, so the exact total does not
- * depend on the order of the pairs. Safe integers need one term, and amounts of money need two or three.
+ * Adds a number exactly to a sum that is stored as a list of floating-point terms. The rounding error of each addition goes to the next
+ * term, so the exact total does not depend on the order of the pairs. Safe integers need one term, and amounts of money need two or three.
  * Source: Knuth, TAOCP vol. 2, §4.2.2, theorem B ("two-sum").
  */
 function addExactly(term: Value, number: f64): void {

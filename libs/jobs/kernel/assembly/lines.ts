@@ -3,7 +3,7 @@ import { BLOCK_BYTES, BlockReader } from './block';
 import { equal } from './bytes';
 import { input, output, Region, resetMemory } from './memory';
 
-/** Same order as `LAYOUTS` in `../src/lines.ts`. */
+/** Formats of the output lines. The order must match `LAYOUTS` in `../src/lines.ts`. */
 const enum Layout {
   Pairs,
   Keys,
@@ -17,7 +17,7 @@ const COMMA: u8 = 0x2c;
 
 let layout = Layout.Pairs;
 let pair = changetype<BlockReader>(0);
-/** Copies of the current key and value. The pairs of one key may span several blocks. */
+/** Copies of the current key and value. Copies are needed because the pairs of one key may span several blocks. */
 let key = changetype<Region>(0);
 let value = changetype<Region>(0);
 let pairsOfKey: u64 = 0;

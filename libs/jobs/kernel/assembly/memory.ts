@@ -10,7 +10,7 @@ let limit: usize = 0;
 let spare: usize = 0;
 let spareSize: usize = 0;
 
-/** Byte array that grows at its end. Growth moves the bytes. */
+/** Growable byte array. Growing it may move the bytes to a new address. */
 @unmanaged
 export class Region {
   start: usize;
@@ -53,9 +53,9 @@ export class Region {
   }
 }
 
-/** Bytes from JavaScript for the next call. */
+/** Input buffer, which JavaScript fills before it calls the kernel. */
 export const input = changetype<Region>(memory.data(offsetof<Region>()));
-/** Bytes for JavaScript from the last call. */
+/** Output buffer, which JavaScript reads after a call to the kernel. */
 export const output = changetype<Region>(memory.data(offsetof<Region>()));
 
 export function resetMemory(): void {

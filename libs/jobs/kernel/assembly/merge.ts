@@ -21,7 +21,7 @@ class Run {
   }
 }
 
-/** Array of the unfinished runs. The first run has the smallest pair. */
+/** Min-heap of the unfinished runs. The first run has the smallest pair. */
 let heap: usize = 0;
 let runCount: u32 = 0;
 
@@ -51,7 +51,7 @@ export function mergeBlock(): bool {
   return output.size > 0;
 }
 
-/** Puts a run into the heap at or below a vacant position. */
+/** Sifts a run down the heap, starting at the vacant position `at`. */
 function sink(at: u32, run: Run): void {
   for (let child: u32 = 2 * at + 1; child < runCount; child = 2 * at + 1) {
     if (child + 1 < runCount && precedes(runAt(child + 1).pair, runAt(child).pair)) child++;

@@ -4,11 +4,11 @@ import { Region } from './memory';
 import { prefetch, PREFETCH_COUNT } from './prefetch';
 
 export const ITEM_BYTES: u32 = 16;
-/** Number of items whose strings stay in the cache while they are compared. */
+/** Largest number of items that are sorted by comparing whole strings. That many strings fit into the processor's cache. */
 const FEW_ITEMS: u32 = 32;
-/** Number of items from which the radix sort is faster than the merge sort. */
+/** Smallest number of items for which radix sort is faster than merge sort. */
 const MANY_ITEMS: u32 = 256;
-/** Limit on the rounds of ranking. The last round compares whole strings. */
+/** Maximum number of rounds in which tied items are ranked by further bytes. The last round compares whole strings. */
 const ROUNDS_MAX: u32 = 12;
 
 /** Treatment of items with equal ranks. */
@@ -17,10 +17,10 @@ const enum Ties {
   CompareStrings,
 }
 
-/** Reference to a string. An item is as large as a vector, so one instruction moves it. */
+/** Sort item: a reference to a string. An item has the size of a SIMD vector, so one instruction can move it. */
 @unmanaged
 export class Item {
-  /** Number that decides most comparisons without a look at the string. */
+  /** Short sort key, which decides most comparisons without reading the string. */
   rank: u32;
   start: usize;
   size: usize;
@@ -45,8 +45,8 @@ export function sortByBytes(items: Region, scratch: Region): void {
 }
 
 /**
- * Sorts items with equal ranks: gives them new ranks, sorts by rank, and repeats both steps for each new tie. A round reads each string
- * once, whereas comparing strings would miss the cache in every pass of the merge sort.
+ * Sorts items whose ranks (short sort keys) are equal. Computes new ranks from later bytes, sorts by them, and repeats for any remaining
+ * ties. Each round reads a string only once. Comparing the strings directly would cause cache misses in every pass of the merge sort.
  */
 function sortTied(start: usize, end: usize, scratch: Region, round: u32): void {
   if (isSorted(start, end)) return;
@@ -79,7 +79,10 @@ function prefetchTies(start: usize, end: usize): usize {
   return end;
 }
 
-/** Returns the number of boundaries that are less than or equal to a key. The boundaries must be sorted, and ranked from byte 0. */
+/**
+ * Returns the number of boundaries that are less than or equal to a key. The boundaries must be sorted, and their ranks must be computed
+ * from their first bytes.
+ */
 export function countUpTo(key: Item, boundaries: Region): u32 {
   rankFrom(key, 0);
   let low: u32 = 0;
@@ -107,7 +110,7 @@ function radixSort(start: usize, size: usize, scratch: Region): void {
 }
 
 /**
- * Copies `size` bytes of items in the order of one digit of their ranks. Items with equal digits keep their order.
+ * Runs one stable pass of a radix sort: copies `size` bytes of items, ordered by one digit of their ranks.
  * @param places space for one address for each of the `digitCount` possible digits
  * @param mask bits of the rank that form the digit
  */
@@ -139,7 +142,7 @@ function isSorted(start: usize, end: usize): bool {
   return true;
 }
 
-/** Ranks each string by four bytes. Skips the prefix that all strings share, such as a date or a folder. */
+/** Sets the rank of each string from the four bytes after the prefix that all strings share, such as a date or a folder. */
 function rankByPrefix(start: usize, end: usize): void {
   let skipped = itemAt(start).size;
   for (let at = start; at < end && skipped > 0; at += ITEM_BYTES) {
@@ -148,7 +151,7 @@ function rankByPrefix(start: usize, end: usize): void {
   for (let at = start; at < end; at += ITEM_BYTES) rankFrom(itemAt(at), skipped);
 }
 
-/** Ranks a string by its four bytes at an offset. */
+/** Sets the rank of a string from its four bytes at an offset. */
 export function rankFrom(item: Item, offset: usize): void {
   item.rank = bswap<u32>(i32x4.extract_lane(loadPrefix(item.start + offset, item.size - offset), 0));
 }
@@ -157,7 +160,7 @@ function precedes(a: Item, b: Item, ties: Ties): bool {
   return ties == Ties.Keep || a.rank != b.rank ? a.rank < b.rank : compare(a.start, a.size, b.start, b.size) < 0;
 }
 
-/** Sorts `size` bytes of items in `target`. At the call, `source` must contain the same items. */
+/** Merge-sorts `size` bytes of items in `target`. On entry, `source` must contain a copy of the same items. */
 function mergeSort(source: usize, target: usize, size: usize, ties: Ties): void {
   const half = (size / 2) & ~(ITEM_BYTES - 1);
   if (half > ITEM_BYTES) mergeSort(target, source, half, ties);

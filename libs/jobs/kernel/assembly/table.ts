@@ -28,8 +28,8 @@ export class Value {
 }
 
 /**
- * Entry of the table: 16 bytes for the key, then the first `Value`. A short key lies in the slot itself, in place of the three fields of a
- * long key. Counting a word therefore takes one vector comparison, and touches one cache line.
+ * Slot of the hash table: 16 bytes for the key, then the first `Value`. A short key is stored in these 16 bytes, overlaying the three
+ * fields that describe a long key. Counting a word therefore takes one SIMD comparison, and touches one cache line.
  */
 @unmanaged
 export class Slot {
@@ -129,7 +129,10 @@ function valuesOfLongKey(key: usize, size: usize, hash: u32): Value {
   }
 }
 
-/** Returns the index at which probing starts. The high bits decide, so `grow` writes the new table from front to back. */
+/**
+ * Returns the slot index at which probing starts. The index comes from the high bits of the hash, so `grow` fills the new table
+ * sequentially.
+ */
 function firstIndex(hash: u32): u32 {
   return u32((u64(hash * multiplier) * slotCount) >> 32);
 }

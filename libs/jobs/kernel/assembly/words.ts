@@ -27,7 +27,10 @@ export function addWhitespaceWords(): void {
   addWords(Rule.Whitespace);
 }
 
-/** Adds the words of all ASCII tokens. Writes each other token and a newline to `output`, for `Intl.Segmenter`. */
+/**
+ * Adds the words of all ASCII tokens. Writes the remaining tokens to `output`, one per line, so that JavaScript can split them with
+ * `Intl.Segmenter`.
+ */
 export function addUnicodeWords(): void {
   output.size = 0;
   addWords(Rule.Unicode);
@@ -96,7 +99,9 @@ function segment(start: usize, end: usize): void {
   }
 }
 
-/** Returns whether a token has a byte outside ASCII, or a colon between letters. Releases of ICU disagree about such a colon. */
+/**
+ * Returns whether a token has a non-ASCII byte, or a colon between letters. ICU versions disagree on whether such a colon separates words.
+ */
 function needsSegmenter(start: usize, end: usize): bool {
   for (let at = start; at < end; at++) {
     const byte = load<u8>(at);

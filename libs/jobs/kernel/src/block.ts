@@ -19,13 +19,13 @@ export const SAME_KEY = -1;
 const BLOCK_BYTES_MAX = 512 * 1024 * 1024;
 /** Limit on the magnitude of a number. The sum of 2^53 such numbers is still finite. */
 const NUMBER_MAX = 1e290;
-/** Length up to which a loop copies faster than a call into Node's native code. */
+/** Largest length for which a plain loop copies faster than a call into Node's native code. */
 const LOOP_LENGTH_MAX = 48;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** Builds a block without allocating for each pair. A method that throws leaves the block unchanged. */
 export class BlockWriter {
-  /** Size of the block in bytes. Restoring an earlier size drops the later pairs. */
+  /** Size of the block in bytes. Setting it back to an earlier value drops the pairs added since. */
   size = 0;
   private bytes = Buffer.allocUnsafeSlow(1024);
   private view = new DataView(this.bytes.buffer);
@@ -40,7 +40,7 @@ export class BlockWriter {
   }
 
   /**
-   * Appends a pair for the folds `sum`, `min` and `max`.
+   * Appends a pair with a numeric value, for `sum`, `min` and `max`.
    * @throws {RangeError} if the number is NaN or too large
    */
   addNumber(key: string | Uint8Array, value: number): void {

@@ -92,7 +92,7 @@ export class Groups {
     return true;
   }
 
-  /** Reads the next pair, unless the pair has another key. */
+  /** Reads the next pair if it belongs to the current key. */
   private nextPair(): boolean {
     if (this.at === this.block.length && !this.nextBlock()) return false;
     const { block, at } = this;

@@ -44,7 +44,7 @@ const MEMORY_BYTES_MAX = 2 ** 31;
 /** Limit on the memory that a pool keeps for later tasks. WebAssembly memory cannot shrink. */
 const IDLE_BYTES_MAX = 384 * 1024 * 1024;
 
-/** Error for pairs that are too large to sort on any machine. */
+/** Error thrown when pairs exceed the kernel's memory limit. The same error would occur on every machine. */
 export class MemoryLimitError extends RangeError {}
 
 let compiled: object | undefined;
@@ -96,7 +96,7 @@ export class Instance {
   }
 }
 
-/** Idle instances. A task that reuses an instance allocates nothing and causes no page faults. */
+/** Pool of idle kernel instances. A task that reuses an instance allocates nothing and causes no page faults. */
 export class InstancePool {
   private readonly idle: Instance[] = [];
 

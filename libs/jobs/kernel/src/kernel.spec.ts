@@ -15,7 +15,10 @@ import { bytesOf, type Pair } from './testing/twin';
 
 const stringOf = (units: readonly string[], maxLength: number) =>
   fc.string({ unit: fc.constantFrom(...units), maxLength, size: 'max' });
-/** Strings that often repeat. Their common prefixes end near the kernel's size limits for sort ranks, short keys and SIMD vectors. */
+/**
+ * Generator of strings that are often equal. The lengths of their common prefixes are close to the kernel's size limits for sort ranks,
+ * short keys and SIMD vectors.
+ */
 const bytes = fc
   .tuple(fc.constantFrom(0, 3, 8, 14, 15, 31, 60), stringOf(['\0', '\n', 'a', '\xff'], 2))
   .map(([shared, rest]) => 'a'.repeat(shared) + rest);

@@ -1,9 +1,11 @@
-/** Limits on the cache of segmented tokens. `Intl.Segmenter` needs microseconds for a token, and most tokens of a text repeat. */
+/**
+ * Limits on the cache of segmented tokens. The cache helps because `Intl.Segmenter` takes microseconds per token, and most tokens repeat.
+ */
 const CACHED_TOKENS_MAX = 200_000;
 const CACHED_LENGTH_MAX = 32;
 /** Number of characters to segment at once. In Node 20, the time of `Intl.Segmenter` grows with the square of the length. */
 const WINDOW_LENGTH = 1024;
-/** Number of characters at the end of a window whose segments may still depend on the following text. */
+/** Number of characters at the end of each chunk of text in which word boundaries may still depend on the text that follows. */
 const LOOKAHEAD_LENGTH = 128;
 
 const cache = new Map<string, string>();

@@ -5,8 +5,8 @@ import { segmentTokens } from './segmenter';
 const FOLDS = ['list', 'distinct', 'count', 'sort', 'sum', 'min', 'max'] as const;
 
 /**
- * Summary that a table keeps of each key's values. `list` keeps all values, and `distinct` keeps each value once. `sort` gives the same
- * sorted result as `count`, but leaves long keys unfolded. That is faster if few keys repeat.
+ * Way in which a table combines the values of each key. `list` keeps all values, and `distinct` keeps each value once. `sort` gives the
+ * same sorted result as `count`, but does not merge duplicates of long keys, which is faster if few keys repeat.
  */
 export type Fold = (typeof FOLDS)[number];
 
@@ -21,7 +21,7 @@ const pool = new InstancePool();
 
 /** Hash table in WebAssembly memory that groups pairs by key, and folds their values. */
 export class Table {
-  /** Number of pairs in all blocks that the table has returned. A pair with repeats counts once. */
+  /** Number of pairs in all blocks that the table has returned. A pair with a repeat count is counted once. */
   drainedPairs = 0;
   private readonly kernel = pool.take();
   private clearedPairs = 0;
@@ -102,7 +102,7 @@ export class Table {
     this.kernel.call.startTable(FOLDS.indexOf(this.fold), this.seed);
   }
 
-  /** Passes the memory on to the next table. */
+  /** Releases the table's memory for reuse by the next table. */
   release(): void {
     if (!this.released) pool.giveBack(this.kernel);
     this.released = true;

@@ -2,9 +2,9 @@ import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import type * as X509 from '@peculiar/x509';
 
-/** ECDSA on P-256: every TLS library supports the curve, and its handshakes are cheap. */
+/** Key algorithm: ECDSA on the curve P-256. Every TLS library supports this curve, and its handshakes are cheap. */
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-/** Time by which new certificates are backdated, so that a machine with a late clock accepts them. */
+/** Time by which new certificates are backdated, so that a machine whose clock is behind accepts them. */
 const BACKDATE_MS = 3_600_000;
 
 /** Certificate and its private key, both in PEM format. */
@@ -37,7 +37,7 @@ export function validFor(lifetimeMs: number): Validity {
 export class Authority {
   constructor(readonly own: KeyedCertificate) {}
 
-  /** Creates an authority with a new key. The authority cannot have intermediate authorities. */
+  /** Creates a certificate authority with a new key. Its certificate does not permit intermediate authorities. */
   static async create(name: string, validity: Validity): Promise<Authority> {
     const x509 = await loadX509();
     const extensions = [
@@ -52,7 +52,7 @@ export class Authority {
     return certifyNewKey(profile.commonName, await extensionsOf(profile), validity, await this.signer());
   }
 
-  /** Returns a revocation list that names the given certificates. All texts are in PEM format. */
+  /** Returns a revocation list that names the given certificates. The certificates and the list are in PEM format. */
   async revocationList(certificates: readonly string[]): Promise<string> {
     const x509 = await loadX509();
     const { certificate, key } = await this.signer();

@@ -48,7 +48,7 @@ export class CertsFolder {
     writeCertificate(this.authorityFiles, (await newAuthority()).own);
   }
 
-  /** Writes a new key and certificate for a holder, and replaces the holder's earlier files. */
+  /** Writes a new key and certificate for a node or user, and replaces any earlier files. */
   async issue(holder: Holder, validity: Validity = validFor(LIFETIME_DAYS.holder * DAY_MS)): Promise<CertificateFiles> {
     checkHolder(holder);
     const authority = this.signingAuthority();
@@ -91,8 +91,8 @@ export class CertsFolder {
   }
 
   /**
-   * Removes all but the newest certificate authority from `ca.pem`. Fails unless the newest authority has signed all certificates in the
-   * folder.
+   * Removes all certificate authorities except the newest from `ca.pem`. Fails if any certificate in the folder is not signed by the newest
+   * authority.
    */
   retire(): void {
     const { own } = this.signingAuthority();

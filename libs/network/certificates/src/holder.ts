@@ -9,7 +9,7 @@ export type Holder =
   | { readonly kind: 'user'; readonly name: string };
 
 const NODE_URI = 'synod://node/';
-/** Names that need no escaping in a file name, a URI or a common name. RFC 5280 limits common names to 64 characters. */
+/** Pattern for names that need no escaping in a file name, a URI or a common name. RFC 5280 limits common names to 64 characters. */
 const NAME = /^\w[\w.@-]{0,63}$/;
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/;
 
@@ -31,7 +31,7 @@ export function holderOf({ subject, subjectAltName = '' }: X509Certificate): Hol
 }
 
 /**
- * Checks that a certificate can carry the holder's name and hosts.
+ * Checks that the name and hosts of a node or user are valid in a certificate.
  * @throws {SynodError} `invalid-argument` otherwise
  */
 export function checkHolder(holder: Holder): void {

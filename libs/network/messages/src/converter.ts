@@ -23,8 +23,9 @@ class DecimalLong {
 const converters = new Map<protobuf.Type, Converter>();
 
 /**
- * Returns the converter that protobufjs generates for a type, with one difference: all missing fields of type bytes share one empty buffer.
- * `Type.toObject` allocates an empty buffer for each such field, even if the field is present. That takes longer than decoding the message.
+ * Returns the message-to-object converter that protobufjs generates for a type, with one optimization: all missing `bytes` fields share one
+ * empty buffer. In contrast, `Type.toObject` allocates an empty buffer for every `bytes` field, even if the field is present. These
+ * allocations take longer than decoding the message.
  */
 export function converterOf(type: protobuf.Type): Converter {
   const known = converters.get(type);

@@ -4,8 +4,8 @@
 const PREFIX = '\0synod/jobs/';
 
 /**
- * Returns the key of a row in which a job keeps its progress. All rows of a job lie in one shard.
- * @param name empty for the job's own row, whose key is the prefix of the job's other rows
+ * Returns the key of a row in which a job stores its progress. All rows of a job are in one shard.
+ * @param name name of the row; empty for the job's main row, whose key is a prefix of the other rows' keys
  */
 export function jobRowKey(job: string, name = ''): Buffer {
   return Buffer.from(`${PREFIX}{${job}}/${name}`);

@@ -28,7 +28,7 @@ export interface MessageCodec<Input, Output> {
   decode(bytes: Uint8Array): Output;
 }
 
-/** Writer for all codecs. One is enough, because encoding is synchronous. */
+/** Writer that all codecs share. A single writer is enough, because encoding is synchronous. */
 const writer = new WireWriter();
 const codecs = new Map<string, MessageCodec<unknown, unknown>>();
 

@@ -29,7 +29,7 @@ function changeToWire(mutation: Mutation): storageV1.Mutation {
 
 /**
  * Converts a protobuf message to a mutation.
- * @throws {SynodError} `invalid-argument` if the message names no change
+ * @throws {SynodError} `invalid-argument` if the message specifies no operation
  */
 export function mutationFromWire(message: storageV1.Mutation__Output, index: number): Mutation {
   const change = changeFromWire(message, index);

@@ -2,7 +2,10 @@ import type { Timestamp } from '@synod/two-phase-commit';
 
 /** Atomic change of one key, outside any transaction. */
 export type Mutation = ValueChange & {
-  /** Time to live. A put or compare-and-set replaces the key's deadline. An increment or append keeps an existing deadline. */
+  /**
+   * Time to live. A put or compare-and-set replaces the key's expiry time. An increment or append keeps the expiry time, if the key has
+   * one.
+   */
   readonly ttlMs?: number | undefined;
 };
 
@@ -41,7 +44,10 @@ export interface BatchResult {
 export interface MutationBatch {
   /** Session id: a timestamp that the client obtained from the oracle. A session has one batch in flight at a time. */
   readonly session: Timestamp;
-  /** Hash of the name of the session's user. The storage node sets the field after it has identified the caller; clients cannot send it. */
+  /**
+   * Hash of the name of the user who owns the session. The storage node sets this field after it has authenticated the caller; clients
+   * cannot send it.
+   */
   readonly owner?: bigint | undefined;
   /** Position of the batch in its session, starting at 1. */
   readonly sequence: number;

@@ -4,7 +4,7 @@ import type { Row } from './storage';
 const KEY_SIZE_BYTES = 2;
 const HEADER_BYTES = KEY_SIZE_BYTES + 4;
 
-/** Joins keys and values into one buffer. Each row has the size of its key, the size of its value, the key and the value. */
+/** Packs keys and values into one buffer. Each row is laid out as: key size, value size, key, value. */
 export function packRows(rows: readonly Pick<Row, 'key' | 'value'>[]): Buffer {
   const bytes = Buffer.allocUnsafe(
     rows.reduce((sum, { key, value }) => sum + HEADER_BYTES + key.length + value.length, 0),
@@ -19,7 +19,7 @@ export function packRows(rows: readonly Pick<Row, 'key' | 'value'>[]): Buffer {
   return bytes;
 }
 
-/** Returns four positions for each packed row: start and end of the key, then start and end of the value. */
+/** Returns four offsets for each packed row: start and end of the key, then start and end of the value. */
 export function rowBounds(bytes: Buffer): number[] {
   const bounds: number[] = [];
   let at = 0;

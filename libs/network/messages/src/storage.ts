@@ -12,22 +12,26 @@ interface VoteRequest extends Footprint {
 }
 
 /**
- * Shard that stores all holds (leases that protect snapshots from garbage collection). Other shards never raise their garbage-collection
- * floor above this shard's floor.
+ * Shard that stores all snapshot leases ("holds"), which protect snapshots from garbage collection. No other shard garbage-collects beyond
+ * this shard's floor (its oldest readable timestamp).
  */
 export const FLOOR_SHARD: ShardId = 0;
 
 /** Timestamps below which a shard may garbage-collect old data. */
 export interface FloorTarget {
-  /** Oldest timestamp at which a client may read, or may have begun a transaction. */
+  /** Garbage-collection floor: the oldest timestamp that the shard accepts for a read or as the begin time of a transaction. */
   readonly floor: Timestamp;
-  /** Lowest `settledTs` of all shards. Transactions that began before this timestamp hold no locks, so their records can be deleted. */
+  /**
+   * Garbage-collection horizon: the lowest `settledTs` of all shards. Transactions that began before this timestamp hold no locks, so their
+   * records can be deleted.
+   */
   readonly horizon: Timestamp;
   /** Recent timestamp from the oracle. The shard uses it as the current time to expire snapshot leases and idle sessions. */
   readonly clockTs: Timestamp;
   /**
-   * Time at which the cluster began to use store version 3; undefined until then. A shard keeps the first cutover that it logs, and then
-   * stores each value once. Transactions with undated ids count as begun at the cutover.
+   * Time at which the cluster switched to store version 3; undefined before the switch. A shard keeps the first `cutoverTs` in its log, and
+   * from then on stores each value only once. If a transaction's id contains no timestamp, this time is used as the transaction's begin
+   * time.
    */
   readonly cutoverTs?: Timestamp | undefined;
 }
@@ -35,14 +39,20 @@ export interface FloorTarget {
 /** Garbage-collection state that a shard reports in reply to `raise-floor`. */
 export interface FloorReport {
   readonly floor: Timestamp;
-  /** Timestamp below which transactions have no locks at this shard and can no longer acquire any. */
+  /**
+   * Timestamp below which transactions are settled. A transaction that began earlier has no locks at this shard, and can no longer acquire
+   * any.
+   */
   readonly settledTs: Timestamp;
   /** Whether the shard's last write and all its transaction records are older than the garbage-collection horizon. */
   readonly idle: boolean;
   readonly cutoverTs?: Timestamp | undefined;
 }
 
-/** Request to the leader of a shard. Other nodes answer with the error `not-leader`, except to `get-recent`, `digest`, `ping` and `identify`. */
+/**
+ * Request to a shard. Any node answers `get-recent`, `digest`, `ping` and `identify`. All other requests need the shard's leader, and other
+ * nodes answer them with `not-leader`.
+ */
 export type StorageRequest =
   /** Reads the newest value of each key. With `wait`, the shard first waits for transactions that have locked the keys. */
   | { readonly kind: 'get'; readonly shard: ShardId; readonly keys: readonly Buffer[]; readonly wait: boolean }
@@ -53,17 +63,20 @@ export type StorageRequest =
       readonly keys: readonly Buffer[];
       readonly maxAgeUs: number;
     }
-  /** Asks the leader how much of the log a replica must apply to be up to date. */
+  /** Asks the leader for a read index: the log position that a replica must apply to be up to date. */
   | { readonly kind: 'read-index'; readonly shard: ShardId }
   /** Asks a replica for the state hash that it computed at the given log instance. */
   | { readonly kind: 'digest'; readonly shard: ShardId; readonly replicaId: number; readonly instance: number }
-  /** Asks the leader to remove a replica whose digest differs from the majority's. */
+  /** Asks the leader to remove a replica whose state hash differs from that of the majority. */
   | { readonly kind: 'expel'; readonly shard: ShardId; readonly replicaId: number }
   /** Request for the identity of the storage node that receives it. The `shard` field is ignored. */
   | { readonly kind: 'ping'; readonly shard: ShardId }
-  /** Keeps the snapshot at `readTs` readable for a limited time. `shard` must be `FLOOR_SHARD`. */
+  /** Protects the snapshot at `readTs` from garbage collection for a limited time. `shard` must be `FLOOR_SHARD`. */
   | { readonly kind: 'hold'; readonly shard: ShardId; readonly readTs: Timestamp }
-  /** Raises a shard's garbage-collection limits (floor and horizon), as far as protected snapshots and transaction locks allow. */
+  /**
+   * Advances a shard's garbage-collection limits, `floor` and `horizon`. Protected snapshots and transaction locks restrict how far they
+   * advance.
+   */
   | ({ readonly kind: 'raise-floor'; readonly shard: ShardId } & FloorTarget)
   /** Asks which user is calling. */
   | { readonly kind: 'identify'; readonly shard: ShardId }
@@ -79,10 +92,16 @@ export type StorageRequest =
       readonly end: Buffer;
       readonly limit: number;
       readonly readTs: Timestamp;
-      /** True to ask for a `packed` response. A node of an earlier release answers with `scan`. */
+      /**
+       * True to request the rows in the compact `packed` format. A node of an earlier release ignores this field and sends a `scan`
+       * response.
+       */
       readonly packed?: true;
     }
-  /** Divides `[start, end)` into pieces of about `pieceBytes`. Reads at most `limit` rows, and estimates the size of the other rows. */
+  /**
+   * Splits the key range `[start, end)` into sub-ranges of about `pieceBytes` each. Reads at most `limit` rows, and estimates the size of
+   * the other rows.
+   */
   | {
       readonly kind: 'survey';
       readonly shard: ShardId;
@@ -95,7 +114,10 @@ export type StorageRequest =
   | ({ readonly kind: 'prepare' } & VoteRequest)
   /** Commits a transaction at its anchor shard, at a timestamp above `afterTs`. All other participants must have voted yes. */
   | ({ readonly kind: 'commit-one-phase'; readonly afterTs: Timestamp } & VoteRequest)
-  /** Asks the anchor shard to record an abort, unless the attempt is already decided. The response contains the stored decision. */
+  /**
+   * Asks the anchor shard, which stores the decision record, to record an abort unless the attempt is already decided. The response
+   * contains the stored decision.
+   */
   | { readonly kind: 'decide'; readonly shard: ShardId; readonly txn: TxnHandle; readonly proposal: Decision }
   /** Performs a linearizable read of a transaction's decision record. `shard` is the anchor shard, which stores the record. */
   | { readonly kind: 'status'; readonly shard: ShardId; readonly txn: TxnHandle }
@@ -122,7 +144,7 @@ export type StorageResponse =
   | { readonly kind: 'digest'; readonly hash: bigint; readonly snapshotThrough: number }
   | { readonly kind: 'expelled' }
   | { readonly kind: 'pong'; readonly nodeId: string; readonly runId: string }
-  /** The snapshot stays readable for at least `leaseMs` after the request. */
+  /** Confirmation that a snapshot is protected. The snapshot stays readable for at least `leaseMs` after the request. */
   | { readonly kind: 'held'; readonly leaseMs: number }
   | ({ readonly kind: 'floor' } & FloorReport)
   /** Name of the calling user; undefined in a cluster without users. */
@@ -137,16 +159,24 @@ export type StorageResponse =
       readonly values: readonly { readonly value: Buffer | undefined; readonly version: Timestamp }[];
     }
   | { readonly kind: 'scan'; readonly rows: readonly Row[]; readonly more: boolean }
-  /** Page of a scan in the format of `packRows`. The next page starts at `resume`, and even an empty page can have a next page. */
+  /**
+   * Page of a scan in the format of `packRows`. `resume` is the key at which the next page starts. An empty page does not mean that the
+   * scan is finished.
+   */
   | { readonly kind: 'packed'; readonly rows: Buffer; readonly resume: Buffer | undefined }
-  /** Pieces that cover the surveyed range, in key order. Each piece ends at the start of the next piece. */
+  /**
+   * Answer to a `survey` request: sub-ranges that cover the requested range, in key order. Each sub-range ends where the next one starts.
+   */
   | { readonly kind: 'surveyed'; readonly pieces: readonly { readonly start: Buffer; readonly bytes: number }[] }
   /**
    * The shard has voted to commit the transaction (phase 1). The vote is durable. After this vote, the shard can no longer abort the
    * transaction on its own.
    */
   | { readonly kind: 'prepared'; readonly prepTs: Timestamp }
-  /** Vote of a shard to abort, because a key has changed or is locked. Unless `final` is true, another copy of the request may succeed. */
+  /**
+   * Vote of a shard to abort, because a key has changed or is locked. If `final` is false, a duplicate of the same request may still
+   * succeed.
+   */
   | { readonly kind: 'conflict'; readonly reason: string; readonly final: boolean }
   /** Current decision record of a transaction. */
   | { readonly kind: 'record'; readonly record: DecisionRecord }

@@ -15,7 +15,7 @@ type Int64 = number | string | protobuf.Long;
  */
 export class WireWriter {
   private buffer = Buffer.alloc(0);
-  /** Length of the buffer. Node 20 reads this field several times faster than `buffer.length`. */
+  /** Cached length of the buffer. In Node 20, reading this field is several times faster than reading `buffer.length`. */
   private capacity = 0;
   private size = 0;
   /** Offsets of the nested messages that have not ended yet, outermost first. */
@@ -106,7 +106,7 @@ export class WireWriter {
     return this;
   }
 
-  /** Begins a nested message. Leaves one byte for its length. */
+  /** Begins a nested message. Reserves one byte for its length. */
   fork(): this {
     this.reserve(1);
     this.starts.push(++this.size);
@@ -145,7 +145,7 @@ export class WireWriter {
   }
 }
 
-/** Writes a 64-bit integer, given as two halves, with seven bits in each byte. Returns the offset of the next byte. */
+/** Writes a 64-bit integer, given as two 32-bit halves, as a varint. Returns the offset of the next byte. */
 function writeVarint(buffer: Buffer, start: number, lowHalf: number, highHalf: number): number {
   let at = start;
   let low = lowHalf;

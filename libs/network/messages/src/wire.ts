@@ -104,8 +104,8 @@ export function errorFromWire(error: storageV1.Error__Output | null | undefined)
 }
 
 /**
- * Returns the `clusterId` field for a batch, taken from its last request. A client's cluster id never changes once it is known, so the id
- * is valid for the whole batch.
+ * Returns the `clusterId` field for a batch, taken from the batch's last request. This id is valid for the whole batch, because a client's
+ * cluster id never changes once it is known.
  */
 export function clusterToWire(batch: readonly Numbered<unknown>[]): { clusterId?: string } {
   const clusterId = batch.at(-1)?.clusterId;

@@ -13,7 +13,7 @@ export interface BatchStream extends ByteSink {
   batchReceived(messages: number, bytes: number): void;
 }
 
-/** One end of a connection over a gRPC stream. It batches each event-loop turn's writes into one gRPC message. */
+/** One end of a connection over a gRPC stream. All writes from one event-loop turn are sent as one gRPC message. */
 export class BatchConnection<Out, In> implements Connection<Out> {
   readonly traffic = { sentBytes: 0, receivedBytes: 0 };
   private outbox: Out[] = [];
@@ -103,7 +103,7 @@ export class BatchConnection<Out, In> implements Connection<Out> {
     if (this.open && batch.length > 0) this.guarded(() => this.write(batch));
   }
 
-  /** Encodes and writes a batch of messages. If the encoded batch is too long, writes each half of it separately. */
+  /** Encodes and writes a batch of messages. If the encoded batch is too large, splits the batch in two and writes each half separately. */
   private write(batch: readonly Out[]): void {
     const encoded = this.outgoing.encode(batch);
     const { batchBytesMax, messageBytesMax } = this.limits;

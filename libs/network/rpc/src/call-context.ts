@@ -37,7 +37,7 @@ export class CallContext {
     return this.call.certified.node;
   }
 
-  /** Access token that the client sent, as etcd's metadata `token` or as a bearer token. The token is not verified. */
+  /** Access token that the client sent, either in the metadata key `token` (as in etcd) or as a bearer token. The token is not verified. */
   get token(): string | undefined {
     return this.metadata('token') ?? this.metadata('authorization')?.replace(/^Bearer /i, '');
   }

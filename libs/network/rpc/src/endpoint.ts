@@ -3,7 +3,7 @@ import { parseAddress } from './address';
 
 /** Address of a service, with its scheme. */
 export interface Endpoint {
-  /** URL scheme; undefined if omitted, leaving the choice to the caller. */
+  /** URL scheme; undefined if the address has none. In that case, the caller chooses the scheme. */
   readonly scheme: 'http' | 'https' | undefined;
   /** Address in the form `host:port`. */
   readonly address: string;

@@ -2,7 +2,7 @@ import { InvariantViolation } from '@synod/invariant';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { status, type Metadata, type StatusObject } from '@grpc/grpc-js';
 
-/** gRPC status of each error kind. The program does not compile if a kind is missing here. */
+/** gRPC status for each error kind. A missing kind causes a compile error. */
 const STATUS_OF = {
   'invalid-argument': status.INVALID_ARGUMENT,
   'not-found': status.NOT_FOUND,
@@ -82,7 +82,7 @@ export function failureOf(error: unknown, { idempotent }: CallKind): RequestFail
   return { code, details, kind: kindOfStatus(code, details, idempotent) };
 }
 
-/** Error texts of grpc-js for calls that were certainly never sent. */
+/** Error messages by which grpc-js indicates that a call was definitely not sent. */
 const NEVER_SENT = /^(No connection established|Name resolution failed|Failed to connect|The channel has been closed)/;
 
 export interface CallKind {

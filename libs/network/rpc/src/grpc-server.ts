@@ -62,7 +62,7 @@ export interface ServiceOptions {
   readonly messageBytesMax?: number;
   /** Custom error factory for malformed requests. Used by APIs that prescribe the error, such as etcd's. */
   readonly undecodable?: Undecodable;
-  /** Function that authenticates the caller before a large request is decoded. Not used for methods with a request stream. */
+  /** Function that authenticates the caller before the server decodes a large request. Not used for client-streaming methods. */
   readonly identify?: Identify;
 }
 
@@ -179,7 +179,7 @@ export class GrpcServer {
     return this.listener.listen(address, tls);
   }
 
-  /** Bytes exchanged with all clients since the start. */
+  /** Number of bytes sent to and received from all clients since the server started. */
   get traffic(): Traffic {
     return this.listener.traffic;
   }

@@ -46,7 +46,7 @@ export class Http1Connections {
   }
 
   /**
-   * Starts a timer that closes the connection.
+   * Starts a timer that closes the connection when it fires.
    * @returns function that cancels the timer
    */
   private hold(socket: Socket): () => void {
@@ -67,5 +67,5 @@ function beginsPreface(first: Buffer): boolean {
   return PREFACE.subarray(0, length).equals(first.subarray(0, length));
 }
 
-/** Ignores an error of a connection, because the connection closes after an error anyway. */
+/** Ignores a connection error. No handling is needed, because the connection closes after an error anyway. */
 function ignored(): void {}

@@ -8,8 +8,8 @@ import { Http2OutgoingCall, type CallEvents, type OutgoingCall } from './outgoin
 import type { TlsMaterial } from './tls/tls-material';
 
 /**
- * Opens streams to other nodes. Streams to the same address share one connection, up to the server's limit. Further streams use another
- * connection instead of waiting, because the open streams may never end.
+ * Opens streams to other nodes. Streams to the same address share one connection, up to the server's limit on concurrent streams. At the
+ * limit, the dialler opens another connection. It does not wait for a free slot, because the open streams may never end.
  */
 export class Http2Dialler {
   private readonly connections = new Map<string, Set<Http2Socket>>();

@@ -16,7 +16,7 @@ export class Http2Listener {
   private readonly sockets = new Set<Socket>();
   /** Open connections that the engine serves. */
   private readonly served = new Set<Socket>();
-  /** Traffic of the connections that are closed. */
+  /** Total bytes sent and received on connections that have already closed. */
   private closedTraffic: Traffic = { receivedBytes: 0, sentBytes: 0 };
   /** Open HTTP/1.1 connections; undefined if the server supports only HTTP/2. */
   private readonly http1: Http1Connections | undefined;
@@ -56,7 +56,7 @@ export class Http2Listener {
     }
   }
 
-  /** Traffic of all connections since the start. */
+  /** Total bytes sent and received on all connections since the start. */
   get traffic(): Traffic {
     return [...this.sockets].reduce(withSocket, this.closedTraffic);
   }

@@ -2,13 +2,13 @@ import { SynodError } from '@synod/runtime';
 import type { IncomingCall, MessageSink } from './incoming-call';
 
 /**
- * Time limit for identifying a caller. The server sends nothing meanwhile, so the limit must be shorter than the client's timeout for a
- * silent server.
+ * Time limit for authenticating the caller of a stream. The server sends nothing during authentication. The limit must therefore be shorter
+ * than the time after which a client gives up on a silent server.
  */
 const IDENTIFY_MS_MAX = 750;
-/** Minimum number of bytes charged for each buffered message. This limits the number of empty messages in the buffer. */
+/** Minimum size that each buffered message counts for, in bytes. Without a minimum, the buffer could hold any number of empty messages. */
 const HELD_MESSAGE_BYTES_MIN = 1_024;
-/** Status text of a stream that the server has ended without handling any message. */
+/** Pattern for the gRPC status text of a rejected stream. The server has handled none of that stream's messages. */
 const REJECTION = /^stream rejected as (unauthenticated|unavailable|overloaded): (.*)$/s;
 
 /**
@@ -31,7 +31,10 @@ export async function receiveIdentified(
   }
 }
 
-/** Parses a gRPC status text into the error that `receiveIdentified` threw. Returns undefined if the stream ended for another reason. */
+/**
+ * Recovers the error that the server's `receiveIdentified` threw, by parsing the stream's gRPC status text. Returns undefined if the stream
+ * ended for another reason.
+ */
 export function rejectionIn(details: string): SynodError | undefined {
   const [, kind, message = ''] = REJECTION.exec(details) ?? [];
   return kind === undefined ? undefined : new SynodError(kind as SynodError['kind'], message);

@@ -6,7 +6,7 @@ import { asBuffer } from './as-buffer';
 import { framed, headerOf, MessageReader, type PartialBudget } from './message-reader';
 import type { CertifiedIdentity } from './tls/certified-identity';
 
-/** Size from which a message is sent apart from its header, to save a copy. */
+/** Size threshold for messages, in bytes. A large message and its gRPC header are written separately, to avoid copying the message. */
 const COPIED_BYTES_MAX = 64 * 1024;
 
 /** Final status of a call. */
@@ -17,7 +17,7 @@ export interface FinalStatus {
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-/** Receives the messages that the client of a call sends, in order. */
+/** Receiver of the client's messages on one call. Messages arrive in order. */
 export interface MessageSink {
   message(bytes: Buffer): void;
   /** Called when the client has sent its last message. Not called if the client is gone. */

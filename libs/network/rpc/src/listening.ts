@@ -3,7 +3,7 @@ import { parseAddress } from './address';
 
 /** Time limit for a connection attempt. Needed because a powered-off machine never answers. */
 const CONNECT_MS = 1_000;
-/** Extra time to wait for the other addresses, once one address has accepted a connection. */
+/** Extra time to wait for the remaining addresses after the first address has accepted a connection. */
 const OTHERS_MS = 50;
 
 /**

@@ -3,13 +3,19 @@ import { StatusError } from './error-table';
 
 /** Size of a gRPC message header: a 1-byte compression flag and a 4-byte length. */
 const MESSAGE_HEADER_BYTES = 5;
-/** Memory that a trusting reader allocates for a message before the bytes arrive. Enough for one page of a scan. */
+/**
+ * Maximum number of bytes that a reader with the `trusting` option allocates for a message before its data arrives. Enough for one page of
+ * a scan.
+ */
 const ADVANCE_BYTES_MAX = 2 << 20;
 
-/** Memory for partly received messages. The calls of one connection share a budget. */
+/** Memory budget for partly received messages. All calls on one connection share one budget. */
 export interface PartialBudget {
   bytesLeft: number;
-  /** True to allocate memory for a message as soon as its header arrives. A server must not do so: five bytes could claim megabytes. */
+  /**
+   * True to allocate memory for a message as soon as its header arrives. A server must not set this option, because a 5-byte header could
+   * make it allocate megabytes.
+   */
   readonly trusting?: boolean;
 }
 

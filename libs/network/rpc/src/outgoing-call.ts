@@ -31,7 +31,7 @@ export interface OutgoingCall {
   write(message: Uint8Array, left: () => void): void;
   /** Ends the call after all written messages have been sent. */
   close(): void;
-  /** Cancels the call immediately. The function `ended` is not called. */
+  /** Cancels the call immediately. The `ended` callback is not called. */
   cancel(): void;
 }
 

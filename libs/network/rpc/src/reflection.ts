@@ -65,7 +65,7 @@ export class Reflection {
     return { fileDescriptorResponse: { fileDescriptorProto: this.withImports(file).map(({ bytes }) => bytes) } };
   }
 
-  /** Returns a file and all files that it imports, each file once. */
+  /** Returns a .proto file and all files that it imports, without duplicates. */
   private withImports(file: FileDescriptor): FileDescriptor[] {
     const found = new Set([file]);
     for (const { dependencies } of found) {

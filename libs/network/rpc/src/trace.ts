@@ -7,7 +7,7 @@ export const TRACE_ID_KEY = 'x-trace-id';
 /** Pattern for a valid trace id. Ids sent by clients are validated because they are written to logs. */
 const TRACE_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
-/** Maximum number of trace ids with the same random prefix. */
+/** Number of trace ids that are generated with one random prefix before a new prefix is chosen. */
 const FRESH_MAX = 2 ** 32;
 
 let fresh: { readonly start: string; next: number } | undefined;

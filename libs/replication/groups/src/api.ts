@@ -22,7 +22,7 @@ export interface GroupMember extends ConfiguredMember {
   readonly incarnation?: string;
   /** Peer address of the member. Absent if the log does not record it. */
   readonly address?: string;
-  /** True for a former voter that lost its disk. It is promoted again once it has caught up. */
+  /** True if this member was a voter until it lost its disk. The member becomes a voter again once it has caught up. */
   readonly returns?: true;
 }
 
@@ -49,7 +49,7 @@ export interface Position {
  * must not use a clock, random numbers, or state outside the store, except for a cache derived from the store. An error that `apply` throws
  * must also be the same on all replicas.
  *
- * The methods receive the host's own store and transactions. If the host has a full `Store`, the methods may therefore read ranges.
+ * The host passes its own store and transactions to the methods, so the methods can also read key ranges if the host uses a full `Store`.
  */
 export interface StateMachine<R> {
   /**
@@ -67,9 +67,8 @@ export interface StateMachine<R> {
    */
   load(prefix: Buffer, store: PointStore): void;
   /**
-   * Prefetches key ranges for `load`, which is synchronous and cannot wait for them. The data under `prefix` does not change between the
-   * two calls.
-   * Must leave the current state usable, because `load` may never be called.
+   * Prefetches the key ranges that `load` needs, because `load` is synchronous and cannot wait for them. The data under `prefix` does not
+   * change between `preload` and `load`. This method must leave the current state usable, because `load` may never be called.
    */
   preload?(prefix: Buffer, store: PointStore): Promise<void>;
 }
@@ -87,7 +86,10 @@ export type ProposeResult<R> =
 
 /** Outcome of a read barrier (the read-index protocol). */
 export type BarrierResult =
-  /** The replica has applied every command that was chosen before the barrier began. A read of the store before the next `await` is linearizable. */
+  /**
+   * The replica has applied every command that was chosen before the read barrier began. A read from the store is now linearizable,
+   * provided that the caller makes it before its next `await`.
+   */
   | { readonly kind: 'ready'; readonly applied: Instance }
   | { readonly kind: 'not-leader'; readonly leader: NodeId | undefined }
   | { readonly kind: 'overloaded' };
@@ -126,7 +128,7 @@ export interface GroupStatus {
   readonly leader: NodeId | undefined;
   readonly chosenThrough: Instance;
   readonly appliedThrough: Instance;
-  /** Last instance truncated from the in-memory log. A member that has not reached it needs a snapshot. */
+  /** Last instance truncated from the in-memory log. A member that has not received this instance yet needs a snapshot. */
   readonly truncatedThrough: Instance;
   /** Last instance in the latest snapshot that this replica has installed; 0 if the replica has applied the whole log itself. */
   readonly snapshotThrough: Instance;

@@ -5,8 +5,8 @@ export interface DiskQueue {
 }
 
 /**
- * Fraction of the backlog limit at which leaders pause their writes. At the full limit, a node drops incoming log entries, which costs more
- * than a pause.
+ * Fraction of the disk backlog limit at which leaders pause their writes. Pausing early is cheaper than reaching the limit, where the node
+ * must drop incoming log entries.
  */
 const CONGESTED_SHARE = 1 / 4;
 

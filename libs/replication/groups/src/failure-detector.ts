@@ -4,7 +4,9 @@ import type { GroupId, NodeId } from './api';
 import type { HostedGroup } from './hosted-group';
 import type { LedGroup } from './peer-messages';
 
-/** Time limit for a new leader to announce itself, in election timeouts. A leader that misses this limit counts as failed. */
+/**
+ * Time limit for a new leader to announce itself, as a multiple of the election timeout. A leader that misses this limit counts as failed.
+ */
 const UNLISTED_TIMEOUTS = 5;
 
 /** Maximum time between a leader's exit and the next election, as a fraction of the election timeout. */
@@ -18,7 +20,7 @@ interface LeaderWatch {
   listed: Ballot | undefined;
   /** Monotonic time at which the leader stopped claiming leadership of this group, in microseconds. */
   unlistedSinceUs: number | undefined;
-  /** Election deadline, in monotonic microseconds. Messages from the leader's node push it back. */
+  /** Time at which to start an election, in monotonic microseconds. Each message from the leader's node postpones it. */
   suspectAtUs: number;
 }
 
@@ -58,7 +60,7 @@ export class FailureDetector {
     this.lastMessageUs.set(nodeId, this.ports.clock.monotonicUs());
   }
 
-  /** Records that a peer's process has ended, so that the detector treats the peer as silent. */
+  /** Records that a peer's process has exited, so that the failure detector treats the peer as unresponsive. */
   recordExit(nodeId: NodeId): void {
     this.lastMessageUs.delete(nodeId);
   }
@@ -85,7 +87,7 @@ export class FailureDetector {
     this.ledGroups.delete(nodeId);
   }
 
-  /** Reports whether this node has cached the given version of a peer's group list. The list contains the groups that the peer leads. */
+  /** Reports whether this node has the given version of the list of groups that a peer leads. */
   hasLedGroups(nodeId: NodeId, version: number): boolean {
     return this.ledGroups.get(nodeId)?.version === version;
   }
@@ -112,7 +114,7 @@ export class FailureDetector {
     return true;
   }
 
-  /** Reports whether the presumed leader's own messages show that it has stepped down. */
+  /** Reports whether the presumed leader has stepped down, judging by the list of groups that its node claims to lead. */
   private hasStoppedLeading(group: HostedGroup<unknown>, watch: LeaderWatch, leader: NodeId, now: number): boolean {
     const believed = group.replica.leaderBallot;
     if (believed === undefined) return false;

@@ -47,8 +47,8 @@ function writeBody(writer: WireWriter, message: FrequentBody): WireWriter {
 }
 
 /**
- * Reads the fields of one `PeerMessage`.
- * @returns undefined if the generated codec must decode the message: its kind is rare, or its fields are unknown or in another order
+ * Decodes one `PeerMessage` with hand-written code, as a fast path for frequent messages.
+ * @returns undefined for a rare kind of message, or if fields are unknown or out of order; the caller must then use the generated codec
  */
 export function readFrequent(reader: WireReader): PeerMessage | undefined {
   const envelope = reader.delimited(GROUP_MESSAGE);

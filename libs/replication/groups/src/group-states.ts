@@ -5,7 +5,7 @@ import type { GroupId } from './api';
 
 /** Key prefix for the groups' progress records. The prefixes for group data must start with a higher byte. */
 const STATES = '\x00';
-/** Key prefix of the second storage slot (see `Slot`). Keys in the first slot must sort before this prefix. */
+/** Key prefix of the second of a group's two storage areas (see `Slot`). All keys in the first area must sort before this prefix. */
 const SECOND_SLOT = Buffer.from([0xfe]);
 /** Size of a stored `GroupState` in format 1, in bytes. Format 1 contains only the applied index. */
 const APPLIED_BYTES = 6;
@@ -22,7 +22,7 @@ export interface GroupState {
   /** Last instance covered by an installed snapshot; 0 if there was none. The log may lack entries up to this instance. */
   readonly snapshotThrough: Instance;
   readonly slot: Slot;
-  /** Highest ballot of all log entries applied so far. */
+  /** Highest fencing ballot of all applied log entries. An entry's fencing ballot is the ballot that first proposed it. */
   readonly term: Ballot;
 }
 
@@ -73,7 +73,9 @@ export function slotPrefix(prefix: Buffer, slot: Slot): Buffer {
   return slot === 0 ? prefix : Buffer.concat([SECOND_SLOT, prefix]);
 }
 
-/** Removes the storage-slot marker from a store key. The result starts with the prefix of the key's group. */
+/**
+ * Removes the prefix that marks the second storage area (see `Slot`) from a store key. The result starts with the group's own key prefix.
+ */
 export function groupKeyOf(key: Buffer): Buffer {
   return key[0] === SECOND_SLOT[0] ? key.subarray(SECOND_SLOT.length) : key;
 }

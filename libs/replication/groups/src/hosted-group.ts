@@ -33,7 +33,9 @@ type Resolve<T> = (result: T) => void;
  */
 interface OpenBatch<R> {
   readonly commands: Uint8Array[];
-  /** Completion callbacks, one per proposer. Each extracts its own results from the outcome of the whole batch. */
+  /**
+   * Callbacks of the callers that added commands to this batch. Each callback extracts its caller's results from the outcome of the batch.
+   */
   readonly proposers: Resolve<ProposeResult<readonly R[]>>[];
   bytes: number;
 }

@@ -2,7 +2,7 @@ import type { Instance } from '@synod/paxos';
 import type { GroupId } from './api';
 import type { GroupRecord } from './log-records';
 
-/** Index of the write-ahead log. For each segment, it records every group's highest instance. */
+/** Index of the write-ahead log. For each log segment, it stores the highest Paxos instance of each group in that segment. */
 export class LogIndex {
   private readonly segments = new Map<number, Map<GroupId, Instance>>();
   private readonly starts = new Map<GroupId, Instance>();

@@ -9,8 +9,8 @@ import { ReplicaRegister } from './moves/replica-register';
 /** Number of log segments that a truncation always keeps: the current segment and the one before it. */
 const SEGMENTS_KEPT = 2;
 /**
- * Limit on the command bytes rewritten during log truncation. Truncation is postponed if it would copy more than this to the newest
- * segment.
+ * Maximum size of the commands that one log truncation may copy to the newest segment, in bytes. A truncation that would copy more is
+ * postponed.
  */
 const REWRITTEN_BYTES_MAX = 16 << 20;
 
@@ -20,7 +20,7 @@ export interface LoggedRecord {
   readonly record: GroupRecord;
 }
 
-/** Input for log truncation: the state of one group. */
+/** State of one group that the log needs in order to decide which records it can delete. */
 export interface LoggedGroup {
   readonly bootstrap: GroupBootstrap;
   readonly replica: Pick<Replica, 'hardState' | 'recordsAbove' | 'truncatedThrough'>;

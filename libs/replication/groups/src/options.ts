@@ -86,7 +86,7 @@ export interface RecoveredState {
 
 /** Callbacks for the checkers of the simulation. */
 export interface ReplicationObserver {
-  /** Observes each outgoing message that depends on a durable log record. Votes are one example. */
+  /** Called for each outgoing message that may be sent only after its log record is durable, such as a vote. */
   vouched(group: GroupId, from: Member, envelope: Envelope): void;
   applied(group: GroupId, by: Member, delivery: Delivery): void;
   /** Called at a restart, before the replica starts. */
@@ -121,8 +121,8 @@ export interface ReplicaHostOptions {
   /** Supported versions of the peer protocol. Incompatible nodes refuse to connect. */
   readonly release?: PeerRelease;
   /**
-   * Options for moving replicas between nodes. If set, the host erases removed replicas, and keeps new log entries for the receivers of
-   * snapshots.
+   * Options for moving replicas between nodes. If set, the host deletes the data of removed replicas. It also archives new log entries
+   * while it sends a snapshot, so that the receiver can catch up afterwards.
    */
   readonly moves?: MoveOptions;
   readonly observer?: ReplicationObserver;

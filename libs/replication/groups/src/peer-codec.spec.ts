@@ -9,7 +9,7 @@ import type { PeerMessage } from './peer-messages';
 const codec = peerProtocol().up;
 const generated = generatedCodec('synod.peer.v1.ExchangeRequest');
 
-/** Field 32 with the value 1. */
+/** Protobuf encoding of a field that the codec does not know: field number 32, with the value 1. */
 const UNKNOWN_FIELD = [0x80, 0x02, 1];
 
 const kind = fc.constantFrom;

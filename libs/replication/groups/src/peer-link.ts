@@ -37,23 +37,26 @@ export interface PeerEvents {
 
 /**
  * Default peer protocol versions: `speaks` is the current version, and `understands` is the oldest one supported. Increase `speaks`
- * whenever the previous release could not read the new messages, log entries or snapshots. Version 2 added the `separate` command to the
- * coordination service's log.
+ * whenever messages, log entries or snapshots change in a way that the previous release cannot read. Version 2 added the `separate` command
+ * to the coordination service's log.
  */
 const RELEASE: PeerRelease = { speaks: 2, understands: 1 };
 
 const BACKOFF_MIN_US = 50_000;
 /** Maximum jitter added to the reconnect backoff. Kept low, so that a brief network failure does not become a long outage. */
 const BACKOFF_SPREAD_US = 200_000;
-/** Delay before the node with the higher id dials a disconnected peer. This is a fallback: normally, the node with the lower id dials. */
+/**
+ * Time that the node with the higher id waits before it connects to a disconnected peer. This is a fallback: normally, the node with the
+ * lower id opens the connection.
+ */
 const REVERSE_DIAL_US = 3_000_000;
 /** Timeout for the peer's hello message on a new connection. On timeout, this node reconnects. */
 const HELLO_TIMEOUT_US = 1_000_000;
 /** Timeout for checking whether a peer's process is alive. On timeout, the process is assumed to be alive. */
 const CHECK_TIMEOUT_US = 1_000_000;
 /**
- * Maximum number of probes to detect that a peer has exited. One is not enough, because a dying process may briefly still accept
- * connections.
+ * Maximum number of connection attempts for checking whether a peer has exited. One attempt is not enough, because a dying process may
+ * still accept connections for a moment.
  */
 const CHECKS_MAX = 10;
 const CHECK_PAUSE_US = 20_000;
@@ -90,7 +93,7 @@ export class PeerLinks {
   private readonly processChecks = new Map<NodeId, Cancel>();
   /** Last reason for rejecting each node. A repeated rejection for the same reason is not logged again. */
   private readonly rejections = new Map<NodeId, string>();
-  /** Traffic counters per peer, split into the latest connection and the total of earlier ones. */
+  /** Traffic counters of each peer: one for the latest connection, and one for all earlier connections together. */
   private readonly traffics = new Map<NodeId, { readonly earlier: Traffic; readonly latest: Traffic }>();
   private stopped = false;
 
@@ -128,7 +131,7 @@ export class PeerLinks {
     this.redials.get(nodeId)?.();
   }
 
-  /** Returns a peer's configured address (see `setAddress`), falling back to its self-reported one. */
+  /** Returns the address set for a peer with `setAddress`. If none was set, returns the address that the peer itself reported. */
   address(nodeId: NodeId): string | undefined {
     return this.addresses.get(nodeId) ?? this.open.get(nodeId)?.peer?.address;
   }

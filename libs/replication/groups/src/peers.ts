@@ -124,8 +124,8 @@ export class Peers {
   }
 
   /**
-   * Handles a peer's suspected exit by starting elections in the groups that it leads. A false alarm is harmless, because members reject
-   * elections while the leader's heartbeats arrive.
+   * Starts elections in the groups that a peer leads, because the peer's process seems to have exited. A false alarm is harmless: members
+   * reject an election as long as they receive the leader's heartbeats.
    */
   private peerEnded(nodeId: NodeId): void {
     this.failures.recordExit(nodeId);

@@ -136,7 +136,8 @@ export class ReplicaHost {
   }
 
   /**
-   * Records in the log that this node joins a running group. Call it once per new replica, before `preload` and `addGroup`.
+   * Writes a log record saying that this node is joining a running group. Call this method once per new replica, before `preload` and
+   * `addGroup`.
    * Invariant `new-replica-starts-empty`: the data of an earlier replica is erased first.
    * @param configuration chosen configuration that lists this node as a learner
    */
@@ -161,7 +162,7 @@ export class ReplicaHost {
     if (!members.some(({ replicaId }) => replicaId === group.self.replicaId)) this.destroy(group);
   }
 
-  /** Lets a state machine read its stored state. Must precede `addGroup` if the state machine has a `preload` method. */
+  /** Calls the `preload` method of a group's state machine. If the state machine has that method, call this before `addGroup`. */
   async preload({ bootstrap, prefix, stateMachine }: GroupOptions<unknown>): Promise<void> {
     const { store } = this.options;
     await stateMachine.preload?.(slotPrefix(prefix, readGroupState(store, bootstrap.group).slot), store);

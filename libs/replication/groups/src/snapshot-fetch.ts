@@ -17,7 +17,10 @@ const FLUSH_BYTES = 4 << 20;
 /** Maximum time to wait for a chunk. After that time, the receiver requests the chunk again over a new connection. */
 const CHUNK_TIMEOUT_US = 5_000_000;
 const RETRY_US = 200_000;
-/** Limit on consecutive snapshot requests without progress. At the limit the fetch fails, and the replica may try another member. */
+/**
+ * Maximum number of consecutive snapshot requests that make no progress. At the limit, the download fails, and the replica may try another
+ * member.
+ */
 const FAILED_ATTEMPTS_MAX = 10;
 
 export interface SnapshotFetchOptions {

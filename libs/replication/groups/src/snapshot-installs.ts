@@ -14,8 +14,8 @@ import { writeConfiguration } from './stored-configurations';
  */
 const FETCHES_MAX = 2;
 /**
- * Maximum number of rejected catch-up requests after a snapshot is installed. Some rejections are normal: the replica asks each member in
- * turn, but only the snapshot's sender has archived the missing log entries.
+ * Maximum number of rejected catch-up requests before a replica that has just installed a snapshot fetches another snapshot.
+ * Some rejections are normal: the replica asks each member in turn, but only the snapshot's sender has archived the missing log entries.
  */
 const REFUSALS_MAX = { voter: 6, learner: 24 };
 
@@ -38,8 +38,7 @@ export class SnapshotInstalls {
   /** Groups that are installing a snapshot. */
   private readonly active = new Map<HostedGroup<unknown>, SnapshotFetch | undefined>();
   /**
-   * Number of catch-up requests that peers have rejected at a group's current log position. Tracked only for groups that have installed a
-   * snapshot.
+   * Number of rejected catch-up requests since each group last advanced in its log. Tracked only for groups that have installed a snapshot.
    */
   private readonly refusals = new WeakMap<HostedGroup<unknown>, { at: number; count: number }>();
   private readonly clearing = new Map<GroupId, Promise<void>>();
@@ -71,7 +70,7 @@ export class SnapshotInstalls {
     });
   }
 
-  /** Ends the fetch of a stopped replica. */
+  /** Cancels the snapshot download of a replica that has stopped. */
   cancel(group: HostedGroup<unknown>): void {
     this.active.get(group)?.stop();
     this.active.delete(group);

@@ -7,7 +7,7 @@ export class LostData extends SynodError {}
 
 /**
  * Returns the error for a node that has lost its log. Such a node must not vote, because it may have forgotten Paxos promises.
- * @param evidence sign of the loss, used to start the error message
+ * @param evidence description of how the loss was detected; the error message starts with this text
  */
 export function lostLogError(evidence: string): SynodError {
   return new LostData(

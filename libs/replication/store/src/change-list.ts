@@ -1,6 +1,6 @@
 import { Change } from './change';
 
-/** Size of the buffers that receive keys and values, in bytes. A larger change gets a buffer of its own. */
+/** Size of each shared buffer that stores keys and values, in bytes. A larger change gets a buffer of its own. */
 const BLOCK_BYTES = 32 * 1024;
 const NO_BLOCK = Buffer.alloc(0);
 
@@ -12,7 +12,10 @@ const END = 3;
 const IS_REMOVAL = 4;
 const COLUMNS = 5;
 
-/** Changes of a memtable, oldest first. Each change is a row of integers, so the garbage collector has no objects to copy. */
+/**
+ * Changes of a memtable, oldest first. Each change is stored as a few integers in a typed array, not as an object. This saves work for
+ * JavaScript's garbage collector.
+ */
 export class ChangeList {
   private rows = new Int32Array(64 * COLUMNS);
   private readonly blocks: Buffer[] = [];

@@ -1,4 +1,4 @@
-/** Number of bytes up to which a loop copies faster than `Buffer.copy`. */
+/** Largest size, in bytes, for which a plain loop copies faster than `Buffer.copy`. */
 const LOOP_BYTES_MAX = 48;
 
 /** Put or removal of a key. The key and the value are stored next to each other in a shared buffer. */

@@ -146,8 +146,9 @@ export class LmdbBase implements StoreBase {
 }
 
 /**
- * Location of a value in a memtable's block, in the form that lmdb-js accepts from encoders with a reused buffer. lmdb-js reads `start` and
- * `end` during `put`, and keeps the object until the value is written. One object therefore serves all values of a block.
+ * Location of a value inside a memtable's buffer, in the form that lmdb-js expects from an encoder that reuses its buffer. lmdb-js reads
+ * `start` and `end` only during `put`, although it keeps the object until the value is written. One object can therefore be reused for all
+ * values in the buffer.
  */
 class ValueWindow {
   readonly buffer: ArrayBufferLike;

@@ -91,8 +91,8 @@ export class Memtable {
   }
 
   /**
-   * Returns the first key ≥ `start`, in the form of `sortedKeys`. The first search scans instead of sorting, because most memtables are
-   * searched only once under heavy writes.
+   * Returns the first key ≥ `start`, as a string with one character for each byte. The first search uses a linear scan instead of sorting
+   * the keys, because under heavy writes most memtables are searched only once.
    */
   firstKeyFrom(start: string): string | undefined {
     if (this.wasSearched) return this.sortedKeys().atOrAfter(start);

@@ -32,7 +32,7 @@ export interface ReplayEnd {
   readonly nextSequence: number;
   /** Last batch of the log. Absent if the log contains no batch. */
   readonly lastBatch?: LastBatch;
-  /** Stale data at the ends of segments, left by a crash and ignored during replay. */
+  /** Leftover data that a crash left at the ends of segments. Replay ignores this data. */
   readonly overlaps: readonly Overlap[];
 }
 
@@ -83,7 +83,7 @@ interface Segment {
   readonly nextBegins: number;
 }
 
-/** Returns the segments that the replay needs, and the number of the oldest one. */
+/** Returns the log segments to replay, and the segment number at which the log starts. */
 async function neededSegments(
   disk: Disk,
   folder: string,
@@ -171,7 +171,8 @@ async function replaySegment(
 }
 
 /**
- * Reads the duplicate batch at the end of a segment. `rewriteLastBatch` leaves this duplicate when it copies the batch to the next segment.
+ * Reads the duplicate batch at the end of a segment. A crash can leave a duplicate after `rewriteLastBatch` has copied the batch to the
+ * next segment.
  * @returns undefined if there is no valid batch at `offset`
  * @throws {SynodError} `corrupt` if other batches follow
  */

@@ -57,7 +57,7 @@ export class Wal {
 
   /** Oldest segment still needed for replay. Its number is recorded in the next segment's header. */
   private oldest: number;
-  /** Number of the oldest segment that `deleteBefore` has kept. */
+  /** Segment number below which all segments are deleted or scheduled for deletion. */
   private deletedBefore: number;
   /** Promise that resolves when no segments are being deleted. Never rejects. */
   private deleting: Promise<void> = Promise.resolve();
@@ -103,19 +103,19 @@ export class Wal {
     return new Wal(options, file, number, replayed);
   }
 
-  /** Sequence number of the active log segment. Earlier segments are immutable. */
+  /** Number of the segment that receives new records. Earlier segments are immutable. */
   get currentSegment(): number {
     return this.segment;
   }
 
-  /** Number of the oldest segment that `truncateBefore` has kept. */
+  /** Number of the oldest segment that is still part of the log. `truncateBefore` advances it. */
   get oldestSegment(): number {
     return this.oldest;
   }
 
   /**
-   * Deletes all segments before `oldest` in the background. The caller must first re-append and sync any of their records that crash
-   * recovery needs.
+   * Deletes all segments before `oldest` in the background. These segments may contain records that crash recovery still needs.
+   * The caller must first append those records again and wait until they are durable.
    */
   truncateBefore(oldest: number): void {
     this.oldest = Math.max(this.oldest, Math.min(oldest, this.segment));

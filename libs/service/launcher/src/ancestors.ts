@@ -30,7 +30,7 @@ function watchLink(child: number, parent: number, onEnd: () => void): void {
 
 /**
  * Finds this process's nearest npm or npx ancestor.
- * @returns the process ids of that ancestor (`pid`) and of the next process down the chain (`child`)
+ * @returns the process ids of that ancestor (`pid`) and of its child on the path to this process (`child`)
  */
 function npmAncestor(): { pid: number; child: number } | undefined {
   let child = process.pid;

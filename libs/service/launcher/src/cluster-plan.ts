@@ -57,7 +57,7 @@ const HTTP_OFFSET = 1000;
 /** Function that assigns ports to a process. `index` is the process's 0-based index within its service. */
 export type PortAllocator = (service: Service, index: number) => Ports;
 
-/** Returns an allocator that gives each service its default ports, shifted by `base - 2379`. */
+/** Returns a port allocator that uses each service's default ports, plus the offset `base - 2379`. */
 export function fixedPorts(base: number): PortAllocator {
   const shift = base - DEFAULT_PORT_BASE;
   const ports = (client: number, peer?: number): Ports => ({

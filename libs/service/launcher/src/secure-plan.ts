@@ -6,7 +6,7 @@ import type { ClusterPlan, ProcessPlan } from './cluster-plan';
 /** Host names that clients use to reach a node on the same machine. */
 const LOCAL_HOSTS = ['localhost', '127.0.0.1'];
 
-/** Returns the identities that need a certificate in a local cluster: all nodes, and the user root. */
+/** Returns the identities that need a certificate in a local cluster: all nodes, and the `root` user. */
 export function holdersOf({ processes }: ClusterPlan): Holder[] {
   const nodes = processes.map(({ id, service }): Holder => ({
     kind: 'node',

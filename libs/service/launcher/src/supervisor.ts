@@ -44,7 +44,7 @@ export interface SupervisorOptions {
 
 /** Pause before a process is restarted. The pause begins at `first` and doubles with each restart, up to `most`. */
 const RESTART_PAUSE_MS = { first: 300, most: 5_000 };
-/** Minimum uptime for a process to count as stable. Reaching it resets the restart backoff. */
+/** Uptime after which a process counts as stable, and its restart backoff is reset. */
 const STEADY_MS = 10_000;
 /** Polling interval for the readiness of a starting process. */
 const READY_POLL_MS = 100;

@@ -44,8 +44,8 @@ export interface ReadSettings<S extends Settings> {
  * - key in the JSON file that `--config` names, such as `peerListen`
  * - default of the schema
  *
- * An alias of a setting has the same rank as the setting's own name. A flag without a value means `true`. If a flag is given several times,
- * the last value is used.
+ * An alias of a setting has the same precedence as the setting's own name. A flag without a value means `true`. If a flag is given several
+ * times, the last value is used.
  * @throws {UsageError} if a setting is wrong; the message is one line with the setting, its source and the accepted values
  * @throws {InfoRequested} for `--help` and `--version`
  */

@@ -17,9 +17,9 @@ export interface Version {
   readonly incarnation: string;
   /** Id of the cluster that the node has joined. Absent until the node has joined one. */
   readonly clusterId?: string;
-  /** Id of the cluster to rejoin after the node's data is quarantined. Absent once the node has rejoined. */
+  /** Id of the cluster that the node must rejoin after its data was quarantined. Absent once the node has rejoined. */
   readonly returnsTo?: string;
-  /** Id that this data folder will have after its old data is quarantined. Absent until chosen. */
+  /** Incarnation id reserved for this data folder, to be used after its data is quarantined. Absent until an id is reserved. */
   readonly nextIncarnation?: string;
   /** Description of the corruption that the node found in its data. */
   readonly harm?: string;
@@ -272,8 +272,8 @@ export class DataFolder {
 }
 
 /**
- * Quarantines the files of a folder that is a symbolic link. The link's target may be on another disk, so the files move to a subfolder of
- * the target. The main quarantine folder gets a link to that subfolder.
+ * Quarantines the files of a folder that is a symbolic link. The linked folder may be on another disk, so the files move into a new
+ * subfolder inside the linked folder. The main quarantine folder gets a symbolic link to that subfolder.
  */
 async function quarantineLinked(link: string, quarantine: string): Promise<void> {
   const folder = await readlink(link);

@@ -3,17 +3,17 @@ import { type Log, RefusalLog, SynodError, systemClock } from '@synod/runtime';
 import type { MetricSet } from './metric-set';
 import { UsageError } from './usage-error';
 
-/** Certificate files of a node, by use. Connections without files are not encrypted. */
+/** TLS certificate files of a node, for each kind of connection. A kind of connection that has no files is not encrypted. */
 export interface NodeTlsFiles {
   /** TLS certificate files for the client port and the status port. */
   readonly clients?: TlsFiles | undefined;
   /** TLS files for incoming and outgoing peer connections. */
   readonly peers?: TlsFiles | undefined;
-  /** Files for calls to other services. */
+  /** TLS files for calls to other services. */
   readonly calls?: TlsFiles | undefined;
 }
 
-/** Loaded certificates of a node, for the uses in `NodeTlsFiles`. */
+/** Loaded TLS certificates of a node, for each kind of connection in `NodeTlsFiles`. */
 export type NodeTls = Readonly<Record<keyof NodeTlsFiles, TlsMaterial | undefined>> & { close(): void };
 
 /** Creates a service's log of rejected callers, and exports the number of rejections as a metric. */

@@ -6,7 +6,7 @@ import { buildSync } from 'esbuild';
 
 const WORKSPACE = path.resolve(__dirname, '../../../..');
 
-/** Source code of a service for this test. The first argument selects the behaviour of the service, which prints its progress. */
+/** Source code of the test service. Its first argument selects its behaviour. The service prints its progress. */
 const PROGRAM = `
   import { InvariantViolation } from '@synod/invariant';
   import { NodeRemoved, SynodError } from '@synod/runtime';

@@ -48,7 +48,7 @@ export function conflictWithCertsDir(setting: string): UsageError {
 /**
  * Checks listeners without TLS. Returns a warning for each address that other machines can reach.
  * @param addresses listen addresses, keyed by flag name (such as `--listen`)
- * @throws {UsageError} instead of a warning, unless `insecureListen` is set
+ * @throws {UsageError} if there is such an address and `insecureListen` is false
  */
 export function checkPlaintext(
   addresses: Readonly<Record<string, string | undefined>>,

@@ -9,8 +9,8 @@ const HELP = {
 type Totals = Record<keyof typeof HELP, number>;
 
 /**
- * Metrics of the streams between nodes. Updating a prom-client counter is slow, so the totals are kept as plain numbers and copied at each
- * scrape.
+ * Metrics of the streams between nodes. Updating a prom-client counter is slow, so this class counts in plain numbers.
+ * It copies the totals into the counters when Prometheus scrapes them.
  */
 export class StreamTraffic {
   /** Totals by direction and method. */

@@ -7,15 +7,15 @@ const PORTS = { first: 10_000, end: 32_000 };
 const BLOCK = 2_000;
 /** Default offset from a service's client port to its HTTP port. */
 const HTTP_OFFSET = 1_000;
-/** Layout of the base ports (`synod up --port-base`) in a test's port block. `step` is the distance between them. */
+/** Positions of the values for `synod up --port-base` within a test's block of ports: `count` values, `step` ports apart. */
 const BASES = { at: 0, step: 30, count: 3 };
 const REACH = 540;
 /** Delay before a finished test file's port block can be reused. */
 const HELD_MS = 10_000;
-/** Part of a port block that is reserved for allocating one port at a time. */
+/** Range within a test's block of ports from which single ports are allocated. */
 const SINGLE = { at: 600, end: 600 + 380 };
 
-/** Block of ports reserved for one test file. The `guard` server holds the reservation by listening on the block's last port. */
+/** Block of ports reserved for one test file. To mark the block as reserved, the `guard` server listens on its last port. */
 class Block {
   private bases = 0;
   private singles = SINGLE.at;

@@ -5,7 +5,7 @@ export class SeedFailure extends Error {
     readonly invariant: string,
     readonly seed: number,
     readonly atUs: number,
-    /** Number of events that had run when the failure occurred. */
+    /** Number of simulation events that ran before the failure. */
     readonly event: number,
     /** Node on which the failure occurred, or `world` if it occurred outside any node. */
     readonly node: string,
@@ -17,8 +17,8 @@ export class SeedFailure extends Error {
 }
 
 /**
- * Error thrown when a killed process accesses its simulated store. It unwinds any code still running for that process and is never
- * reported.
+ * Error thrown when a killed process accesses its simulated store.
+ * The error stops any code that still runs for that process. It does not count as a failure of the simulation.
  */
 export class ProcessGone extends Error {
   constructor(node: string) {

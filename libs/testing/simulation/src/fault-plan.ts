@@ -93,10 +93,10 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 /** All faults of one run. */
 export interface FaultPlan {
   readonly seed: number;
-  /** Fault kinds enabled in this run. If there are none, the run must make progress quickly. */
+  /** Fault kinds enabled in this run. A run without faults must make progress quickly. */
   readonly kinds: readonly FaultKind[];
   readonly shape: WorldShape;
   readonly clocks: readonly { readonly node: string; readonly error: ClockError }[];
-  /** Actions in the order of their times. */
+  /** Fault actions, sorted by time. */
   readonly actions: readonly NemesisAction[];
 }

@@ -49,7 +49,7 @@ export class Link {
   }
 
   /**
-   * Defers `run` if the link is blocked. The link calls `run` once it is unblocked.
+   * If the link is blocked, queues `run` and calls it when the link is unblocked. Otherwise does nothing.
    * @returns whether `run` was deferred
    */
   holds(owner: Owner, run: () => void): boolean {

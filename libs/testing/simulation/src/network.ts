@@ -17,7 +17,10 @@ export interface Direction {
 
 /** Network's view of a machine. */
 export interface Machine {
-  /** Whether the machine is powered on. If its process is down, a powered machine refuses connections, while an unpowered one stays silent. */
+  /**
+   * Whether the machine is powered on. A machine without a running process refuses connections if it is on, and does not answer if it is
+   * off.
+   */
   readonly powered: boolean;
   /** Process that runs on the machine, if any. */
   readonly incarnation: Incarnation | undefined;
@@ -109,8 +112,8 @@ export class Network {
   }
 
   /**
-   * Restores all cut or clogged network links.
-   * @param among restricts the call to the links between these machines
+   * Restores all network links that are cut or that delay their messages (`clog`).
+   * @param among if given, only the links between these machines are restored
    */
   clear(among?: ReadonlySet<string>): void {
     for (const link of this.links.values()) {
@@ -211,7 +214,7 @@ export class Network {
     down.carry(dialler.inc, arrive);
   }
 
-  /** Ends a connection that could not be opened, and notifies the dialler. */
+  /** Ends a connection that could not be opened, and notifies the node that tried to connect. */
   private failDial(connection: SimConnection, reason: string): void {
     if (connection.dialler.state !== 'dialling') return;
     connection.broken = true;

@@ -6,7 +6,7 @@ import timersPromises from 'node:timers/promises';
 /** Function that undoes a change. */
 export type Undo = () => void;
 
-/** Callback for calls to a function that the simulation forbids. Receives the function's name, and always throws. */
+/** Callback that runs when code calls a function that is forbidden in a simulation. Receives the function's name, and always throws. */
 export type Trap = (name: string) => never;
 
 const RealDate = Date;

@@ -45,7 +45,7 @@ describe.each([1, 2])('with fate %i', (fate) => {
   });
 });
 
-/** Runs a test scenario against a node's disk or store. The scenario itself survives the node's power cuts. */
+/** Runs a test scenario against a simulated node's disk or store. The scenario runs outside the node, so it continues after power cuts. */
 async function throughLives<P extends Disk | PointStore>(
   world: World,
   portOf: (ports: NodePorts) => P,

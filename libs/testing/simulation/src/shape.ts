@@ -2,7 +2,7 @@
 export interface NetworkShape {
   /** Upper bound for a link's base latency. Each direction of a link gets a random base latency. */
   readonly delayMinUsMax: number;
-  /** Upper bound on mean network jitter. Each link direction has exponential jitter with its own random mean. */
+  /** Upper bound for a link's mean jitter. Each direction of a link gets a random mean, and its jitter is exponentially distributed. */
   readonly delayMeanUsMax: number;
   /** Names of the protocols whose messages the network may lose, duplicate and reorder. */
   readonly datagramProtocols: readonly string[];
@@ -29,7 +29,7 @@ export interface DiskShape {
   readonly syncMeanUs: number;
 }
 
-/** Timer lateness settings for a simulation run. They imitate the delays of a real event loop. */
+/** Settings for how late timers fire in a simulation. The delays imitate a real event loop. */
 export interface TimerShape {
   /** Maximum lateness of a timer. Zero-delay timers are never late. */
   readonly latenessUsMax: number;

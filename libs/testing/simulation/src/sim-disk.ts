@@ -17,7 +17,7 @@ import type { VirtualTime } from './virtual-time';
 /** Kind of disk operation. The simulator gives each kind its own latency. */
 export type DiskWork = 'read' | 'write' | 'sync';
 
-/** Pending disk operation. It may or may not take effect if its process dies. */
+/** Pending disk operation. If its process dies, the operation may or may not take effect. */
 interface Call {
   readonly work: DiskWork;
   readonly effect: () => void;
@@ -66,7 +66,7 @@ export class SimDisk {
   /**
    * Makes the next disk operation of the given kind fail.
    * @param code OS error code, such as `ENOSPC` or `EIO`
-   * @param failed called on the failure; `isForgotten` is true if the unsynced data can be lost despite a later sync
+   * @param failed called on the failure; `isForgotten` is true if a failed sync may have dropped data that no later sync will write
    */
   failNext(work: DiskWork, code: string, failed: (isForgotten: boolean) => void = () => undefined): void {
     this.failures.set(work, { code, failed });

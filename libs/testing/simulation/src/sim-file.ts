@@ -41,8 +41,8 @@ class Content {
 }
 
 /**
- * Policy for which unsynced writes survive a power cut or a failed sync. It includes the extremes (all and none), because they find more
- * bugs.
+ * Pattern that decides which unsynced writes survive a power cut or a failed sync.
+ * "All survive" and "none survive" are separate patterns, because these extremes find more bugs.
  */
 export type LossPattern = 'keep' | 'drop' | 'torn-tail' | 'each-by-chance';
 

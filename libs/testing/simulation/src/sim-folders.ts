@@ -44,7 +44,7 @@ export class FolderTree {
     return this.seq;
   }
 
-  /** Makes the changes of a folder durable, up to the change with number `mark`. */
+  /** Makes a folder's changes durable, up to and including the change with sequence number `mark`. */
   synced(folder: Folder, mark: number): void {
     this.pending = this.pending.filter((change) => {
       if (change.seq > mark || !change.names.some((name) => name.folder === folder)) return true;

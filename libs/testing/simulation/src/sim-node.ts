@@ -75,7 +75,10 @@ export class SimNode<H> {
     return this.inc.state === 'suspended' ? 'paused' : 'running';
   }
 
-  /** Whether the machine is powered on. If its process is down, a powered machine refuses connections, while an unpowered one stays silent. */
+  /**
+   * Whether the machine is powered on. A machine without a running process refuses connections if it is on, and does not answer if it is
+   * off.
+   */
   get powered(): boolean {
     return this.inc !== undefined || this.lastKill === 'process';
   }

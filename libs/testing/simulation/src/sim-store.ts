@@ -36,7 +36,7 @@ export class SimStore {
   private writtenBytes = 0;
   /** State at the last flush. A power cut cannot lose it. */
   private flushed: Boundary = { version: 0, writtenBytes: 0, tree: this.tree.clone() };
-  /** Rollback points for a simulated crash: a random sample of the store's states since the last flush. */
+  /** States to which a simulated crash can roll the store back. They are a random sample of the states since the last flush. */
   private candidates: Boundary[] = [];
   private readonly fate: Draws;
   private writing = false;

@@ -11,7 +11,10 @@ import {
 
 export type IssuedFiles = CertificateFiles;
 
-/** Certificate authority for one test. Issues certificates as users of etcd do: without a role, for both servers and clients. */
+/**
+ * Certificate authority for one test. Its certificates resemble those of etcd users: they name no role, and work for both servers and
+ * clients.
+ */
 export class TestAuthority {
   private constructor(private readonly authority: Authority) {}
 

@@ -22,7 +22,7 @@ const INFLIGHT = [1, 64, 256];
 /** Number of puts in flight on one `KvStream`. */
 const STREAM_INFLIGHT = 1_024;
 
-/** Load that the benchmark applies to each system in turn. */
+/** Load that the benchmark applies to each system, one system after another. */
 interface Workload {
   readonly name: string;
   readonly rounds: number;

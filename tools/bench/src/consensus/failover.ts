@@ -8,8 +8,8 @@ const RETRY_MS = 5;
 const SETTLE_MS = 3_000;
 
 /**
- * Measures failover time: the milliseconds from killing the leader (SIGKILL) to the next acknowledged put. Retries on both survivors, like
- * a multi-endpoint client.
+ * Measures failover time: the milliseconds from killing the leader (SIGKILL) to the next acknowledged put. The put is retried on both
+ * surviving members, as a client with several endpoints would do.
  */
 export async function failoverMs(trio: Trio): Promise<number> {
   const leader = await trio.leader();

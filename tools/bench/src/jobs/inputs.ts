@@ -40,7 +40,7 @@ export function writeRecords(folder: string, bytes: number): Promise<void> {
   });
 }
 
-/** Copies the text of a folder into the store. Each value holds whole lines, and about `valueBytes`. */
+/** Copies the text files of a folder into the store. Each value contains whole lines and is about `valueBytes` long. */
 export async function storeText(synod: Synod, folder: string, prefix: string, valueBytes: number): Promise<void> {
   const inflight = Math.ceil(LOAD_INFLIGHT_BYTES / valueBytes);
   for (const file of await filesOf(folder)) {

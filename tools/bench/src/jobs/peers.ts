@@ -7,18 +7,18 @@ import { filesOf } from './inputs';
 import { type Runner, secondsOf } from './race';
 
 export const PROGRAMS = path.resolve(__dirname, '../../../tools/bench/programs');
-/** Debian's Python, which finds the package python3-distributed. */
+/** Path of Debian's Python interpreter, which can import Dask from the package python3-distributed. */
 const PYTHON = '/usr/bin/python3';
 const execute = promisify(execFile);
 
-/** Queries over the relation `words (word, filename)`. */
+/** SQL queries over the table `words (word, filename)`. */
 const QUERIES = {
   wordcount: 'SELECT word, count(*) FROM words GROUP BY word',
   index: `SELECT word, array_to_string(list_sort(list(parse_filename(filename))), ',')
           FROM (SELECT DISTINCT word, filename FROM words) GROUP BY word`,
 };
 
-/** Used part of `@duckdb/node-api`. The package is large, so the workspace does not depend on it. */
+/** Types for the parts of `@duckdb/node-api` that the benchmark uses. The package is large, so the workspace does not depend on it. */
 interface DuckDb {
   readonly DuckDBInstance: {
     create(

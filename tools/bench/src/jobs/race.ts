@@ -7,24 +7,24 @@ import { filesOf } from './inputs';
 /** One system's way to run a benchmark workload. */
 export interface Runner {
   readonly name: string;
-  /** True for a competing system that is too slow to run twice. Its warm-up run is then the measurement. */
+  /** Whether this competing system is too slow to run twice. If so, the time of its warm-up run is used as the result. */
   readonly once?: boolean;
   /** Creates the folder `output`, writes files named `part-*` into the folder, and returns the seconds taken. */
   run(output: string): Promise<number>;
 }
 
-/** Runners that must all produce the same lines. */
+/** Benchmark comparison: several systems that run the same workload and must produce the same output lines. */
 export interface Race {
   /** Runner under test, followed by the runners to compare it with. */
   readonly runners: readonly Runner[];
-  /** True if the order of the lines must be the same too. */
+  /** Whether all systems must also produce their output lines in the same order. */
   readonly ordered?: boolean;
   /** Number of runs in each round; 1 by default. */
   readonly repeats?: number;
 }
 
 /**
- * Runs the runners in turns, and returns their median times. The first round is a warm-up.
+ * Runs all runners in alternating rounds, and returns the median time of each. The first round is a warm-up.
  * @throws if the output of any run differs from the first output
  */
 export async function runRace(

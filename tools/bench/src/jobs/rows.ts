@@ -21,7 +21,7 @@ interface Setup {
   readonly bytes: number;
 }
 
-/** Returns the rows of the table by name. Each function generates the input of its row. */
+/** Returns one function for each row of the benchmark table, by row name. Each function generates the input for its row. */
 export function jobRows({ synod, jobs, peers, folder, bytes }: Setup): Record<string, () => Promise<Race>> {
   const generated = async (name: string, write: (input: string) => Promise<void>): Promise<string> => {
     const input = path.join(folder, name);

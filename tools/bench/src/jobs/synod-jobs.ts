@@ -6,9 +6,9 @@ import { READY_MS } from '../store/synod-cluster';
 import { usageOf } from '../store/system';
 import { type Runner, secondsOf } from './race';
 
-/** Time to wait after a restart, so that starting executors do not slow down the next measurement. */
+/** Time to wait after a restart, so that the startup of the executors does not slow down the next measurement. */
 const SETTLE_MS = 2_000;
-/** Rate of disk writes below which the cluster counts as idle, and the longest wait for the cluster to become idle. */
+/** Limits for waiting until the cluster is idle: the disk write rate below which it counts as idle, and the maximum waiting time. */
 const IDLE = { bytesPerSecond: 2e6, secondsMax: 300 } as const;
 
 /** Creates the runners that submit jobs to Synod. A runner measures the time from the submission until the client sees the job's end. */
@@ -42,7 +42,7 @@ export class SynodJobs {
     return { ...runner, run };
   }
 
-  /** Returns a runner that kills a process after half of the maps. The process restarts after the job. */
+  /** Returns a runner that kills a process when half of the map tasks are done. The process restarts after the job. */
   killing(request: JobRequest, chooseVictim: (job: JobProgress) => string | undefined): Runner {
     const run = async (output: string): Promise<number> => {
       let victim: string | undefined;

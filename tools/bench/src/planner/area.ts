@@ -67,7 +67,9 @@ function measure({ nodeCount, shardCount, zoneCount }: Shape): string {
   return `${figures}\nfirst placement: ${whole(createdMs)} ms; metadata: ${whole(metadataBytes(store))} bytes`;
 }
 
-/** Rates a plan by three numbers: the replicas that it copies, a lower bound on the copies needed, and the nodes left unbalanced. */
+/**
+ * Rates a placement plan. Returns the number of replica moves, a lower bound for that number, and the number of nodes that stay unbalanced.
+ */
 function judge(store: ModelStore): number[] {
   const active = new Map(store.nodes.filter(({ state }) => state === 'active').map((node) => [node.nodeId, node]));
   const ring = [...active.values()].map(({ nodeId, weight, zone }) => ({ id: nodeId, weight, zone }));

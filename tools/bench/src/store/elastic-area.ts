@@ -18,7 +18,7 @@ const POLL_MS = 250;
 type Say = (text: string) => void;
 
 /**
- * Measures the pause after the death of a storage node, and the join of a fourth node under load.
+ * Measures the outage after a storage node is killed. Also measures how a fourth node joins the cluster under load.
  * @param megabytes size of the stored values before replication
  */
 export async function elasticArea(say: Say, megabytes: number): Promise<string> {

@@ -4,7 +4,7 @@ import { uniform } from './keys';
 import { KEYS, LARGE_VALUE_BYTES, putter, WARM_UP_SECONDS } from './store-area';
 import { startSynod } from './synod-cluster';
 
-/** Number and duration of the measurement rounds. Many short rounds average out the noise from compactions and other processes. */
+/** Number and duration of the measurement rounds. Using many short rounds evens out the noise from compactions and other processes. */
 const TURNS = { rounds: 41, seconds: 0.5 };
 
 /** Compares puts on a plain cluster with puts on a cluster with TLS and users. */

@@ -75,7 +75,10 @@ export async function storeArea(say: (text: string) => void, only: RegExp): Prom
   return comparison.toString();
 }
 
-/** Compares three sources of one popular key: the leader, any replica, and the SDK's cache. The last two may be 100 ms behind. */
+/**
+ * Compares three ways to read one hot key: from the leader, from any replica, and from the SDK's cache.
+ * The last two may return values that are up to 100 ms stale.
+ */
 async function compareHotKey(comparison: Comparison, system: SynodCluster): Promise<void> {
   await using uncached = await connect({ endpoints: system.endpoints, cacheBytes: 0 });
   const [key, recent] = [keyOf(0), { maxAgeMs: 100 }];

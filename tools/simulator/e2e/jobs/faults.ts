@@ -7,7 +7,7 @@ import type { Machines } from './machines';
 
 const HOUR_MS = 3_600_000;
 
-/** Processes on which a job depends. A test chooses the processes ahead, so that a fault can hit a short phase. */
+/** Processes on which a job depends. A test looks them up in advance, so that it can inject a fault even during a short phase of the job. */
 export interface Targets {
   readonly processes: ProcessCluster;
   readonly machines: Machines;
@@ -17,7 +17,10 @@ export interface Targets {
   readonly shardLeader: RunningProcess;
 }
 
-/** Faults of processes and machines. A fault lasts until the job ends, but is repaired earlier if it blocks the job. */
+/**
+ * Faults that a test can inject into processes and machines. A fault lasts until the job ends, unless the job cannot finish without a
+ * repair.
+ */
 export const FAULTS: Readonly<Record<string, (targets: Targets) => Promise<void> | void>> = {
   'killed executors': ({ worker }) => signalAll(descendantsOf(worker.pid), 'SIGKILL'),
   'a killed worker': ({ processes, worker }) => processes.signal([worker], 'SIGKILL'),

@@ -20,7 +20,7 @@ type Job = mapreduceV1.Job__Output;
 const JOBS = serviceDefinition('synod.mapreduce.v1.MapReduce');
 const NUMBERS = Array.from({ length: RECORDS }, (_, number) => String(number));
 const INPUT_BYTES = NUMBERS.reduce((sum, number) => sum + `in/${number}`.length + number.length, 0);
-/** Output of a sequential run of any of the `PROGRAMS`, without the random ends of the keys. */
+/** Expected output of each job in `PROGRAMS`, as a sequential run produces it. The keys omit their random suffixes. */
 const EXPECTED = NUMBERS.flatMap((number) =>
   Array.from({ length: FANOUT }, (_, index) => `${number}.${index}\t1`),
 ).sort();
@@ -28,7 +28,7 @@ const EXPECTED = NUMBERS.flatMap((number) =>
 /** Whole cluster of real processes that runs one job at a time over a fixed input in the store. */
 export class JobCluster {
   private readonly folder = mkdtempSync(path.join(tmpdir(), 'synod-jobs-'));
-  /** Folder for the files through which a job and its test talk. */
+  /** Folder for the signal files through which a job and its test communicate. */
   readonly signals = path.join(this.folder, 'signals');
   private readonly outputs = path.join(this.folder, 'outputs');
   private readonly channels = new GrpcChannels();
@@ -59,7 +59,7 @@ export class JobCluster {
     await this.processes.heal();
   }
 
-  /** Removes the traces of the previous test. */
+  /** Removes the state that the previous test left behind. */
   async reset(): Promise<void> {
     await this.heal();
     for (const { jobId, state } of (await this.ask(JOBS.ListJobs, {})).jobs)
@@ -104,7 +104,7 @@ export class JobCluster {
     });
   }
 
-  /** Waits until an executor is paused at the test's gate. Returns the process ids of the executor and its worker. */
+  /** Waits until an executor has paused in `waitAtGate`. Returns the process ids of the executor and its worker. */
   async atGate(): Promise<{ executor: number; worker: number }> {
     const [, executor, worker] = (await eventually('a call at the gate', () => readdirSync(this.signals)[0])).split(
       '.',
@@ -112,7 +112,10 @@ export class JobCluster {
     return { executor: Number(executor), worker: Number(worker) };
   }
 
-  /** Opens the gate, and waits until a map output is on its way between the workers. Slow links make the transfer last. */
+  /**
+   * Resumes the paused task, and waits until the workers are transferring a map output. Slows their links, so that the transfer takes
+   * longer.
+   */
   async inShuffle(): Promise<void> {
     const links = this.machines.links('mapreduce-worker', 'mapreduce-worker');
     for (const link of links) {
@@ -127,7 +130,7 @@ export class JobCluster {
     writeFileSync(path.join(this.signals, 'open'), '');
   }
 
-  /** Returns the results of a job as sorted lines, without the random ends of the keys. */
+  /** Returns the results of a job as sorted lines. Removes the random suffix from each key. */
   async results({ output }: Job): Promise<string[]> {
     let text = '';
     if (path.isAbsolute(output)) {
@@ -141,7 +144,7 @@ export class JobCluster {
     return text.replace(/#.*\t/g, '\t').split('\n').slice(0, -1).sort();
   }
 
-  /** Checks that one of the `PROGRAMS` has the output and the counters of a sequential run. */
+  /** Checks that a job from `PROGRAMS` produced the same output and counters as a sequential run. */
   async expectExact(job: Job): Promise<void> {
     expect(job).toMatchObject({
       state: 'JOB_STATE_SUCCEEDED',
@@ -159,7 +162,7 @@ export class JobCluster {
     expect(results.find((line, at) => line !== EXPECTED[at])).toBeUndefined();
   }
 
-  /** Checks that an ended job has left no temporary files or rows, and that no node has crashed. */
+  /** Checks that a finished job has left no temporary files or rows, and that no node has crashed. */
   async expectClean(jobId: string): Promise<void> {
     await eventually('the workers to remove their files', () => this.jobFolders(jobId).length === 0);
     expect((await this.client.kv.scan({ prefix: jobRowKey(jobId) })).rows).toEqual([]);

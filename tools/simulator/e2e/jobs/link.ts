@@ -2,7 +2,10 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** Condition of a link. A `cut` link delivers nothing, and a `one-way` link delivers no answers. Held bytes arrive after the repair, as in TCP. */
+/**
+ * State of a network link. A `cut` link delivers nothing, and a `one-way` link delivers requests but no responses.
+ * Blocked bytes are delivered after the link is repaired, as in TCP.
+ */
 export type LinkState = 'healthy' | 'slow' | 'one-way' | 'cut';
 
 const SLOW_BYTES_PER_MS = 1_000;

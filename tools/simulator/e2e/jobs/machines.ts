@@ -4,7 +4,10 @@ import path from 'node:path';
 import type { ClusterPlan } from '@synod/launcher';
 import { Link, type LinkState } from './link';
 
-/** Networks, disks and clocks of the masters and workers of a cluster. `machine.cjs` is the counterpart inside each process. */
+/**
+ * Fault injector for the networks, disks and clocks of a cluster's masters and workers.
+ * Works together with `machine.cjs`, which is loaded into each process.
+ */
 export class Machines {
   private readonly folder = mkdtempSync(path.join(tmpdir(), 'synod-machines-'));
   private readonly all: Link[] = [];
@@ -27,7 +30,7 @@ export class Machines {
     }
   }
 
-  /** Returns the links between two groups of nodes, in both directions. A group is named by the start of its node ids. */
+  /** Returns the links between two groups of nodes, in both directions. Each group is given as a prefix of node ids. */
   links(one: string, other = ''): Link[] {
     const joins = (a: string, b: string): boolean => a.startsWith(one) && b.startsWith(other);
     return this.all.filter(({ from, to }) => joins(from, to) || joins(to, from));

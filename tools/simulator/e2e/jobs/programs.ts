@@ -10,14 +10,17 @@ import type { JobDefinition, JobRecord } from '@synod/engine';
 export const RECORDS = 200;
 /** Number of results for each record. */
 export const FANOUT = 40;
-/** Number of the call that waits at the gate. By then, a task has written one batch into the store and collected a part of the next. */
+/**
+ * Number of the user-code call at which a task pauses for the test.
+ * At that point, the task has written one batch to the store and has collected part of the next batch.
+ */
 const GATED_CALL = 90;
 
 const limits = { recordSeconds: 600 };
 const copy = ({ value, emit }: JobRecord): void => emit(value, 1);
 let calls = 0;
 
-/** Job whose pairs exceed the table of one task. A table gets an eighth of `memoryMb`. */
+/** Job whose key-value pairs overflow a task's in-memory table and spill to disk. The table gets an eighth of `memoryMb`. */
 const SPILLING = {
   map: ({ value, emit }) => emit(value, value.padEnd(300_000)),
   reduce: (key, values, emit, count) => fanOut(key, [...values].length, { emit, count }),
@@ -25,7 +28,10 @@ const SPILLING = {
 } satisfies JobDefinition;
 
 export const PROGRAMS = {
-  /** Waits at the gate in one map call. The values are long, so that each map output has a file and the shuffle takes time. */
+  /**
+   * Job that pauses in one map call until the test resumes it. Its values are long, so that each map output is written to a file and the
+   * shuffle takes time.
+   */
   gatedMap: (folder) => ({
     map(record) {
       if (record.value === '150') waitAtGate(folder);
@@ -34,7 +40,7 @@ export const PROGRAMS = {
     reduce: (key, values, emit, count) => fanOut(key, [...values].length, { emit, count }),
     limits,
   }),
-  /** Waits at the gate while a spill is half written. The combiner runs for each key of a spill. */
+  /** Job that pauses while a spill to disk is half written. It pauses in the combiner, which runs for each key of a spill. */
   gatedSpill: (folder) => ({
     ...SPILLING,
     combine(key, values, emit) {
@@ -42,7 +48,7 @@ export const PROGRAMS = {
       for (const value of values) emit(key, value);
     },
   }),
-  /** Waits at the gate while a reduce task merges its spills. */
+  /** Job that pauses while a reduce task merges its spill files. */
   gatedMerge: (folder) => ({
     ...SPILLING,
     reduce(key, values, emit, count) {
@@ -65,7 +71,7 @@ export const PROGRAMS = {
     },
     limits,
   }),
-  /** Job that can finish only if two map tasks run in parallel, and two reduce tasks do too. */
+  /** Job that can finish only if two map tasks run in parallel, and later two reduce tasks run in parallel. */
   parallel: (folder) => ({
     map(record) {
       meet(folder, 'map');
@@ -76,14 +82,14 @@ export const PROGRAMS = {
       fanOut(key, [...values].length, { emit, count });
     },
   }),
-  /** Logs each map call. An asynchronous map gets no backup attempts. */
+  /** Job that records each map call in a file. Its map function is asynchronous, so the scheduler starts no backup attempts. */
   counted: (folder) => ({
     async map(record) {
       appendFileSync(path.join(folder, 'calls'), '.');
       fanOut(record.value, 1, record);
     },
   }),
-  /** Kills or delays its executor at random. */
+  /** Job that kills or delays its executor at random. */
   crashing: () => ({
     map(record) {
       misbehave();
@@ -96,7 +102,7 @@ export const PROGRAMS = {
   }),
 } satisfies Record<string, (folder: string) => JobDefinition>;
 
-/** Emits the results of a record. Each key ends with a random text, so that a repeated write shows as a second key. */
+/** Emits the results of a record. Each key gets a random suffix, so that a result that is written twice appears as two keys. */
 function fanOut(record: string, value: number, { emit, count }: Pick<JobRecord, 'emit' | 'count'>): void {
   for (let index = 0; index < FANOUT; index++) emit(`${record}.${index}#${randomUUID()}`, value);
   count('fanned');
@@ -116,7 +122,7 @@ function meet(folder: string, stage: string): void {
   while (readdirSync(folder).filter((name) => name.startsWith(stage)).length < 2) sleep(10);
 }
 
-/** Ends about a third of the attempts with 25 calls, and delays another third. */
+/** Randomly kills or delays the executor. Over an attempt of 25 calls, each of the two faults has a probability of about one third. */
 function misbehave(): void {
   if (Math.random() < 1 / 60) process.kill(process.pid, 'SIGKILL');
   if (Math.random() < 1 / 60) sleep(Math.random() * 2_000);

@@ -16,7 +16,7 @@ import { SavedCounters } from './saved-counters';
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
 /** Length of the phase with faults. The backup starts in its second half. */
 const WORK_US = 3_000_000;
-/** Time for which the clients of the old cluster repeat their requests to the restored cluster. */
+/** Duration of the phase in which the old cluster's clients retry their requests against the restored cluster. */
 const REPEAT_US = 3_000_000;
 const ACKNOWLEDGED_MIN = 100;
 
@@ -109,7 +109,7 @@ class BackupArea {
     return disk.port(incarnation);
   }
 
-  /** Lets garbage collection run during the backup. */
+  /** Shortens the retention time of old versions, so that garbage collection runs during the backup. */
   private async shortenRetention(): Promise<void> {
     const member = this.cluster.consensus[0]?.host;
     if (member === undefined) throw new Error('the consensus member is not running');

@@ -14,8 +14,8 @@ interface Counter {
 }
 
 /**
- * Workload that increments counters during a backup and a restore. A restored counter must include exactly the increments made before the
- * backup.
+ * Workload that increments counters during a backup and a restore.
+ * A restored counter must include every increment made before the backup, and no later one.
  */
 export class SavedCounters implements Workload {
   readonly name = 'saved counters';

@@ -27,7 +27,7 @@ const SECOND_US = 1_000_000;
 const WORK_US = 10 * SECOND_US;
 /** Time limit for the cluster to recover after all faults have ended, including any repairs by the simulated operator. */
 const HEAL_US = 30 * SECOND_US;
-/** Maximum duration of each phase of `strike()`: the message loss, and the normal operation that follows. */
+/** Maximum duration of each of the two phases before `strike()` crashes the leader: first message loss, then normal operation. */
 const STRIKE_US = 4_000;
 /** Maximum downtime of a leader that crashed during a burst of writes. */
 const STRUCK_US = 3 * SECOND_US;
@@ -241,7 +241,7 @@ function hasClocksApart(seed: number): boolean {
 }
 
 /**
- * Turns the fault plan into a clock-skew scenario for a few seeds only. In that scenario, wall clocks differ by many seconds, leaders
+ * For a few seeds, replaces the fault plan with a clock-skew scenario. In that scenario, wall clocks differ by many seconds, leaders
  * crash, and most other faults are disabled.
  */
 function withClocksApart(plan: FaultPlan, servers: readonly string[]): FaultPlan {

@@ -21,7 +21,7 @@ export interface ConsensusShape {
   readonly clients: number;
   readonly times: ReplicationTimes;
   readonly logLimits: LogLimits;
-  /** Leader lease settings; absent if every linearizable read asks a majority. */
+  /** Leader lease settings. If absent, every linearizable read must contact a majority. */
   readonly leases: LeaseOptions | undefined;
   /** Whether the simulation fills up some disks. If so, every member monitors its free disk space. */
   readonly disksFill: boolean;
@@ -68,7 +68,7 @@ export class ConsensusCluster {
     return this.machines.find(({ member }) => member?.host.isLeader === true);
   }
 
-  /** Returns the machines in `member`'s view of the cluster membership. All members must have started. */
+  /** Returns the machines that `member` considers part of the cluster. All members must have started. */
   machinesOf(member: ConsensusNode): Machine[] {
     return this.machines.filter((machine) => member.members.some(({ nodeId }) => nodeId === machine.name));
   }
@@ -162,7 +162,9 @@ export class ConsensusCluster {
     throw corruption;
   }
 
-  /** Asserts that a member has neither started with a corrupt log nor reused its replica id after losing its disk. */
+  /**
+   * Checks two rules for a member that has just started: its log must not be corrupt, and it must not reuse the replica id of a lost disk.
+   */
   private checkDamage(machine: Machine, node: ConsensusNode): void {
     const { damage, name, lostReplica } = machine;
     if (damage === 'corrupt') throw new Broken('invariant', 'rot-is-detected', `${name} started with a corrupt log`);

@@ -11,7 +11,7 @@ export interface Claim {
 
 /**
  * Resource that is protected by a lock with fencing tokens. The resource rejects every token below the highest one seen, so former lock
- * owners cannot change it. Rejecting the current owner counts as an anomaly.
+ * owners cannot change it. If it rejects the current owner, the workload reports an anomaly.
  * Source: Burrows, "The Chubby Lock Service", OSDI 2006, §2.4.
  */
 export class FencedResource {

@@ -3,11 +3,13 @@ import { Broken } from '../broken';
 import type { FaultSetting, Machine } from './machine';
 
 const SECOND_US = 1_000_000;
-/** Range of durations for a simulated leader pause. Even the shortest pause outlasts a lease plus an election. */
+/** Range of durations for a simulated leader pause. Even the shortest pause is longer than a lease and an election together. */
 const FREEZE_US = { min: SECOND_US, max: 2.5 * SECOND_US };
-/** Duration range of the partition that isolates a frozen leader after it resumes. */
+/** Range of durations for which a suspended leader stays partitioned from the other members after it resumes. */
 const ALONE_US = { min: SECOND_US / 2, max: 1.5 * SECOND_US };
-/** Time between cutting a leader off and suspending it. The leader's lease usually outlasts this time. */
+/**
+ * Delay between partitioning a leader from the other members and suspending it. The leader's lease is usually still valid after this delay.
+ */
 const AWAKE_US = 5_000;
 
 /**

@@ -36,8 +36,8 @@ export function fillDisks(world: World, draws: Draws, { leader, machines, within
 }
 
 /**
- * Workload that puts and deletes one key, mostly on members with a full disk. Such members must reject writes that add data, but accept
- * those that free space (invariant `reserve-is-for-making-room`).
+ * Workload that puts and deletes one key, mostly on members with a full disk. These members must reject writes that add data, but accept
+ * writes that free space (invariant `reserve-is-for-making-room`).
  */
 export class Space implements Workload<MemberClient> {
   readonly name = 'space';

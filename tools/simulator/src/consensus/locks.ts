@@ -14,7 +14,7 @@ const EMPTY = Buffer.alloc(0);
 interface Bid {
   readonly name: string;
   readonly giveUp: AbortController;
-  /** Client's queue position and fencing token; undefined until it acquires the lock. */
+  /** Client's position in the lock queue, and its fencing token. Undefined until the client acquires the lock. */
   granted: { readonly place: Place; readonly token: bigint } | undefined;
   /** Whether the attempt has ended. */
   over: boolean;
@@ -130,7 +130,7 @@ export class Locks implements Workload<MemberClient> {
     this.context.world.probes.sometimes('lock-granted');
   }
 
-  /** Accesses the lock-protected resource, then makes a store write conditional on still holding the lock. */
+  /** Accesses the resource that the lock protects. Then sends a write to the store that succeeds only if the client still holds the lock. */
   private async use(host: MemberClient, client: number, session: Session, bid: Bid): Promise<void> {
     const { granted } = bid;
     if (granted === undefined) return;

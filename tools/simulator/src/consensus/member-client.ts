@@ -4,7 +4,7 @@ import type { ConsensusNode } from '../../../../apps/consensus/src/node';
 import type { CoordinationClient } from '../workload/workload';
 import type { Machine } from './machine';
 
-/** Client-side call timeout. It exceeds the members' timeout for requests to the leader. */
+/** Client-side timeout of a call. It is longer than the timeout that a member uses for its own requests to the leader. */
 const PATIENCE_US = 12_000_000;
 /** Interval at which a waiting client checks its connection. */
 const LOOK_US = 500_000;

@@ -22,7 +22,7 @@ export interface OperatorHabits {
 
 export type OperatorAction = 'grow' | 'outgrow' | 'remove' | 'remove-leader' | 'move-leader' | 'blank-disk' | 'bit-rot';
 
-/** Minimum number of voters that the cluster needs before the operator may destroy a disk. */
+/** Minimum number of voters that the cluster must have before the simulated operator may destroy a disk. */
 const VOTERS_MIN = 3;
 /** Longest simulated pause of a newly elected leader. */
 const PAUSE_US_MAX = 4_000_000;
@@ -36,13 +36,13 @@ const HURRY_US_MAX = 100_000;
  * have ended.
  */
 export class Operator {
-  /** Whether an earlier membership change is in doubt and could still take effect. */
+  /** Whether an earlier membership change has an unknown outcome and could still take effect. */
   private unsettled = false;
   private perturbs = true;
   private scenario: Outgrowth | undefined;
   /** Whether the simulated operator runs a scripted membership scenario (`Outgrowth`) first. */
   private startsWithScenario: boolean;
-  /** Whether nothing is left to repair. */
+  /** Whether the simulated operator has finished all repairs. */
   tidy = false;
 
   constructor(

@@ -3,7 +3,10 @@ import type { ConsensusCluster } from './consensus-cluster';
 import type { Machine } from './machine';
 import type { MemberClient } from './member-client';
 
-/** Number of members to add. Two more members raise the quorum size by one, so a bare majority of the old members no longer suffices. */
+/**
+ * Number of members to add. Adding two members raises the quorum size by one, so the smallest majority of the old members is no longer a
+ * quorum.
+ */
 const JOINING = 2;
 /** Number of election timeouts to wait for leaderless members to start an election. */
 const GIVEN_UP_TIMEOUTS = 2.25;

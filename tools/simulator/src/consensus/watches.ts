@@ -23,7 +23,7 @@ export interface Shown {
   readonly events: readonly WatchedEvent[];
 }
 
-/** Test client that watches all keys. It moves its watch from member to member. */
+/** Test client that watches all keys, and repeatedly reopens its watch on other members. */
 interface Observer {
   readonly name: string;
   /** Events that a watch received for the register workload's keys, in delivery order. */
@@ -70,7 +70,7 @@ export class Watches implements Workload<MemberClient> {
     if (host.random.below(2) === 0) await this.look(host);
   }
 
-  /** Highest revision up to which every observer has seen all events. */
+  /** Highest revision up to which all watching clients have received every event. */
   get shownToAll(): bigint {
     const [first = 0n, ...others] = this.observers.map(({ next }) => next - 1n);
     return others.reduce((least, each) => (each < least ? each : least), first);

@@ -38,7 +38,10 @@ export class AimedFaults implements Workload {
     return [];
   }
 
-  /** Waits for a randomly chosen membership change. Always choosing the next change would rarely test the later steps of a replica move. */
+  /**
+   * Waits for a randomly chosen future membership change. If it always took the next change, faults would rarely hit the later steps of a
+   * replica move.
+   */
   private someChange({ timers }: ClientHost): Promise<MemberChange | undefined> {
     return new Promise((resolve) => {
       const cancel = this.fleet.members.onChange((change) => {
@@ -57,7 +60,7 @@ export class AimedFaults implements Workload {
     return () => machines.forEach((machine) => machine.start());
   }
 
-  /** Separates machines from the other servers, but not from the clients. */
+  /** Partitions some machines from the other servers. Clients can still reach these machines. */
   private isolate(victims: readonly string[]): () => void {
     const { world, servers } = this.fleet.cluster;
     const others = servers.map(({ name }) => name).filter((name) => !victims.includes(name));

@@ -7,7 +7,7 @@ import { MemberWatcher } from './member-watcher';
 
 export type Machine = SimNode<StorageNode>;
 
-/** Time that a process gets for a planned stop. */
+/** Time limit for a graceful shutdown of a process. */
 const STOP_US = 2_000_000;
 
 /** Storage machines of a simulated cluster. Also tracks the actual membership of each shard. */
@@ -19,7 +19,7 @@ export class Fleet {
     cluster.watcher.listener = this.members;
   }
 
-  /** Machines in service. A fault may have stopped their processes for a while. */
+  /** Machines that are in service. Includes machines whose process is temporarily down because of a fault. */
   get present(): Machine[] {
     return this.cluster.storage.filter(({ name }) => !this.cluster.absent.has(name));
   }
@@ -40,7 +40,10 @@ export class Fleet {
     return members.filter(({ incarnation }) => incarnation === this.cluster.incarnationOf(name)).length;
   }
 
-  /** Reports whether a machine may be lost now. A machine may be lost again at any step of its own repair. */
+  /**
+   * Reports whether the cluster can safely lose a machine's data now. A machine whose lost data is still being rebuilt may lose its data
+   * again.
+   */
   toleratesLossOf({ name }: Machine): boolean {
     const shards = [...this.members.configurations.values()].map(({ members }) => members);
     const lost = shards.flat().filter((member) => !this.exists(member));

@@ -7,9 +7,12 @@ import { insist, settled } from './settling';
 const ACTIONS = ['join', 'drain', 'undrain', 'lose-disk', 'lose-node', 'restart', 'pause', 'shrink'] as const;
 type Action = (typeof ACTIONS)[number];
 
-/** Maximum time for which the operator pauses replica moves or stops a node. It is longer than the grace period for nodes that are down. */
+/**
+ * Maximum time for which the operator pauses replica moves or keeps a node stopped.
+ * It is longer than the grace period, after which the cluster treats a stopped node as gone.
+ */
 const INTERRUPTION_US_MAX = 3_000_000;
-/** Maximum wait for a repair. Exceeds the lifetime of the lost disk's registration. */
+/** Maximum time to wait for a repair. It is longer than the time in which the registration of a node with a lost disk expires. */
 const REPAIR_US = 15_000_000;
 
 /**
@@ -23,7 +26,7 @@ export class HastyOperator implements Workload {
   /** Operator actions enabled in this run. Each run enables only a subset, so that each enabled action occurs more often. */
   private readonly actions: readonly Action[];
   private readonly gapUsMax: number;
-  /** Machines that may have been drained or removed by an operator's command. */
+  /** Machines that the operator has tried to drain or remove. The command may or may not have taken effect. */
   private readonly leaving = new Set<Machine>();
 
   constructor(

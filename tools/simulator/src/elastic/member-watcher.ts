@@ -6,7 +6,7 @@ import type { World } from '@synod/simulation';
 import type { LogListener } from '../replica-watcher';
 import { checkShardDigests } from '../state-check';
 
-/** Member change that a shard has just chosen. */
+/** Membership change that a shard's Paxos group has just chosen. */
 export interface MemberChange {
   readonly leader: Member;
   /** Members before and after the change. */
@@ -18,16 +18,17 @@ export interface MemberChange {
  *
  * - `chosen-by-a-majority`: a majority of the current voters has voted for each log entry, in one ballot.
  * - `one-move-at-a-time`: a shard has at most one learner.
- * - `lost-voter-leaves-first`: no promotion raises the quorum while a node is a voter with both its lost and its new disk.
+ * - `lost-voter-leaves-first`: a promotion that raises the quorum size must not leave one node with two voters (one on its lost disk, one
+ *   on its new disk).
  * - `never-below-wanted-voters`: a voter leaves only if enough voters remain.
  * - `demoted-before-erased`: replicas join and leave as learners.
  *
- * The last two invariants allow one exception: a lost voter makes way for a learner.
+ * The last two invariants allow one exception: a voter whose disk is lost may be removed directly, so that a learner can replace it.
  */
 export class MemberWatcher implements LogListener {
-  /** Newest chosen configuration of each shard. The checks of a shard begin when its first configuration is set. */
+  /** Newest chosen configuration of each shard. A shard is checked only after it has an entry here. */
   readonly configurations = new Map<GroupId, GroupConfiguration>();
-  /** Lowest number of replicas that the operator has ever asked for. */
+  /** Lowest replication factor that the operator has ever requested. */
   votersMin = 3;
   /** Number of learners that have become voters. */
   promotions = 0;
@@ -86,7 +87,7 @@ export class MemberWatcher implements LogListener {
     invariant(gained === 0 || after.members.length === before.members.length, 'demoted-before-erased', detail);
   }
 
-  /** Reports whether a change removes one voter from an odd number of voters, while a learner waits. */
+  /** Reports whether a membership change removes a voter to make room for a learner. This applies only if the number of voters was odd. */
   private makesWay(before: GroupConfiguration, after: GroupConfiguration): boolean {
     const left = before.members.find(({ replicaId }) => after.members.every((each) => each.replicaId !== replicaId));
     const hasLearner = after.members.some(({ learner }) => learner);

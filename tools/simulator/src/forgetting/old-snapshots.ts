@@ -55,7 +55,10 @@ export class OldSnapshots implements Workload {
   }
 }
 
-/** Takes a lease that keeps a snapshot readable, and never renews it. Returns the earliest timestamp at which the lease may expire. */
+/**
+ * Acquires a lease that keeps a snapshot readable, and never renews the lease. Returns the earliest timestamp at which the lease may
+ * expire.
+ */
 async function hold({ client }: ClientHost, readTs: bigint): Promise<bigint> {
   const answer = await client.router.request(FLOOR_SHARD, { kind: 'hold', shard: FLOOR_SHARD, readTs });
   if (answer.kind !== 'held') throw new Error(`a hold was answered as ${answer.kind}`);

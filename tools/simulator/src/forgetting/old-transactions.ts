@@ -7,8 +7,8 @@ import { type ClientHost, counted, pause, type Workload, type WorkloadContext } 
 const ABSENCE_US_MAX = 5_000_000;
 
 /**
- * Imitates coordinators that die before phase 2 and return much later. A committed transaction must stay committed on both shards, and
- * must never commit again.
+ * Workload that imitates coordinators which crash before phase 2 of a commit and come back much later. A committed transaction must stay
+ * committed on both shards, and must never commit again.
  */
 export class OldTransactions implements Workload {
   readonly name = 'old-transactions';

@@ -62,7 +62,11 @@ async function garbageOf({ rows, limits, highestTs, oldestSessionTs }: ShardStat
   return versions === 0 ? undefined : `${versions} versions in the history`;
 }
 
-/** Asks for the abort of transactions with an undated id, a current id and an id from the far future. The shard may refuse each request. */
+/**
+ * Sends abort requests for three unknown transactions. Their ids contain no timestamp, the current timestamp, and a timestamp in the far
+ * future.
+ * The shard may reject each request.
+ */
 async function abortStrangers({ client }: ClientHost): Promise<void> {
   for (const id of ['f'.repeat(32), datedTxnId(await client.timestamps.next()), datedTxnId(TIMESTAMP_MAX - 1n)]) {
     await client.router

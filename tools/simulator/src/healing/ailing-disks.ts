@@ -10,7 +10,7 @@ export type Machine = SimNode<StorageNode>;
 
 const RESERVE_BYTES = 1 << 20;
 
-/** Data folders of the simulated storage nodes. Stands in for the code that needs a real file system. */
+/** Data folders of the simulated storage nodes. Replaces the production code, which needs a real file system. */
 export class AilingDisks {
   /** Names of the machines whose disks are full. */
   readonly full = new Set<string>();
@@ -27,7 +27,7 @@ export class AilingDisks {
     return this.started.get(name) as StorageNodeOptions;
   }
 
-  /** Makes a running node react as if its scrub had found a damaged block. */
+  /** Makes a running node react as if its background disk check (scrub) had found a damaged block. */
   rotStore(machine: Machine): void {
     const { withdrawal } = machine.host as StorageNode;
     const corruption = new SynodError('corrupt', 'a block has a wrong checksum');

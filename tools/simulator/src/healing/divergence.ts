@@ -5,10 +5,10 @@ import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-grou
 import type { Machine } from './ailing-disks';
 import type { Scene } from './incidents';
 
-/** Time in which the cluster must erase a stray row, or report that no majority agrees. */
+/** Time limit for the cluster to erase a row that was planted in one replica, or to report that no majority of the replicas agrees. */
 const VERDICT_US = 30_000_000;
 
-/** Writes a stray row into one replica. */
+/** Makes one replica diverge, by writing an extra row directly into its store. */
 export async function divergence(scene: Scene): Promise<void> {
   const row = new StrayRow(scene, scene.draws.below(scene.cluster.shape.shards));
   await row.plant(scene.victim);
@@ -16,7 +16,10 @@ export async function divergence(scene: Scene): Promise<void> {
   await row.awaitVerdict();
 }
 
-/** Starts a repair or a move, and writes a stray row into the leader just before the copy. Needs a spare machine. */
+/**
+ * Starts a replica repair or move, and plants an extra row in the leader's store just before the leader's data is copied. Needs a spare
+ * machine.
+ */
 export async function spreadingDivergence(scene: Scene): Promise<void> {
   const { cluster, run, draws, victim, storm } = scene;
   if (draws.chance(1, 2)) {
@@ -42,8 +45,9 @@ export async function spreadingDivergence(scene: Scene): Promise<void> {
 }
 
 /**
- * Row that no log entry has written. No client reads the row, so only a digest can notice. Checks the invariant `right-copy-survives`: a
- * voter without the row stays for as long as another voter has the row.
+ * Row that is planted directly in a replica's store, bypassing the log. No client reads the row, so only a comparison of digests can detect
+ * it.
+ * Checks the invariant `right-copy-survives`: while any voter has the row, no voter without the row may leave the shard.
  */
 class StrayRow {
   constructor(
@@ -59,7 +63,10 @@ class StrayRow {
     await run.finished('store-flushes', () => store.flush());
   }
 
-  /** Waits until the row is gone. If copies of the row leave the shard without a majority of witnesses, removes the row by hand. */
+  /**
+   * Waits until the cluster has erased the planted row. If the row has spread so that no majority of the replicas agrees, removes the row
+   * directly.
+   */
   async awaitVerdict(): Promise<void> {
     const { cluster, disks } = this.scene;
     const { world } = cluster;

@@ -20,7 +20,7 @@ const STORM_US = 4 * SECOND_US;
 /** Time limit for the cluster to detect and rebuild a diverged replica, in seconds. */
 const AGREE_SECONDS = 30;
 
-/** Simulates trouble with the disk of a storage node, under load and random faults. The seed selects the incident. Never rejects. */
+/** Simulates a disk problem on a storage node, under load and random faults. The seed selects the kind of problem. Never rejects. */
 export function runHealingSeed(options: SeedOptions): Promise<SeedResult> {
   return runSeed(() => new HealingArea(options));
 }

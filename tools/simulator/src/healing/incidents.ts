@@ -16,13 +16,13 @@ export interface Scene {
   readonly run: SeedRun<ClientHost>;
   readonly draws: Draws;
   readonly victim: Machine;
-  /** Another storage node than `victim`. */
+  /** Storage node other than `victim`. */
   readonly neighbour: Machine;
   /** Injects random faults for some seconds, then ends all faults. */
   readonly storm: () => Promise<void>;
 }
 
-/** Time to wait when checking that a node does not discard its data. Longer than the delay before an automatic repair. */
+/** Time for which a test checks that a node keeps its corrupt data. It is longer than the delay before an automatic repair. */
 const TEMPTATION_US = 8_000_000;
 
 /**
@@ -87,8 +87,8 @@ export async function fullDisk({ cluster, disks, run, victim, storm }: Scene): P
 }
 
 /**
- * Starts a second node with the id of an existing node. The new data folder is empty, has the original folder's id, or belongs to another
- * cluster.
+ * Starts a second storage node that uses the node id of an existing node.
+ * The second node's data folder is one of three kinds: empty, with the id of the original folder, or from another cluster.
  */
 export async function impostor({ cluster, disks, run, draws, victim, storm }: Scene): Promise<void> {
   const folder = draws.pick([
@@ -121,7 +121,7 @@ export async function impostor({ cluster, disks, run, draws, victim, storm }: Sc
   await storm();
 }
 
-/** Returns a function that reports whether the machine has got a new data folder since this call. */
+/** Returns a function that reports whether the machine's data folder has been replaced since this call. */
 function watchFolder(cluster: SimulatedCluster, { name }: Machine): () => boolean {
   const before = cluster.incarnationOf(name);
   return () => cluster.incarnationOf(name) !== before;

@@ -1,7 +1,7 @@
 import { World } from '@synod/simulation';
 import { Broken } from '../broken';
 
-/** World of the area `jobs`. No code in this area awaits, so events run in a plain loop, and a run takes only milliseconds. */
+/** Simulated world for the `jobs` area. Its code never uses `await`, so events run in a plain loop, and a run takes only milliseconds. */
 export class JobWorld extends World {
   readonly random = this.draws('jobs', 'all');
   /** Whether faults may still occur. */
@@ -15,12 +15,12 @@ export class JobWorld extends World {
     this.after(delayMs * 1_000, run, process);
   }
 
-  /** Returns the delay of a call to another service. A few calls are very slow while faults occur. */
+  /** Returns the delay of a call to another service. While faults are enabled, a few calls are very slow. */
   callMs(): number {
     return this.random.between(1, this.strikes(10) ? 600 : 10);
   }
 
-  /** Returns true once in `odds` calls while faults occur. */
+  /** Returns true with probability `1 / odds` while faults are enabled, and false afterwards. */
   strikes(odds: number): boolean {
     return this.stormy && this.random.chance(1, odds);
   }

@@ -72,7 +72,10 @@ class JobsArea implements Site {
     if (this.climate === 'harsh' && this.world.strikes(8)) this.world.later(0, () => cancel(job, this.elect()));
   }
 
-  /** Sometimes injects a race: delays the order to delete a map output, makes the map's next attempt fail, and elects a new master. */
+  /**
+   * Sometimes injects a race condition: delays the command to delete a map output, makes the next attempt of that map task fail, and elects
+   * a new master.
+   */
   discarding(output: AttemptId, session: SimSession): void {
     const name = parseAttemptId(output);
     if (name === undefined || this.climate === 'gentle' || !this.world.strikes(4)) return;
@@ -151,7 +154,7 @@ class JobsArea implements Site {
     this.world.later(RETRY_MS, () => this.submit(job));
   }
 
-  /** Schedules faults of a random subset of all kinds, so that some runs have many faults of one kind. */
+  /** Schedules random faults. Each run uses only a random subset of the fault kinds, so that some runs have many faults of one kind. */
   private scheduleFaults(): void {
     const { world } = this;
     const { random } = world;

@@ -14,7 +14,7 @@ import {
 import { type JobWorld, promise } from './job-world';
 import type { Checkpoint, SimJob } from './sim-job';
 
-/** Size that each record reports, large enough for the scheduler to plan several reduce tasks. */
+/** Simulated size of each record, in bytes. It is large enough for the scheduler to plan several reduce tasks. */
 const RECORD_BYTES = 2 ** 19;
 
 export type Order = WorkerEffect & { kind: 'assign-map' | 'assign-reduce' };
@@ -22,14 +22,17 @@ export type Order = WorkerEffect & { kind: 'assign-map' | 'assign-reduce' };
 /** Records of a map output, by partition. */
 export type Partitions = readonly (readonly number[])[];
 
-/** Services of a worker for one attempt. */
+/** Callbacks that a simulated worker provides to one task attempt. */
 export interface Executor {
-  /** Continues after the time for one record, unless the attempt has been stopped by then. */
+  /** Calls `next` after the simulated processing time of one record, unless the attempt is stopped first. */
   readonly work: (fraction: number, next: () => void) => void;
   readonly end: (report: AttemptReport, output?: Partitions) => void;
 }
 
-/** Model of an executor that runs one attempt. Writes to the store follow the production fence rule, one record for each transaction. */
+/**
+ * Model of an executor that runs one task attempt. It writes one record to the store per transaction, with the same fencing rule as
+ * production code.
+ */
 export class SimAttempt {
   private readonly name: AttemptName;
   private readonly results: number[] = [];
@@ -85,7 +88,7 @@ export class SimAttempt {
     this.work(() => this.nextRecord());
   }
 
-  /** Runs a transaction until its outcome is known. A transaction in flight may commit after its attempt has died. */
+  /** Retries a transaction until its outcome is known. A transaction in flight may commit after its attempt has died. */
   private transact(batch: readonly number[], decide: (fence: Fence<Checkpoint>) => FenceVerdict<Checkpoint>): void {
     const { world, job } = this;
     const { attempt } = this.order;

@@ -2,7 +2,10 @@ import type { AttemptId, FenceRow, JobOutcome, JobPlan, JobView, TaskKind } from
 import { type JobWorld, promise } from './job-world';
 
 const SPLIT_RECORDS = 3;
-/** Split whose map can get stuck. Not among the first splits, because the scheduler queues maps only after it has measured their speed. */
+/**
+ * Index of the input split whose map task can get stuck. It is not one of the first splits, because the scheduler queues map tasks on a
+ * worker only after it has measured the speed of earlier ones.
+ */
 const STUCK_SPLIT = 8;
 
 /** Progress of a task. */
@@ -12,20 +15,29 @@ export interface Checkpoint {
   readonly skipped: readonly number[];
 }
 
-/** Bug in the user's code. The record behind a `crash` is known only in careful mode. A `hiccup` throws only once in the whole job. */
+/**
+ * Simulated bug in the user's code. A `hiccup` throws only once in the whole job.
+ * For a `crash`, the responsible record is known only in careful mode, in which an attempt notes each record before processing it.
+ */
 interface Bug {
   readonly kind: 'throw' | 'crash' | 'hiccup';
   readonly task: TaskKind;
   readonly record: number;
 }
 
-/** A job as its user sees it. Records are numbers, and map and reduce pass them on, so the output must hold each record once. */
+/**
+ * Simulated job, as its user sees it. Its records are numbers that map and reduce pass on unchanged, so the output must contain each record
+ * exactly once.
+ */
 export class SimJob {
   readonly plan: JobPlan;
   readonly target: 'files' | 'store';
-  /** Whether each map attempt partitions its records differently. Reduces that mix two attempts would lose or repeat records. */
+  /**
+   * Whether each map attempt partitions its records differently. If so, reduce tasks lose or duplicate records when they read the outputs
+   * of different attempts of one map task.
+   */
   readonly nondeterministic: boolean;
-  /** Longest time for one record on a healthy worker. */
+  /** Maximum time that a healthy worker needs to process one record. */
   readonly recordMsMax: number;
   bug: Bug | undefined;
   /** Files in the staging folder. */
@@ -84,7 +96,7 @@ export class SimJob {
     return Array.from({ length: SPLIT_RECORDS }, (_, offset) => index * SPLIT_RECORDS + offset);
   }
 
-  /** Makes the next attempt at a split throw once, if the job has never had a bug. */
+  /** Makes the next map attempt on a split throw once. Does nothing if the job has ever had a bug. */
   addHiccup(split: number): void {
     if (this.flawless) this.bug = { kind: 'hiccup', task: 'map', record: split * SPLIT_RECORDS };
     this.flawless = false;
@@ -94,7 +106,10 @@ export class SimJob {
     this.executions++;
   }
 
-  /** Reports whether a map must wait until all other maps have started. The job then hangs unless `no-task-waits-behind-a-stuck-one` holds. */
+  /**
+   * Reports whether a split's map task is stuck until all other map tasks have started.
+   * If the scheduler queues another task behind the stuck one, the job hangs (invariant `no-task-waits-behind-a-stuck-one`).
+   */
   isStuck(split: number): boolean {
     const { splitBytes, mapsRunningMax } = this.plan;
     return mapsRunningMax === undefined && split === STUCK_SPLIT && this.executions < splitBytes.length;
@@ -107,7 +122,7 @@ export class SimJob {
     this.output.push(...records);
   }
 
-  /** Publishes staged files. The file system knows no epochs, so a deposed master can commit, too. */
+  /** Publishes the job's staged output files. The file system does not check a master's epoch, so even a deposed master can commit. */
   commit(parts: readonly AttemptId[]): void {
     promise(this.prepared, 'output-opens-before-use', this.id);
     if (this.target === 'store') return;
@@ -117,13 +132,13 @@ export class SimJob {
     promise(this.committedParts === parts.join(), 'one-committed-attempt-per-task', [this.committedParts, parts]);
   }
 
-  /** Closes the output. The fence rows stay, because a real master removes them only in later transactions. */
+  /** Closes the job's output. Keeps the rows that fence the tasks' writes, because a real master removes them only in later transactions. */
   release(): void {
     this.open = false;
     this.staged.clear();
   }
 
-  /** Checks the final view that a master has given to the client. */
+  /** Checks the final job status that a master has reported to the client. */
   ended(view: JobView, skipped: readonly unknown[]): void {
     const { outcome } = view;
     if (outcome === undefined) return;

@@ -11,12 +11,12 @@ import { promise, SimProcess } from './job-world';
 import { SimSession } from './sim-session';
 import type { SimWorker, Site } from './sim-worker';
 
-/** Model of the journal in the consensus service. */
+/** Model of the job journal, which masters store in the consensus service. */
 export class SimJournal {
   epoch = 0;
   readonly values = new Map<string, string>();
 
-  /** Applies writes. Returns false instead if a newer master exists. */
+  /** Applies writes to the journal. If a newer master exists, applies nothing and returns false. */
   append(epoch: number, writes: readonly JournalWrite[]): boolean {
     if (epoch !== this.epoch) return false;
     for (const write of writes) {
@@ -27,7 +27,10 @@ export class SimJournal {
   }
 }
 
-/** One epoch of a master around the production `Scheduler`. A deposed master keeps working until the journal rejects one of its writes. */
+/**
+ * Simulated master that runs the production `Scheduler` for one epoch.
+ * A deposed master keeps working until the journal rejects one of its writes.
+ */
 export class SimMaster {
   readonly epoch: number;
   readonly process: SimProcess;
@@ -56,13 +59,13 @@ export class SimMaster {
     this.write();
   }
 
-  /** Shows a job to its client. */
+  /** Reports a job's status to its simulated client, if the job has ended. */
   show(id: string): void {
     const view = this.scheduler.view(id);
     if (view?.outcome !== undefined) this.site.job(id).ended(view, this.scheduler.skipped(id));
   }
 
-  /** Checks that a replay of the journal gives the state of this master. Does nothing while writes are pending. */
+  /** Checks that replaying the journal reproduces this master's state. Does nothing while writes are pending. */
   checkReplay(): void {
     if (this.writing) return;
     const [live, replayed] = [this.scheduler, this.replay()].map((scheduler) =>
@@ -163,7 +166,7 @@ export class SimMaster {
     });
   }
 
-  /** Sends an atomic batch of writes. The length is random, so that a crash can fall between any two writes. */
+  /** Sends an atomic batch of writes to the journal. The batch size is random, so that a crash can happen between any two writes. */
   private write(): void {
     const { world } = this.site;
     if (this.writing || this.unwritten.length === 0) return;

@@ -5,7 +5,10 @@ import { type Order, type Partitions, SimAttempt } from './sim-attempt';
 import type { SimJob } from './sim-job';
 import type { SimSession } from './sim-session';
 
-/** Largest input of an attempt that stays slow after the faults have ended. A longer attempt would look like a hang. */
+/**
+ * Maximum number of input records for a straggler attempt. A straggler stays slow after the faults have ended, so with more records it
+ * would look like a hang.
+ */
 const STRAGGLER_RECORDS_MAX = 4;
 
 /** Parts of a run that masters and workers share. */
@@ -14,17 +17,17 @@ export interface Site {
   /** Latest worker of each node. */
   readonly workers: Map<string, SimWorker>;
   job(id: string): SimJob;
-  /** Notifies the run that a master starts a commit, so that faults can aim at that moment. */
+  /** Notifies the run that a master starts a commit, so that the run can inject a fault at that moment. */
   committing(job: SimJob): void;
   /** Notifies the run that a master is about to order the deletion of a map output. */
   discarding(output: AttemptId, session: SimSession): void;
 }
 
-/** One worker process around the production `WorkerLedger`. */
+/** Simulated worker process that runs the production `WorkerLedger`. */
 export class SimWorker {
   readonly process: SimProcess;
   readonly outputs = new Map<AttemptId, Partitions>();
-  /** Trouble of the machine. Has no effect after the faults have ended. */
+  /** Fault that currently affects the worker's machine. Ignored after the fault phase of the run has ended. */
   ailment: 'full-disk' | 'bad-mount' | 'slow' | 'unreachable' | 'cut-off' | 'none' = 'none';
   private readonly ledger = new WorkerLedger<SimSession, AttemptReport>();
   private readonly running = new Set<AttemptId>();

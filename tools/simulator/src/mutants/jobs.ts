@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant';
 
-/** Mutants of the job scheduler, its journal, and the fence of store outputs. */
+/** Mutants (planted bugs) in the job scheduler, in its journal, and in the fencing of job output in the store. */
 export const JOBS_MUTANTS: readonly Mutant[] = [
   {
     name: 'reduce-before-all-maps',

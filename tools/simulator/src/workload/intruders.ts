@@ -8,7 +8,7 @@ import type { ClientHost, Workload, WorkloadContext } from './workload';
 const PROPERTIES = ['access-needs-a-right', 'ids-belong-to-their-owner', 'rights-are-recent'] as const;
 type Property = (typeof PROPERTIES)[number];
 
-/** Maximum age of cached permissions in real time, allowing for a clock that runs 10 % slow. */
+/** Maximum age of cached permissions, measured in true time. Includes a margin for a node's clock that runs 10 % slow. */
 const STALE_US = RIGHTS_AGE_US_MAX / 0.9;
 const TIMEOUT_US = 1_000_000;
 
@@ -65,8 +65,8 @@ export class Intruders implements Workload {
   }
 
   /**
-   * Sends the attacker's own write with root's session id and sequence number. Records a violation if the shard matches the write to root's
-   * session.
+   * Sends an attacker's write with a session id and sequence number stolen from the `root` user.
+   * Records a security violation if the shard treats the write as part of root's session.
    */
   private async hijackSession(client: SynodClient, { overheard }: SimulatedUsers): Promise<void> {
     const batch = overheard.get('mutate');
@@ -109,7 +109,7 @@ export class Intruders implements Workload {
 }
 
 /**
- * Sends a commit that locks a key range but cannot finish, and abandons the commit. The shard must release the locks by itself (check
+ * Starts a commit that locks a key range and can never finish, then abandons it. The shard must release the locks by itself (check
  * `no-orphan-intents`).
  */
 function abandonLocks(client: SynodClient, random: Random): Promise<unknown> {

@@ -14,7 +14,7 @@ type Input = Change | { readonly f: 'census'; readonly prefix: string };
 interface Output {
   /** Timestamp at which the operation took effect. */
   readonly ts: bigint;
-  /** Keys that a census has found. */
+  /** Keys that a scanning ("census") transaction has found. */
   readonly keys?: readonly string[];
 }
 
@@ -101,7 +101,7 @@ export class Phantoms implements Workload {
   }
 }
 
-/** Makes a change, either as a mutation or in a transaction. */
+/** Inserts or deletes a key, either with a single-key mutation or in a transaction. */
 function perform({ client, random }: ClientHost, { f, key }: Change): Promise<Output> {
   const value = f === 'insert' ? Buffer.from('member') : undefined;
   if (random.below(2) === 0) return client.direct.mutate({ kind: 'put', key: Buffer.from(key), value }, TIMEOUT_US);

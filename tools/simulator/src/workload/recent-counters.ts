@@ -5,8 +5,8 @@ import { type ClientHost, recordFailure, type Workload, type WorkloadContext } f
 const KEYS = ['counter/x', 'counter/y'] as const;
 const MAX_AGES_MS = [50, 100, 20, 200, 2];
 /**
- * Number of operations between two changes of the readers' `maxAgeMs`. The limits are not mixed, because reads with a low limit refresh the
- * cache and would hide stale entries.
+ * Number of operations after which the readers switch to another staleness limit (`maxAgeMs`).
+ * All readers use the same limit at a time. Otherwise, reads with a low limit would refresh the cache and hide stale entries.
  */
 const OPERATIONS_PER_LIMIT = 60;
 
@@ -15,8 +15,8 @@ type Input = { readonly f: 'increment' } | { readonly f: 'get'; readonly maxAgeM
 type Counts = Readonly<Record<string, number>>;
 
 /**
- * Workload that increments counters and reads them with bounded staleness. A read with a maximum age T must return at least the count that
- * any client had seen T earlier.
+ * Workload that increments counters and reads them with bounded staleness. If a read allows a staleness of T, its result must not be lower
+ * than any count that a client saw at least T before the read.
  */
 export class RecentCounters implements Workload {
   readonly name = 'recent counters';
@@ -30,7 +30,7 @@ export class RecentCounters implements Workload {
     this.history = new History(() => context.world.now);
   }
 
-  /** Half of the clients write. The others only read, so that a blocked write does not stop the gets. */
+  /** Runs one operation. Half of the clients write. The others only read, so that reads continue while a write is blocked. */
   step(host: ClientHost, client: number): Promise<void> {
     return client % 2 === 0 ? this.increment(host) : this.get(host);
   }

@@ -4,14 +4,14 @@
  *
  * | part of a page | content |
  * | --- | --- |
- * | head, 16 bytes | number of the page (u64), kind (u16), number of elements (u16), number of further pages (u32) |
- * | element of a leaf, 16 bytes | flags (u32), place of the key (u32), size of the key (u32), size of the value (u32) |
- * | element of a branch, 16 bytes | place of the key (u32), size of the key (u32), number of the child page (u64) |
- * | data | keys and values; a place counts from the start of the element |
+ * | header, 16 bytes | page number (u64), kind (u16), element count (u16), overflow page count (u32) |
+ * | leaf element, 16 bytes | flags (u32), key offset (u32), key size (u32), value size (u32) |
+ * | branch element, 16 bytes | key offset (u32), key size (u32), child page number (u64) |
+ * | data | keys and values; a key offset is relative to the start of its element |
  *
  * Pages 0 and 1 are meta pages. Each contains a `Meta`; the newer one is valid. All other pages are the nodes of B+trees. The root tree
- * contains the buckets: its keys are their names. A value there is the number of the bucket's root page (u64) and a counter (u64). If the
- * number is 0, the bucket is so small that its only page follows in the value.
+ * maps each bucket name to the bucket's root page number (u64) and a counter (u64). Page number 0 marks a small inline bucket, whose only
+ * page is stored directly after the counter.
  *
  * Source: the documentation of go.etcd.io/bbolt.
  */

@@ -12,7 +12,10 @@ import {
 
 const PAGE_BYTES = 4_096;
 const META_PAGES = 2;
-/** Target size of a B+tree node. Records cannot span nodes, so multi-page nodes waste less space. */
+/**
+ * Target size of a B+tree node, in bytes. A record that does not fit starts a new node and leaves the rest of the old one empty, so larger
+ * nodes waste less space.
+ */
 const NODE_BYTES = 8 * PAGE_BYTES;
 
 export interface Bucket {

@@ -20,10 +20,11 @@ export type Authority =
   /** The member itself, acting for an internal task such as lease expiry. This caller has all permissions. */
   | { readonly kind: 'member' }
   /**
-   * User authenticated by a token or certificate at auth revision `revision`. After any change to users, roles or permissions, key access
-   * fails with `auth-old-revision`.
-   * `secure` selects the access rules of a secure cluster. This field is stored in the log entry, so that all members apply the same rules,
-   * whatever their own settings are.
+   * User who authenticated with a token or certificate. `revision` is the auth revision at that time. If users, roles or permissions change
+   * afterwards, key access fails with `auth-old-revision`.
+   *
+   * `secure` selects the access rules of a secure cluster. It is stored in the log entry, so that all members apply the same rules
+   * regardless of their own settings.
    */
   | { readonly kind: 'user'; readonly name: string; readonly revision: AuthRevision; readonly secure?: true }
   /** Node of a secure cluster. Its role and id determine its permissions. */
@@ -191,7 +192,10 @@ export class Authorities {
     return entry && jobTokenCodec.decode(entry);
   }
 
-  /** Reports whether a caller is exempt from permission checks. In a secure cluster, disabled authentication does not exempt a caller. */
+  /**
+   * Reports whether a caller is exempt from permission checks. The member itself is always exempt. Other callers are exempt while
+   * authentication is disabled, except in a secure cluster.
+   */
   private isExempt(reader: StoreReader, authority: Authority): boolean {
     return authority.kind === 'member' || (!this.meta(reader).enabled && !isSecure(authority));
   }
@@ -206,10 +210,7 @@ export class Authorities {
     return !grants.administrator && isReserved(spanOf(key, rangeEnd)) ? ROUTING_GRANTS : grants;
   }
 
-  /**
-   * Reports whether a lease belongs to the other kind of caller. Nodes must not use clients' leases, and clients must not use nodes'
-   * leases.
-   */
+  /** Reports whether a node tries to use a client's lease, or a client tries to use a node's lease. Neither is allowed. */
   private isForeignLease(reader: StoreReader, authority: Authority, lease: LeaseId): boolean {
     const { keySpaces } = this;
     const holders = keySpaces.withLease(reader, lease);
@@ -244,7 +245,7 @@ export class Authorities {
   }
 }
 
-/** Reports whether a member of a secure cluster has identified the caller. */
+/** Reports whether the caller was authenticated under the rules of a secure cluster. */
 export function isSecure(authority: Authority): boolean {
   return authority.kind === 'user' ? authority.secure === true : authority.kind === 'node' || authority.kind === 'job';
 }

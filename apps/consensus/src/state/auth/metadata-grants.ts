@@ -35,8 +35,8 @@ const ROUTING: readonly Permission[] = [
 export const ROUTING_GRANTS = new Grants(false, ROUTING);
 
 /**
- * Reports whether a put from a node is acceptable. A node registration must have a lease, so that a forged registration cannot block a node
- * id forever.
+ * Reports whether a node may make this put. The value must be within the size limit, and a node registration must have a lease. Without a
+ * lease, a forged registration could block a node id forever.
  */
 export function isFitForNode({ key, value, lease }: PutRequest): boolean {
   const isRegistration = key.indexOf(nodesPrefix()) === 0;

@@ -1,6 +1,9 @@
 import type { AttemptId, JobId, TaskKind } from '../ids';
 
-/** Position of an attempt in the order of all attempts. The master's epoch and a counter make the position unique without a journal write. */
+/**
+ * Sort key that orders task attempts by when they were assigned. It consists of the master's epoch and a counter, so it is unique without a
+ * journal write.
+ */
 export interface AttemptRank {
   readonly epoch: number;
   readonly counter: number;
@@ -31,7 +34,10 @@ export function parseAttemptId(id: string): AttemptName | undefined {
   return { job, kind, index: Number(index), epoch: Number(epoch), counter: Number(counter) };
 }
 
-/** Returns a negative number if `a` ranks below `b`, a positive number if above, and 0 for the same attempt. */
+/**
+ * Compares two task attempts. Returns a negative number if `a` was assigned before `b`, a positive number if after, and 0 if they are the
+ * same attempt.
+ */
 export function compareRanks(a: AttemptRank, b: AttemptRank): number {
   return a.epoch - b.epoch || a.counter - b.counter;
 }

@@ -10,13 +10,21 @@ import { hasData } from './policies/partition-sizes';
 import { backupsMax, isStraggler } from './policies/stragglers';
 import type { Worker } from './roster';
 
-/** Expected duration of the tasks that may queue behind a busy slot. Tiny tasks then travel in batches, and need no round trip each. */
+/**
+ * Limit on the total expected duration of the tasks queued for one busy worker slot. Queueing lets the master send tiny tasks in batches,
+ * instead of waiting one round trip per task.
+ */
 const QUEUE_MS = 90;
-/** Maximum number of attempts that queue behind one slot. */
+/** Maximum number of task attempts that may wait for one busy worker slot. */
 export const QUEUED_MAX = 31;
-/** Limit on the map outputs and jobs that one step examines. The next step continues, so a huge job never stalls the master. */
+/**
+ * Maximum number of map outputs and jobs that the scheduler examines in one step. The remaining work is left to the next step, so a huge
+ * job never stalls the master.
+ */
 const STEP_WORK_MAX = 100_000;
-/** Number of pending journal writes at which assignments pause. Bounds the memory of a master that cannot reach its journal. */
+/**
+ * Limit on pending journal writes. At the limit, the master stops assigning tasks. This bounds its memory while the journal is unreachable.
+ */
 export const BACKLOG_MAX = 4_096;
 
 /** Assigns idle tasks to the least loaded workers, sharing the slots fairly between jobs. */

@@ -5,7 +5,7 @@ import type { AttemptReport, JobPlan, Payloads } from './model';
 /** State that a worker announces at the start of each session. */
 export interface Registration<P extends Payloads = Payloads> {
   readonly worker: WorkerId;
-  /** Id of the worker's node. A node runs one worker at a time, so a registration ends any other worker of the node. */
+  /** Id of the worker's node. A node runs only one worker at a time, so the master treats any earlier worker on this node as dead. */
   readonly node: string;
   /** Address from which reduce attempts fetch map outputs. */
   readonly address: string;
@@ -14,13 +14,13 @@ export interface Registration<P extends Payloads = Payloads> {
   readonly running: readonly AttemptId[];
   /** Map outputs on the worker's disk. */
   readonly outputs: readonly AttemptId[];
-  /** Reports that no master has acknowledged. */
+  /** Final reports of attempts that the worker must send again, because no master has acknowledged them. */
   readonly reports: readonly AttemptReport<P>[];
   /** Jobs for which the worker still has state. May omit jobs that appear in the other fields. */
   readonly jobs: readonly JobId[];
 }
 
-/** Input of the scheduler. The host passes on only the messages of a worker's latest session, in order. */
+/** Input event of the scheduler. The host forwards a worker's messages in order, and only from that worker's latest session. */
 export type SchedulerEvent<P extends Payloads = Payloads> =
   /** Passage of time. The host sends a tick right after creating the scheduler, and then every `TICK_MS`. */
   | { readonly kind: 'tick' }
@@ -44,7 +44,10 @@ export type SchedulerEvent<P extends Payloads = Payloads> =
       readonly reason: string;
     }
   | { readonly kind: 'opened' | 'committed' | 'released'; readonly job: JobId }
-  /** Request to stop a job. Ignored after the commit has begun. The client gets its answer at the `ended` effect. */
+  /**
+   * Request to cancel a job. Ignored once the job has begun to commit its output. The host answers the client when the scheduler emits the
+   * `ended` effect.
+   */
   | { readonly kind: 'cancel'; readonly job: JobId; readonly reason: string }
 
   // Events of workers.
@@ -63,14 +66,14 @@ export interface MapSource {
   readonly attempts: readonly AttemptId[];
 }
 
-/** Order to run an attempt. A worker without a free slot queues the attempt. */
+/** Command that tells a worker to run an attempt. A worker without a free slot queues the attempt. */
 export interface Assignment<P extends Payloads = Payloads> {
   readonly worker: WorkerId;
   readonly job: JobId;
   readonly attempt: AttemptId;
   /** Index of the task. For a map, also the index of the split. */
   readonly index: number;
-  /** Whether to save the position before each record, so that the worker can name the record after a crash or a hang. */
+  /** Whether the worker saves its input position before each record. After a crash or a hang, the position identifies the bad record. */
   readonly careful: boolean;
   /** Records that must not be passed to user code. */
   readonly skip: readonly P['record'][];
@@ -101,19 +104,22 @@ export type WorkerEffect<P extends Payloads = Payloads> =
  */
 export type SchedulerEffect<P extends Payloads = Payloads> =
   | WorkerEffect<P>
-  /** Writes to the journal, in order of `position`, and only while no master has a higher epoch. Answer: `journaled`. */
+  /**
+   * Appends a write to the journal. The host must perform the writes in order of `position`, and must stop once a master with a higher
+   * epoch exists. The host answers with `journaled`.
+   */
   | { readonly kind: 'journal'; readonly position: number; readonly write: JournalWrite<P> }
-  /** Answers the client that submitted the job. */
+  /** Confirms to the submitting client that the job was accepted. */
   | { readonly kind: 'accepted'; readonly job: JobId }
-  /** Divides the job's input. Answer: `planned` or `plan-failed`. */
+  /** Divides the job's input into splits. The host answers with `planned` or `plan-failed`. */
   | { readonly kind: 'plan'; readonly job: JobId }
-  /** Prepares the job's output for writing. Answer: `opened` or `open-failed`. */
+  /** Prepares the job's output for writing. The host answers with `opened` or `open-failed`. */
   | { readonly kind: 'open'; readonly job: JobId }
-  /** Publishes the files of the attempts in `parts` atomically. Answer: `committed` or `commit-failed`. */
+  /** Atomically publishes the output files of the attempts in `parts`. The host answers with `committed` or `commit-failed`. */
   | { readonly kind: 'commit'; readonly job: JobId; readonly parts: readonly AttemptId[] }
-  /** Closes the job's output, and frees its staging folder, token and snapshot. Answer: `released`. */
+  /** Closes the job's output, and frees the job's resources: staging folder, token and snapshot. The host answers with `released`. */
   | { readonly kind: 'release'; readonly job: JobId }
-  /** Notifies clients that the job's view now has an outcome. */
+  /** Notifies clients that the job has finished and its outcome is available. */
   | { readonly kind: 'ended'; readonly job: JobId }
-  /** Notifies the host that an ended job has left the history. */
+  /** Notifies the host that a finished job was evicted from the job history. */
   | { readonly kind: 'evicted'; readonly job: JobId };

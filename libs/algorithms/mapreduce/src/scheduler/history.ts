@@ -4,15 +4,15 @@ import type { Payloads } from './model';
 import type { EffectQueue } from './effect-queue';
 import type { TaskView } from './views';
 
-/** Limits on the ended jobs that clients can look up. The latest job is always kept. */
+/** Limits on the history of finished jobs that clients can look up. The latest job is always kept. */
 export const HISTORY_JOBS_MAX = 1_000;
 const HISTORY_BYTES_MAX = 8 * 2 ** 20;
-/** Limit on the task lists of ended jobs. A task takes about 128 bytes. The list of the latest job is always kept. */
+/** Maximum total number of tasks that the job history keeps in memory, at about 128 bytes each. The latest job's tasks are always kept. */
 const HISTORY_TASKS_MAX = 65_536;
 
 type EndedEntry<P extends Payloads> = JournalEntry<P> & { kind: 'ended' };
 
-/** The most recently ended jobs. Each has one journal entry. Their task lists are kept only in memory. */
+/** History of recently finished jobs. Each job has one journal entry. The task lists of these jobs are kept only in memory. */
 export class History<P extends Payloads> {
   readonly jobs = new Map<JobId, EndedEntry<P> & { readonly bytes: number }>();
   readonly tasks = new Map<JobId, readonly TaskView[]>();
@@ -21,7 +21,7 @@ export class History<P extends Payloads> {
 
   constructor(private readonly effects: EffectQueue<P>) {}
 
-  /** Replaces all journal entries of a job by one, and evicts the oldest jobs. */
+  /** Adds a finished job to the history, and evicts the oldest jobs. A single journal entry replaces all earlier entries of the job. */
   add(entry: EndedEntry<P>, tasks: readonly TaskView[]): void {
     this.remember(entry);
     this.keepTasks(entry.job, tasks);

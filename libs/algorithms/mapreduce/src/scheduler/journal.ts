@@ -19,7 +19,7 @@ export interface Completion<P extends Payloads = Payloads> extends WorkerName {
   readonly sizes: PackedSizes;
   readonly skippedCount: number;
   readonly skipped: readonly P['record'][];
-  /** Number of attempts and of lost outputs that the task had until this completion. Only for display. */
+  /** Statistics for display only: the task's number of attempts and of lost outputs, up to this completion. */
   readonly attempts: number;
   readonly outputsLost: number;
 }
@@ -27,14 +27,20 @@ export interface Completion<P extends Payloads = Payloads> extends WorkerName {
 /** History of the errors of user code in one task. */
 export interface Blame<P extends Payloads = Payloads> {
   readonly errors: number;
-  /** Mode of the task's next attempt. An error in a `repeat` or a `careful` attempt fails the job or skips the record. */
+  /**
+   * Mode of the task's next attempt. A `repeat` attempt is a plain retry. A `careful` attempt also tracks which record it is processing.
+   * If an attempt in either of these two modes fails, the bad record is skipped or the job fails.
+   */
   readonly next: 'first' | 'repeat' | 'careful';
   readonly skip: readonly P['record'][];
-  /** Rank of the last attempt assigned before the latest error. Reports up to this rank are ignored, so no error counts twice. */
+  /**
+   * Rank (epoch and counter) of the last attempt that was assigned before the latest error. The scheduler ignores reports from this attempt
+   * and earlier ones, so that no error counts twice.
+   */
   readonly obsolete: AttemptRank;
 }
 
-/** Fact about a job that has not ended. */
+/** Journal entry about an unfinished job. */
 export type JobEntry<P extends Payloads = Payloads> = { readonly job: JobId } & (
   | { readonly kind: 'submitted'; readonly owner: string; readonly spec: P['spec']; readonly atMs: number }
   | { readonly kind: 'planned'; readonly plan: JobPlan<P> }
@@ -45,7 +51,10 @@ export type JobEntry<P extends Payloads = Payloads> = { readonly job: JobId } & 
   | { readonly kind: 'decided'; readonly outcome: JobOutcome<P>; readonly atMs: number }
 );
 
-/** Fact that must survive the master. Plain JSON. Assignments and lost outputs are not journaled: the next master asks the workers. */
+/**
+ * Journal entry: state that must survive a crash of the master, as plain JSON. Task assignments and lost outputs are not journaled, because
+ * the next master learns them from the workers.
+ */
 export type JournalEntry<P extends Payloads = Payloads> =
   | JobEntry<P>
   | { readonly kind: 'ended'; readonly job: JobId; readonly view: JobView<P>; readonly skipped: readonly P['record'][] }
@@ -80,7 +89,7 @@ const REPLAY_ORDER: Readonly<Record<JournalEntry['kind'], number>> = {
   decided: 8,
 };
 
-/** Sorts entries so that each follows the entries on which it depends, and jobs keep their order in time. */
+/** Sorts journal entries for replay. Each entry comes after the entries that it depends on, and jobs stay in chronological order. */
 export function inReplayOrder<P extends Payloads>(entries: Iterable<JournalEntry<P>>): JournalEntry<P>[] {
   return [...entries].sort((a, b) => REPLAY_ORDER[a.kind] - REPLAY_ORDER[b.kind] || timeOf(a) - timeOf(b));
 }

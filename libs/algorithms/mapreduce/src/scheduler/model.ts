@@ -1,7 +1,7 @@
 import type { Counters } from '../counters';
 import type { AttemptId } from '../ids';
 
-/** Types of the data that the scheduler stores for its host and never interprets. All values must survive JSON. */
+/** Types of the data that the scheduler stores for its host and never interprets. All values must be JSON-serializable. */
 export interface Payloads {
   /** Description of a job. Kept after the job's end, so it should be small. */
   readonly spec: unknown;
@@ -18,11 +18,12 @@ export interface JobPlan<P extends Payloads = Payloads> {
   readonly splitBytes: readonly number[];
   /** Number of partitions that each map writes; 0 for a job without a reduce phase. */
   readonly partitions: number;
-  /** Either `by-size`, or the first partition of each reduce task in ascending order, beginning with 0. */
+  /** Assignment of partitions to reduce tasks: either `by-size`, or a list with the first partition of each task, ascending from 0. */
   readonly reduceStarts: 'by-size' | readonly number[];
   /**
-   * Whether the reduce may start before the map's result is durable. Safe only with one map, one partition and output to files. Every
-   * master then plans the same reduce task, and a lost attempt leaves no results.
+   * Whether the reduce task may start before the map's result is durable in the journal.
+   * Safe only for a job with one map task, one partition and file output. For such a job, a new master would plan the same reduce task, and
+   * a lost attempt leaves no results behind.
    */
   readonly earlyReduce?: boolean;
   /** Whether two attempts of one map must have the same output. Ignored for a job without a reduce phase. */
@@ -31,7 +32,10 @@ export interface JobPlan<P extends Payloads = Payloads> {
   readonly backups: { readonly map: boolean; readonly reduce: boolean };
   /** Maximum number of records that the job may skip; 0 to fail on the first bad record. */
   readonly skipsMax: number;
-  /** Maximum number of concurrent map attempts. To limit the rate of a whole job, give each attempt the rate divided by this number. */
+  /**
+   * Maximum number of concurrent map attempts. To enforce a rate limit for the whole job, divide the limit by this number and apply the
+   * result to each attempt.
+   */
   readonly mapsRunningMax?: number | undefined;
 }
 
@@ -42,7 +46,7 @@ export interface AttemptResult<P extends Payloads = Payloads> {
   readonly outputBytes: readonly number[];
   /** Digest of a map output. An empty digest is never compared. */
   readonly digest: string;
-  /** Number of records skipped because user code threw. Excludes the skip list of the assignment. */
+  /** Number of records that this attempt skipped because user code threw. Records on the assignment's skip list are not counted. */
   readonly skippedCount: number;
   /** First few skipped records. `skippedCount` is the total. */
   readonly skipped: readonly P['record'][];
@@ -53,7 +57,7 @@ export type AttemptReport<P extends Payloads = Payloads> = { readonly attempt: A
   | { readonly kind: 'finished'; readonly result: AttemptResult<P> }
   /** User code threw, hung, exited or exceeded a limit. `record` is present if the worker knows the record at fault. */
   | { readonly kind: 'user-error'; readonly reason: string; readonly record?: P['record'] | undefined }
-  /** The job cannot succeed: for example, an input file is invalid, or the attempt alone would exceed `skipsMax`. */
+  /** The job cannot succeed. For example, an input file is invalid, or this attempt alone would skip more than `skipsMax` records. */
   | { readonly kind: 'input-error'; readonly reason: string }
   /** An input file or the staging folder is missing or forbidden. The cause may be a bad mount on one worker. */
   | { readonly kind: 'path-error'; readonly reason: string }
@@ -70,7 +74,10 @@ export type JobOutcome<P extends Payloads = Payloads> =
   | { readonly kind: 'cancelled'; readonly reason: string }
   | {
       readonly kind: 'failed';
-      /** `user`, `input`, `nondeterministic`, `too-many-skips`, or the cause in an event such as `plan-failed`. */
+      /**
+       * Cause of the failure: `user`, `input`, `nondeterministic`, `too-many-skips`, or a cause that the host reported in an event such as
+       * `plan-failed`.
+       */
       readonly cause: string;
       readonly reason: string;
       readonly attempt?: AttemptId | undefined;

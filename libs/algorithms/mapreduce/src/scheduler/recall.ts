@@ -1,12 +1,13 @@
 import type { Job } from './job/job';
 import type { Payloads } from './model';
 
-/** Time after which a tiny task should have left the queue of its worker. */
+/** Maximum time that an attempt should wait in a worker's queue. After this time, the master may take the attempt back. */
 const QUEUED_MS_MAX = 500;
 
 /**
- * Takes back attempts that wait behind a slow attempt, if a slot is free or another job competes for slots
- * (invariant `no-task-waits-behind-a-stuck-one`). A worker ignores the recall of an attempt that has started, so a recall never repeats work.
+ * Takes back attempts that are queued on a worker behind a slow attempt (invariant `no-task-waits-behind-a-stuck-one`).
+ * Does so only if a slot is free or another job competes for slots.
+ * A worker ignores the request if the attempt has already started, so no work is repeated.
  */
 export function recallQueued<P extends Payloads>(job: Job<P>, jobs: Iterable<Job<P>>): void {
   const { roster, effects, nowMs } = job.context;

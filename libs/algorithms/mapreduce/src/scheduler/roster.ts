@@ -13,7 +13,7 @@ export const ADOPTION_MS = 2_000;
 export interface Worker extends WorkerName {
   readonly address: string;
   readonly slots: number;
-  /** Attempts without a report, including attempts that are being stopped. */
+  /** Attempts whose final report has not arrived yet, including attempts that are being stopped. */
   readonly busy: Set<AttemptId>;
 }
 

@@ -20,13 +20,13 @@ import type { JobView, TaskView } from './views';
 /** Interval between `tick` events. Ticks drive only timeouts, back-offs, recalls and backups; a job without faults needs none. */
 export const TICK_MS = 100;
 
-/** Stage that a job must be in for each failure event to take effect. */
+/** Required job stage for each failure event. The scheduler ignores the event if the job is in another stage. */
 const FAILING_STAGE = { 'plan-failed': 'planning', 'open-failed': 'running', 'commit-failed': 'committing' } as const;
 
 export interface SchedulerOptions<P extends Payloads> {
   /** Epoch of this master. Higher than the epoch of every earlier master. */
   readonly epoch: number;
-  /** Entries of the journal in any order, read after `epoch` has fenced off the earlier masters. */
+  /** Journal entries, in any order. The host must read them only after it has used `epoch` to fence off earlier masters. */
   readonly journal: Iterable<JournalEntry<P>>;
   readonly nowMs: number;
   /** Names a split in an error message. */
@@ -57,7 +57,7 @@ export class Scheduler<P extends Payloads = Payloads> {
 
   /**
    * Handles an event, and then fills free slots.
-   * @param nowMs monotonic time. Should be close to the wall clock, because the elapsed time of a job spans masters.
+   * @param nowMs monotonic time. Keep it close to the wall clock, because a job may start under one master and finish under another.
    */
   step(event: SchedulerEvent<P>, nowMs: number): readonly SchedulerEffect<P>[] {
     this.context.nowMs = nowMs;

@@ -68,7 +68,9 @@ export interface TaskView {
   readonly kind: TaskKind;
   readonly index: number;
   readonly state: 'idle' | 'running' | 'completed';
-  /** Running or committed attempt, and the node of its worker. Both are empty while the task is idle. */
+  /**
+   * Id of the task's running or committed attempt, and the node that the attempt was assigned to. Both are empty while the task is idle.
+   */
   readonly attempt: AttemptId;
   readonly node: string;
   readonly attempts: number;

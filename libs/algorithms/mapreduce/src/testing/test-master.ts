@@ -18,7 +18,7 @@ export class TestMaster {
   readonly scheduler: Scheduler;
   /** Assigned attempts that have not reported, oldest first. */
   readonly open = new Map<AttemptId, Assigned>();
-  /** Number of further writes that become durable. Later writes wait for `flush`. */
+  /** Number of further journal writes that become durable immediately. Writes beyond this number wait for `flush`. */
   private writesLeft = Infinity;
   private readonly effects: SchedulerEffect[] = [];
   private readonly pending: Effect<'journal'>[] = [];

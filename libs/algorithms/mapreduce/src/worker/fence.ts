@@ -1,13 +1,13 @@
 import { type AttemptRank, compareRanks } from '../scheduler/attempt-id';
 
 /**
- * Row of the store that guards the output of one task (invariant `results-are-written-once`). Every transaction of the task reads the
- * row, and writes the new row together with a batch of results.
+ * Fence row: a row in the store that guards the output of one task (invariant `results-are-written-once`).
+ * Each transaction of the task reads this row, and updates it atomically with a batch of results.
  */
 export interface FenceRow<Checkpoint> {
-  /** The only attempt that may write. */
+  /** Attempt that owns the task's output. No other attempt may write results. */
   readonly holder: AttemptRank;
-  /** Number of batches that all attempts at the task have written. */
+  /** Total number of result batches written for the task, across all attempts. */
   readonly batches: number;
   /** Progress of the task after the last batch. A new attempt continues from this point. */
   readonly checkpoint?: Checkpoint | undefined;
@@ -23,7 +23,10 @@ export interface Fence<Checkpoint> {
 export type FenceVerdict<Checkpoint> =
   /** The transaction must write `row`, and its batch if it has one. */
   | { readonly kind: 'write'; readonly row: FenceRow<Checkpoint> }
-  /** An earlier transaction with an unknown outcome has committed the batch. The attempt continues with the next batch. */
+  /**
+   * The batch is already committed: an earlier transaction succeeded, although its outcome was unknown. The attempt continues with the next
+   * batch.
+   */
   | { readonly kind: 'written'; readonly row: FenceRow<Checkpoint> }
   /** The job has ended, or a newer attempt has claimed the task. The attempt must stop. */
   | { readonly kind: 'refused' };

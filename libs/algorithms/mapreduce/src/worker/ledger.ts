@@ -16,8 +16,8 @@ interface JobWork<Report> {
 }
 
 /**
- * The worker's side of the protocol with the masters, without I/O. Decides which master to obey, and remembers the work that a master
- * adopts after a broken session or a takeover.
+ * Worker side of the master-worker protocol, without I/O. Decides which master to obey. Also tracks the worker's attempts, map outputs and
+ * reports, so that a master can adopt them after a reconnect or a failover.
  */
 export class WorkerLedger<Session, Report> {
   /** Highest epoch of any master so far (invariant `workers-obey-the-newest-master`). */
@@ -25,7 +25,10 @@ export class WorkerLedger<Session, Report> {
   private current: Session | undefined;
   private readonly jobs = new Map<JobId, JobWork<Report>>();
 
-  /** Session of the newest master, which may have broken. The worker reports to this session, and ignores orders from any other. */
+  /**
+   * Session with the newest master. The worker sends reports to this session and ignores commands from any other. The session may already
+   * be disconnected.
+   */
   get session(): Session | undefined {
     return this.current;
   }

@@ -20,8 +20,8 @@ export class LeaseSafety {
   private readonly promises = new Map<string, { readonly ballot: Ballot; readonly by: Set<ReplicaId> }>();
   private readonly confirmed = new Map<ReplicaId, ConfirmedLease[]>();
   /**
-   * Latest released lease for each leader ballot. A lease is identified by its read-index round. Releasing a lease also releases all older
-   * ones.
+   * Latest released lease for each leader ballot, stored as the number of the lease's read-index round. All older leases of that ballot
+   * count as released too.
    */
   private readonly released = new Map<string, number>();
 

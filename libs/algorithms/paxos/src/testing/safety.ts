@@ -43,7 +43,7 @@ export class Safety {
   private readonly votes = new Map<Instance, Map<string, { value: Value; by: Set<ReplicaId> }>>();
   private readonly chosen = new Map<Instance, Value>();
   private readonly leaders = new Map<number, ReplicaId>();
-  /** History of the leaders that have served clients. Each started serving after log instance `above`. */
+  /** Leaders that have served clients so far. For each leader, `above` is the last log instance before it began to serve. */
   private readonly served: { readonly ballot: Ballot; readonly above: Instance }[] = [];
   /** Highest ballot promised by each replica, according to its outgoing messages. */
   private readonly promisedInMessages = new Map<ReplicaId, Ballot>();

@@ -2,7 +2,7 @@ import type { CoordinatorEffect, CoordinatorInput } from '../coordinator';
 import type { Key, ShardId, Timestamp } from '../types';
 import { MemoryShard } from './memory-shard';
 
-/** Clients and faults that one search covers. */
+/** Scope of one model-checking run: the clients to simulate and the faults to inject. */
 export interface Scope {
   readonly plans: readonly Plan[];
   /** Number of times that a shard may lose its leader during a write. */
@@ -17,7 +17,7 @@ export interface Plan {
   readonly reads: readonly Key[];
   /** Keys to write. The first key selects the anchor shard. */
   readonly writes: readonly Key[];
-  /** Whether the client sends a mutation in a session, instead of a transaction. */
+  /** Whether the client sends a mutation (an atomic single-key write in a session) instead of a transaction. */
   readonly mutation?: boolean;
   /** Maximum number of attempts; 1 by default. */
   readonly attempts?: number;
@@ -52,8 +52,8 @@ export interface Attempt {
 export interface Client extends Attempt {
   readonly phase: 'idle' | 'reading' | 'committing' | 'acknowledged' | 'aborted';
   /**
-   * Timestamp of the client's transaction. At first it is the read timestamp. Once the transaction is acknowledged, it is the position in
-   * the serial order.
+   * Timestamp of the client's transaction. It starts as the read timestamp. After the transaction is acknowledged, it gives the
+   * transaction's position in the serial order.
    */
   readonly ts: Timestamp;
   /** Clients whose transactions were acknowledged before this client began. */

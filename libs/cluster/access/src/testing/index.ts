@@ -3,7 +3,7 @@ import { SecureGuard } from '../guard';
 import type { User } from '../principal';
 import { Rights } from '../rights';
 
-/** Returns a user who may read the keys below `r/`, write the keys below `w/`, and do both below `rw/`. */
+/** Returns a test user with three rights: read for the key prefix `r/`, write for `w/`, and read-write for `rw/`. */
 export function tenant(name: string): User {
   const rights = new Rights([
     { kind: 'store', prefix: Buffer.from('r/'), use: 'read' },

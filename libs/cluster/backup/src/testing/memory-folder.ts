@@ -1,6 +1,6 @@
 import type { Disk, DiskFile, OpenOptions } from '@synod/runtime';
 
-/** Flat folder in memory. Files are read and written only as a whole. */
+/** In-memory folder without subfolders, for tests. Files are read and written only as a whole. */
 export class MemoryFolder implements Disk {
   readonly files = new Map<string, Buffer>();
 

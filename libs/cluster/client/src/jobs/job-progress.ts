@@ -33,7 +33,7 @@ export interface JobProgress {
   readonly counters: Readonly<Record<string, number>>;
   readonly workers: readonly JobWorker[];
   readonly elapsedMs: number;
-  /** Finished share of the work, from 0 to 1. */
+  /** Fraction of the work that is finished, from 0 to 1. */
   readonly progress: number;
   /** Estimate of the time left, if an estimate is possible. */
   readonly remainingMs: number | undefined;
@@ -41,7 +41,7 @@ export interface JobProgress {
   readonly badRecord: BadRecord | undefined;
   /** Number of records and keys that were skipped after a failure. */
   readonly skipped: number;
-  /** Number of attempts that ended because of a machine. */
+  /** Number of task attempts that failed because of a machine fault, not because of the job's code. */
   readonly machineFaults: number;
   /** Cause of the latest machine fault; otherwise empty. */
   readonly lastFault: string;
@@ -49,7 +49,7 @@ export interface JobProgress {
   readonly backups: number;
   /** Node id of the leading master. */
   readonly master: string;
-  /** Number that grows with each change of the leading master. */
+  /** Epoch of the leading master. It increases with each change of leader. */
   readonly epoch: number;
   /** Time of submission, in milliseconds since 1970. */
   readonly submittedAtMs: number;

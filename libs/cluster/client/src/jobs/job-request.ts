@@ -14,7 +14,10 @@ const STORE = 'store:';
 
 type BuiltInProgram = keyof typeof BUILT_INS;
 
-/** Program, input and output of a job. Each field overrides the program's own choice. Relative paths start at the working folder. */
+/**
+ * Program, input and output of a job. A field that is set overrides the program's default. Relative paths are resolved against the current
+ * working directory.
+ */
 export interface JobRequest {
   readonly program: BuiltInProgram | PreparedProgram;
   /** Glob pattern for files, a folder, or `store:PREFIX`. */

@@ -3,13 +3,13 @@ import { mayResend, SynodError, type TokenSource } from '@synod/runtime';
 /** Pause after all masters have failed. */
 const RETRY_MS = 100;
 
-/** Knowledge about the masters that all calls of one client share. */
+/** Information about the MapReduce masters. All calls of one client share it. */
 export interface Masters {
   readonly addresses: () => readonly string[];
   readonly tokens: TokenSource | undefined;
   /** Signal that aborts when the client is closed. */
   readonly closed: AbortSignal;
-  /** Master to ask first: the last master that answered, or the leader that a standby named. */
+  /** Address of the master to try first: the last master that answered, or the leader that a standby master redirected to. */
   preferred?: string | undefined;
 }
 
@@ -19,7 +19,10 @@ export interface Target {
   readonly metadata: { readonly token?: string };
 }
 
-/** Chooses the master for each try of one call. A retry is safe at any master, because the journaled request ids reveal duplicates. */
+/**
+ * Chooses the master for each try of one call. A call can safely be retried at any master, because masters detect duplicates by the request
+ * ids in their journal.
+ */
 export class LeaderSearch {
   /** Masters that have failed since the last pause. */
   private readonly tried = new Set<string>();
@@ -56,7 +59,7 @@ export class LeaderSearch {
     }
   }
 
-  /** Records an answer. A later failure of the same stream starts a new search. */
+  /** Records that a master has answered. If the same stream fails later, the search for the leader starts afresh. */
   answered({ address }: Target): void {
     this.masters.preferred = address;
     this.firstFailureMs = undefined;

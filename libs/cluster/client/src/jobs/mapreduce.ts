@@ -25,9 +25,12 @@ export interface RunOptions {
 const READ = { deadlineMs: 10_000, idempotent: true };
 /** Options for one try of a call that starts or stops a job. */
 const CHANGE = { deadlineMs: 30_000, idempotent: false };
-/** Time for which a call looks for a master. Covers a takeover. */
+/** Time limit for finding the leading master. Long enough for a standby master to take over. */
 const CALL_PATIENCE_MS = 10_000;
-/** Time limits for watching a job. The retries outlast a restart of the only master. A healthy master sends an update every second. */
+/**
+ * Time limits for watching a job. The client retries long enough for a single master to restart. A healthy master sends an update every
+ * second.
+ */
 const WATCH = { patienceMs: 15_000, silenceMs: 5_000 };
 /** Limits for reading logs. The master may have to wait for a slow worker. */
 const LOGS = { patienceMs: CALL_PATIENCE_MS, silenceMs: 60_000 };
@@ -76,7 +79,7 @@ export class MapReduceClient {
     return jobId;
   }
 
-  /** Starts a failed or cancelled job again. Returns the id of the new job, and a description of the work that will be repeated. */
+  /** Restarts a failed or cancelled job. Returns the id of the new job, and a description of the work that will be repeated. */
   retry(jobId: string, signal?: AbortSignal): Promise<{ jobId: string; repeats: string }> {
     return this.call(this.methods.RetryJob, { requestId: randomUUID(), jobId }, CHANGE, signal);
   }
@@ -131,7 +134,7 @@ export class MapReduceClient {
     throw failureOf(failed);
   }
 
-  /** Yields the console output that a job has written so far, once for each attempt. */
+  /** Yields the console output that a job has written so far, as one item per task attempt. */
   async *logs(jobId: string, signal?: AbortSignal): AsyncGenerator<AttemptLog> {
     const seen = new Set<string>();
     for await (const { log } of this.stream(this.methods.GetJobLogs, jobId, LOGS, signal)) {
@@ -141,7 +144,10 @@ export class MapReduceClient {
     }
   }
 
-  /** Calls a unary method until a master answers. If an unanswered try may have changed a job, any later failure becomes `outcome-unknown`. */
+  /**
+   * Calls a unary method, and retries until a master answers. A try that gets no answer may still have changed a job. After such a try,
+   * every error is reported as `outcome-unknown`.
+   */
   private async call<Request, Response>(
     method: CalledMethod<Request, Response>,
     request: NoInfer<Request>,

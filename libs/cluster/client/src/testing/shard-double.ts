@@ -101,7 +101,7 @@ export class ShardDouble {
     return { kind: 'scan', rows, more: false };
   }
 
-  /** Returns one piece if the range fits into `pieceBytes`, and a piece for each row otherwise. */
+  /** Splits a key range into sub-ranges. Returns the whole range if it fits into `pieceBytes`, and one sub-range per row otherwise. */
   private survey(request: Asked<'survey'>): StorageResponse {
     const { rows } = this.scan({ ...request, kind: 'scan', readTs: this.nextTs() });
     const pieces = rows.map(({ key, value }, at) => ({

@@ -1,12 +1,12 @@
 import type { NodeFolder, ShardMove } from './records';
 
-/** One change of a shard's members. A replica is always added as a learner. */
+/** One membership change of a shard. A new replica always joins as a learner. */
 export type MoveStep =
   | ({ readonly kind: 'add' } & NodeFolder)
   | { readonly kind: 'promote'; readonly replicaId: number }
   | { readonly kind: 'remove'; readonly replicaId: number };
 
-/** Members of a shard, from the shard's log or from a report. */
+/** Members of a shard, as recorded in the shard's log or in its leader's report. */
 interface Configuration {
   readonly version: number;
   readonly members: readonly ({ readonly replicaId: number; readonly learner: boolean } & Partial<NodeFolder>)[];

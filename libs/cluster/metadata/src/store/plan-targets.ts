@@ -13,17 +13,20 @@ import {
 import { Roster, votersOf } from './roster';
 import { type ShardState, type StoreState, wantedReplicas } from './store-state';
 
-/** Maximum number of replica copies that one node receives at a time. The planner applies the same limit to the copies that a node sends. */
+/** Maximum number of replicas that are copied to one node at the same time. The planner applies the same limit to copies from one node. */
 export const COPIES_PER_NODE_MAX = 4;
 
-/** Move between two nodes that is running or waiting. A move without `from` only adds a replica. A move without `to` only removes one. */
+/**
+ * Replica move between two nodes, either running or waiting to start. A move without `from` only adds a replica. A move without `to` only
+ * removes a replica.
+ */
 export interface RemainingMove {
   readonly shard: number;
   readonly from: string | undefined;
   readonly to: string | undefined;
 }
 
-/** Difference between the present and the wanted replicas of a shard. */
+/** Difference between the current and the desired replicas of a shard. */
 interface Gap extends ShardState {
   readonly shard: number;
   readonly voters: readonly ShardMember[];
@@ -35,8 +38,9 @@ interface Gap extends ShardState {
 }
 
 /**
- * Returns the wanted leader and the next replica move for every shard. The result depends only on `state`, so a new planner can continue
- * the work of the previous planner. Node joins, drains, lost disks and weight changes are all handled as changed input to `planPlacement`.
+ * Returns the desired leader and the next replica move for every shard. The result depends only on `state`, so a new planner can continue
+ * the work of the previous planner. Node joins, drains, lost disks and weight changes need no special cases: they only change the input of
+ * `planPlacement`.
  */
 export function planTargets(state: StoreState): ShardTarget[] {
   const roster = new Roster(state);
@@ -187,7 +191,7 @@ function nextMove(
   return receiver && { version, add: { nodeId: receiver.nodeId, incarnation: receiver.incarnation }, remove };
 }
 
-/** Reports whether a replica may leave its shard. A running voter must stay while another voter is down. */
+/** Reports whether a replica may be removed from its shard. A running voter must not be removed while another voter is down. */
 function mayRemove(voters: readonly ShardMember[], replicaId: number | undefined, roster: Roster): boolean {
   const up = voters.filter((voter) => roster.isUp(voter));
   return up.length === voters.length || up.every((voter) => voter.replicaId !== replicaId);
@@ -203,8 +207,8 @@ function leaderCandidates(gap: Gap, move: ShardMove | undefined, roster: Roster)
 }
 
 /**
- * Returns a shard's leader, if it is among `candidates`. Prefers the planned leader to the reported leader, because a leadership transfer
- * may be in progress.
+ * Returns a shard's leader, if it is among `candidates`. A leadership transfer may be in progress, so the planned leader takes precedence
+ * over the reported leader.
  */
 function incumbentOf({ target, report }: ShardState, candidates: readonly string[]): string | undefined {
   return [target?.leader, report.leader].find((nodeId) => nodeId !== undefined && candidates.includes(nodeId));

@@ -28,14 +28,14 @@ import { StoreView } from './store-view';
 
 /** Minimum delay between a change and the next plan. One plan covers all changes that arrive meanwhile. */
 const DELAY_US_MIN = 50_000;
-/** Delay before planning, per shard. Planning blocks the consensus leader, so a store with many shards must plan less often. */
+/** Planning delay that is added for each shard. Planning blocks the consensus leader, so a store with many shards must plan less often. */
 const DELAY_US_PER_SHARD = 200;
 const RETRY_US = 500_000;
 /** Maximum number of records in one transaction. etcd's default limit is 128. */
 const WRITES_MAX = 100;
 
 export interface RebalancerEvents {
-  /** Called for each replica move that the planner orders, even if it is unknown whether the order was stored. */
+  /** Called for each replica move that the planner requests. Also called if the write of that request has an unknown outcome. */
   readonly ordered?: (move: LogFields) => void;
 }
 

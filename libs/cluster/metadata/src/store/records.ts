@@ -1,16 +1,19 @@
 import * as z from 'zod';
 import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from '../metadata';
 
-/** Newest store version of this program. Version 3 stores each value once, and lets undated transaction ids expire. */
+/**
+ * Newest store format version that this program supports. Version 3 stores each value only once, and expires transactions whose ids contain
+ * no timestamp.
+ */
 export const STORE_VERSION = 3;
-/** First store version with member changes, garbage collection, TTLs and digests. */
+/** First store version that supports membership changes, garbage collection, TTLs and replica digests. */
 export const ELASTIC_VERSION = 2;
 
 /** Settings of the store that can change while the cluster runs. */
 export interface StoreSettings {
   /** Version of the formats that storage nodes may write. The version rises when an upgrade is finalized, and never falls. */
   readonly storeVersion: number;
-  /** Wanted number of voting replicas of each shard. */
+  /** Desired number of voting replicas of each shard. */
   readonly replicas: number;
   /** Whether all copying of replicas is paused, even for repairs. */
   readonly paused: boolean;
@@ -32,7 +35,7 @@ export const DEFAULT_SETTINGS: StoreSettings = {
   retentionMs: 600_000,
 };
 
-/** Data folder of a storage node. A node that loses its disk keeps its id and gets a new incarnation. */
+/** Identity of a storage node's data folder. A node that loses its disk keeps its node id, but gets a new `incarnation`. */
 export interface NodeFolder {
   readonly nodeId: string;
   readonly incarnation: string;
@@ -56,7 +59,7 @@ export interface ShardMember extends NodeFolder {
 /** State of a shard, as published by the shard's leader. The report may lag behind the shard's log. */
 export interface ShardReport {
   readonly shard: number;
-  /** Number of member changes since the shard was created. */
+  /** Number of membership changes since the shard was created. */
   readonly version: number;
   readonly members: readonly ShardMember[];
   /** Highest replica id that the shard has ever assigned. */
@@ -67,20 +70,23 @@ export interface ShardReport {
   readonly bytes: number;
   /** Bytes sent to the learner so far. Absent if no replica is being copied. */
   readonly sentBytes?: number | undefined;
-  /** Log position of the newest verified snapshot, if any. A snapshot is verified once the replica that installed it has matched all voters. */
+  /**
+   * Log position of the newest verified snapshot, if any. A snapshot counts as verified when a replica has installed it, and that replica's
+   * digest has matched the digests of all voters.
+   */
   readonly verifiedThrough?: number | undefined;
 }
 
-/** Order to add a replica to a shard, to remove a replica, or both. `nextStep` defines the steps. */
+/** Instruction to add a replica to a shard, to remove a replica, or both. `nextStep` defines the steps. */
 export interface ShardMove {
-  /** Version of the configuration at which the move starts. */
+  /** Version of the shard's configuration before the first step of the move. */
   readonly version: number;
   readonly add?: NodeFolder | undefined;
   /** Id of the replica to remove. */
   readonly remove?: number | undefined;
 }
 
-/** Orders of the planner for one shard. */
+/** The planner's instructions for one shard: the desired leader and the next replica move. */
 export interface ShardTarget {
   readonly shard: number;
   /** Id of the node that should lead the shard. If absent, any leader is acceptable. */

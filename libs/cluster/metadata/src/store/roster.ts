@@ -3,7 +3,7 @@ import { isSameFolder } from './move';
 import type { NodeFolder, ShardMember, ShardReport, StoreNode } from './records';
 import type { StoreState } from './store-state';
 
-/** Index of the storage nodes, for questions about the health of replicas. */
+/** Lookup table of the storage nodes. Used to check the health of replicas. */
 export class Roster {
   private readonly records: ReadonlyMap<string, StoreNode>;
   private readonly running: ReadonlyMap<string, NodeRegistration>;
@@ -17,7 +17,7 @@ export class Roster {
     return this.records.get(nodeId);
   }
 
-  /** Reports whether this data folder appears in its node's latest registration. */
+  /** Reports whether a node's latest registration names the given data folder. */
   isCurrent(folder: NodeFolder): boolean {
     return isSameFolder(this.node(folder.nodeId), folder);
   }

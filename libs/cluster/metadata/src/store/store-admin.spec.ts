@@ -1,7 +1,7 @@
 import { PlannerBench } from '../testing/planner-bench';
 import { DEFAULT_SETTINGS, STORE_VERSION } from './records';
 
-/** Checks that a command fails with the message, and writes nothing. */
+/** Checks that a command fails with the given message and writes nothing. */
 async function expectRefusal(bench: PlannerBench, command: Promise<void>, message: RegExp): Promise<void> {
   const revision = bench.coordination.currentRevision;
   await expect(command).rejects.toThrow(message);

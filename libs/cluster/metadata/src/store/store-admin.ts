@@ -107,8 +107,8 @@ export class StoreAdmin {
   }
 
   /**
-   * Stores the change that `decide` returns. A compare-and-set on the settings serializes all operator commands. Otherwise, two concurrent
-   * drains could each assume that the other node stays.
+   * Stores the change that `decide` returns. Every operator command does a compare-and-set on the settings record, so commands run one at a
+   * time. Otherwise, two concurrent drain commands could each assume that the other command's node stays active.
    */
   private async change(decide: (state: StoreSnapshot) => Change): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {

@@ -38,7 +38,7 @@ export interface ShardState {
 /** Complete input of the planner. */
 export interface StoreState {
   readonly settings: StoreSettings;
-  /** Storage nodes, sorted by id. Includes changes that the planner has yet to record. */
+  /** Storage nodes, sorted by id. Includes changes that the planner has not stored yet. */
   readonly nodes: readonly StoreNode[];
   /** Registrations of the running storage nodes. */
   readonly running: readonly NodeRegistration[];
@@ -54,7 +54,10 @@ export interface StoreSnapshot extends StoreState {
   revisionOf(key: Buffer): bigint;
 }
 
-/** Returns the number of voters that each shard should have. The number is odd, because 2n voters tolerate no more failures than 2n − 1. */
+/**
+ * Returns the number of voters that each shard should have. The number is odd, because 2n voters tolerate the same number of failures as 2n
+ * − 1 voters.
+ */
 export function wantedReplicas({ settings, nodes }: Pick<StoreState, 'settings' | 'nodes'>): number {
   const active = nodes.filter(({ state }) => state === 'active').length;
   return Math.min(settings.replicas, active % 2 === 1 ? active : Math.max(1, active - 1));

@@ -52,7 +52,10 @@ export class StoreView {
     return this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS;
   }
 
-  /** Whether nodes may write the formats of this program's store version. False until the records have been read. */
+  /**
+   * Whether the store is upgraded to this program's `STORE_VERSION`, so that nodes may write the newest formats. False until the records
+   * have been read.
+   */
   get finalized(): boolean {
     return this.settings.storeVersion >= STORE_VERSION;
   }

@@ -1,7 +1,10 @@
 import { Roster, votersOf } from './roster';
 import { type StoreState, wantedReplicas } from './store-state';
 
-/** Returns the shards that have too few running voters. Learners and replicas whose disk was replaced are not counted. */
+/**
+ * Returns the shards that have too few running voters. A learner does not count as a running voter, nor does a replica whose disk was
+ * replaced.
+ */
 export function underReplicated(state: StoreState): number[] {
   const roster = new Roster(state);
   const wanted = wantedReplicas(state);

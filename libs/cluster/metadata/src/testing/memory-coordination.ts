@@ -15,8 +15,7 @@ export type CallFate =
   /** The call has no effect, and the caller receives `unavailable`. */
   | 'lost-request'
   /**
-   * The call takes effect, but its reply is lost. The caller sees `outcome-unknown`, except that `range` and `keepLeaseAlive` report
-   * `unavailable`.
+   * The call takes effect, but its reply is lost. The caller receives `outcome-unknown`, or `unavailable` for `range` and `keepLeaseAlive`.
    */
   | 'lost-reply';
 

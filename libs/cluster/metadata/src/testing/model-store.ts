@@ -57,7 +57,7 @@ export class ModelStore implements StoreState {
   }
 
   /**
-   * Runs the planner, then advances the replica move of each selected shard by one step. Skips shards without a majority.
+   * Runs the planner, then advances the replica move of each selected shard by one step. Skips shards that have no quorum.
    * @returns whether the members of any shard changed
    */
   step(chosen: (shard: number) => boolean = () => true): boolean {

@@ -24,7 +24,10 @@ export interface CoordinationChange {
 /** Lease that this process keeps alive. When the lease ends, the keys attached to it are deleted. */
 export interface Lease extends AsyncDisposable {
   readonly id: bigint;
-  /** Abort signal that fires when the lease ends. It also fires if the cluster is unreachable long enough for the lease to expire. */
+  /**
+   * Abort signal that fires when the lease ends. It also fires if the cluster has been unreachable for so long that the lease may have
+   * expired.
+   */
   readonly signal: AbortSignal;
   /** Ends the lease and deletes its keys. */
   revoke(): Promise<void>;
@@ -56,7 +59,7 @@ export interface PutOptions extends CallOptions {
 /** Options of `Coordination.watch`. */
 export interface WatchOptions {
   readonly signal?: AbortSignal;
-  /** First revision to report; by default the next one. */
+  /** First revision to report. By default, the watch starts with the next change. */
   readonly fromRevision?: bigint;
 }
 

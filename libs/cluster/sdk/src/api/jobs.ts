@@ -1,6 +1,6 @@
 import type { CallOptions } from './options';
 
-/** Input and output of a job. Each option overrides the program's own choice. */
+/** Input and output of a job. An option that is set overrides the program's default. */
 export interface JobOptions extends CallOptions {
   /** Input: a folder, a glob pattern for files, or `store:PREFIX` for keys of the store. */
   readonly input?: string;
@@ -12,7 +12,7 @@ export interface JobOptions extends CallOptions {
   readonly splitBytes?: number;
   /** Regular expression for `grep`. */
   readonly pattern?: string;
-  /** Definition of a word for `wordcount` and `index`; `unicode` by default. */
+  /** Rule by which `wordcount` and `index` split text into words; `unicode` by default. */
   readonly words?: 'unicode' | 'whitespace';
 }
 
@@ -34,7 +34,7 @@ export interface JobProgress {
   readonly skipped: number;
   /** Record or key that made the job fail, if known. */
   readonly badRecord: BadRecord | undefined;
-  /** Cause of the latest fault of a machine, such as a full disk; otherwise empty. Such faults only delay a job. */
+  /** Cause of the latest machine fault, such as a full disk; empty if there was none. Machine faults delay a job, but do not fail it. */
   readonly lastFault: string;
 }
 
@@ -44,7 +44,7 @@ export interface BadRecord {
   readonly message: string;
   /** File or store key that holds the record. Empty if `reduce` or `combine` failed. */
   readonly document: string;
-  /** Position of the record in the document, in bytes. */
+  /** Byte offset of the record in its file or store value. */
   readonly offset: number;
   /** First characters of the record or key. */
   readonly preview: string;
@@ -71,13 +71,16 @@ export interface Job {
    */
   progress(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobProgress>;
   /**
-   * Waits for the end of the job. A timeout or a signal ends only the wait.
+   * Waits until the job ends. A timeout or an abort signal stops only the wait, not the job.
    * @throws {SynodError} if the job fails or is cancelled; `outcome-unknown` if the job may still be running
    */
   done(options?: CallOptions): Promise<JobProgress>;
-  /** Cancels the job. No output folder appears, but results in the store stay. Returns false if it is too late. */
+  /**
+   * Cancels the job. The output folder is not created, but results that were already written to the store remain. Returns false if it is
+   * too late to cancel.
+   */
   cancel(options?: CallOptions): Promise<boolean>;
-  /** Starts a failed or cancelled job again. The new job runs the same code over the whole input as it is now. */
+  /** Restarts a failed or cancelled job. The new job runs the same code over the whole input, and reads the input's current contents. */
   retry(options?: CallOptions): Promise<Job>;
   /** Yields the console output that the job has written so far. The logs of a lost worker are missing. */
   logs(options?: Pick<CallOptions, 'signal'>): AsyncIterable<JobLog>;

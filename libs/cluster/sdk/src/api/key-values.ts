@@ -23,8 +23,8 @@ export interface KeyRange {
 /** Options for reading one key. */
 export interface GetOptions extends CallOptions {
   /**
-   * Maximum age of the value, in milliseconds. The value may miss more recent writes, even your own. In return, the client's cache or any
-   * replica can answer. The default, 0, reads the newest value.
+   * Maximum staleness of the value, in milliseconds. A stale read can be served by the client's cache or by any replica, but it may miss
+   * recent writes, even your own. The default, 0, reads the newest value.
    */
   readonly maxAgeMs?: number;
 }

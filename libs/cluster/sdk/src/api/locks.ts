@@ -6,8 +6,8 @@ export type LockOptions = LeaseOptions;
 /** Lock that this process holds. */
 export interface Lock extends AsyncDisposable {
   /**
-   * Fencing token: a number that increases with each new lock holder. Send it with every write to an external system, which should reject
-   * tokens below the highest it has seen. This blocks writes from a process that has lost the lock without noticing.
+   * Fencing token: a number that increases with each new lock holder. Send it with every write to an external system. That system should
+   * reject any token lower than the highest token it has seen. This blocks writes from a process that has lost the lock without noticing.
    */
   readonly fencingToken: bigint;
   /** Signal that is aborted when the lock is lost, for example because the cluster was not reachable for `ttlMs`. */

@@ -33,7 +33,7 @@ export interface ConnectOptions extends CallOptions {
   readonly password?: string;
   /** Token from `synod token`; by default SYNOD_TOKEN. After the token has expired, calls fail with `unauthenticated`. */
   readonly token?: string;
-  /** Older form of `user` and `password`. */
+  /** Older way to pass `user` and `password`. */
   readonly credentials?: { readonly user: string; readonly password: string };
   /** Certificate files for a cluster in which only the consensus service uses TLS. `cert` and `key` identify this client. */
   readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
@@ -47,7 +47,7 @@ export interface ClientMetrics {
   readonly cache: {
     readonly hits: number;
     readonly misses: number;
-    /** Share of gets that the cache has answered, from 0 to 1. */
+    /** Fraction of gets that the cache has answered, from 0 to 1. */
     readonly hitRate: number;
     /** Estimated memory in use. */
     readonly bytes: number;
@@ -68,7 +68,7 @@ export interface ClusterStatus {
   readonly shards: number;
   /** Number of shards that have a leader and can therefore serve requests. */
   readonly shardsWithLeader: number;
-  /** Number of shards with fewer running replicas than wanted. Such shards survive fewer further failures. */
+  /** Number of under-replicated shards, which have fewer running replicas than configured. These shards tolerate fewer failures. */
   readonly shardsUnderReplicated: number;
 }
 

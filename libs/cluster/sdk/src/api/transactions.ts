@@ -37,7 +37,7 @@ export interface SnapshotOptions extends CallOptions {
   readonly at?: bigint;
 }
 
-/** Test of one key in a one-shot transaction. */
+/** Condition on one key in a one-shot transaction (see `Synod.execute`). */
 export type Condition =
   { readonly key: Bytes; readonly equals: Bytes } | { readonly key: Bytes; readonly exists: boolean };
 
@@ -56,7 +56,7 @@ export interface OneShot {
 
 /** Result of `Synod.execute`. */
 export interface OneShotResult {
-  /** Whether all conditions held. */
+  /** Whether all conditions were true. */
   readonly succeeded: boolean;
   /** One entry for each `get` that ran, in order; undefined for a key that does not exist. */
   readonly entries: readonly (KeyValue | undefined)[];

@@ -7,7 +7,9 @@ export type Value = string | number | boolean | object | null;
 /** Emits a key-value pair. Bytes are copied immediately. */
 export type Emit = (key: Key, value: Value) => void;
 
-/** Adds a whole number to a counter of the job; the default is 1. Repeated tasks and skipped records are not counted. */
+/**
+ * Adds a whole number (1 by default) to a counter of the job. A task that runs twice counts only once, and skipped records do not count.
+ */
 export type Count = (name: string, amount?: number) => void;
 
 /** Input of `map`: a line of a file, a CSV row, or a value in the store. A record is valid until `map` ends. */
@@ -32,7 +34,7 @@ export interface JobRecord<Data = unknown> {
 
 /** Input of `mapBatch`: whole records of one file with their line endings, or one value in the store. */
 export interface JobBatch extends Pick<JobRecord, 'bytes' | 'key' | 'document' | 'offset' | 'emit' | 'count'> {
-  /** Emits a pair whose key is `bytes` from `start` up to `end`. No string or array is created for the key. */
+  /** Emits a pair whose key is the part of `bytes` from `start` up to `end`. Creates no string or array for the key. */
   readonly emitSlice: (start: number, end: number, value: Value) => void;
 }
 
@@ -93,9 +95,12 @@ export interface JobParts {
   readonly rate?: number;
   /** Policy for a record or key on which user code fails. The default is `fail`. */
   readonly onError?: 'fail' | 'skip';
-  /** Maximum number of skipped records and keys. One more fails the job. The default is 100. */
+  /** Maximum number of records and keys that may be skipped. The job fails if it exceeds this number. The default is 100. */
   readonly maxSkipped?: number;
-  /** False if `map` may emit different pairs for the same record. By default, a job with a reducer fails if two attempts of a map differ. */
+  /**
+   * Whether `map` always emits the same pairs for the same record. The default is true: a job with a reducer then fails if two attempts of
+   * a map task produce different output.
+   */
   readonly deterministic?: boolean;
   readonly limits?: JobLimits;
 }
@@ -107,7 +112,7 @@ export type JobDefinition<Data = unknown> = JobParts &
     | { readonly mapBatch: (batch: JobBatch) => void; readonly map?: never }
   );
 
-/** Job without `defineJob`. Every input is read as lines of text, and invalid UTF-8 is replaced. */
+/** Job that is exported as a plain object, without `defineJob`. All its input is read as lines of text, and invalid UTF-8 is replaced. */
 export interface PlainJob {
   map(record: Pick<JobRecord, 'document' | 'offset' | 'bytes'> & { readonly line: string }, emit: Emit): void;
   readonly reduce: Reduce;

@@ -5,7 +5,10 @@ import { pathToFileURL } from 'node:url';
 import type * as Esbuild from 'esbuild';
 import { SynodError } from '@synod/runtime';
 
-/** Content of `synod/jobs` inside a bundle. A program thus needs no installed package, and does not carry a copy of the engine. */
+/**
+ * Code that replaces the module `synod/jobs` inside a bundle. A program therefore needs no installed package, and its bundle contains no
+ * copy of the engine.
+ */
 const JOBS_MODULE = `
 export const defineJob = (job) => ({ ...job, [Symbol.for('synod.job')]: true });
 export const runLocal = () => { throw new Error('runLocal is for tests, and cannot run inside a job'); };

@@ -7,7 +7,7 @@ import { describeThrown } from '../user/errors';
 
 const HEAP_MB = 1_024;
 
-/** Default export of a program, in a form that can leave its thread. */
+/** Description of a program's default export, as plain data that can be sent to another thread. */
 interface Outline {
   /** True for a result of `defineJob`. */
   readonly defined: boolean;
@@ -16,7 +16,7 @@ interface Outline {
   readonly data: object;
 }
 
-/** Source code of the thread that loads a bundle and posts its outline. */
+/** Source code of the thread that loads a bundle and posts back an `Outline` of its default export. */
 const LOADER = `
 const { parentPort, workerData } = require('node:worker_threads');
 process.setSourceMapsEnabled(true);

@@ -18,7 +18,7 @@ export interface PreparedProgram extends JobDescription {
 }
 
 /**
- * Bundles a program and reads its settings. The client does so because a master never runs user code.
+ * Bundles a program and reads its settings. This runs on the client, because a master never runs user code.
  * @throws {SynodError} `invalid-argument` with one line if the program does not compile, does not load, or is not a valid job
  */
 export async function prepareProgram(file: string, loadTimeoutMs = LOAD_TIMEOUT_MS): Promise<PreparedProgram> {

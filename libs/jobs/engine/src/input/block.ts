@@ -12,7 +12,7 @@ export class Document {
   private decodedName: string | undefined;
 
   constructor(
-    /** Name in bytes, because neither a file name nor a key need be valid UTF-8. */
+    /** Name of the document as bytes, because file names and keys may be invalid UTF-8. */
     readonly rawName: Buffer,
     /** Format of the records. With `value`, the whole document is one record. */
     readonly format: Format | 'value',
@@ -34,11 +34,14 @@ export interface Block {
 
 /** Block with its position in the input of a task. */
 export interface InputBlock extends Block {
-  /** Total size of the task's earlier blocks. An empty block counts as one byte, so that every record has its own position. */
+  /**
+   * Position of the block in the task's input: the total size of all earlier blocks. An empty block counts as one byte, so that every
+   * record has a unique position.
+   */
   readonly position: number;
 }
 
-/** Input of a map attempt. The blocks come in groups, so that a small row of the store does not cost a promise. */
+/** Input of a map attempt. Blocks are yielded in groups, to avoid one promise for every small row of the store. */
 export type Input = AsyncIterable<readonly InputBlock[]>;
 
 export function withoutFirstBytes({ document, offset, bytes }: Block, count: number): Block {

@@ -6,7 +6,10 @@ const NEWLINE = 0x0a;
 export class CsvScanner {
   private readonly delimiter: number;
   private quoted = false;
-  /** True at the start of a field, and after a closing quote. An escaped quote (`""`) is handled as a closing and an opening quote. */
+  /**
+   * Whether a quote at this point would open a quoted section. True at the start of a field and after a closing quote. An escaped quote
+   * (`""`) is thus handled as a closing quote followed by an opening quote.
+   */
   private quoteOpens = true;
 
   constructor(delimiter: string) {

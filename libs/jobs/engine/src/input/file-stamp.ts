@@ -5,7 +5,10 @@ import { crc32 } from '@synod/runtime';
 
 type FileState = Pick<Stats, 'size' | 'mtimeMs'>;
 
-/** Number of bytes to checksum at the end of a file, to distinguish an append from a rewrite. A rewrite by `cp` or `>` keeps the inode. */
+/**
+ * Number of bytes to checksum at the end of a file, to distinguish an append from a rewrite. The inode number cannot show the difference,
+ * because `cp` and `>` keep it.
+ */
 const TAIL_BYTES = 4096;
 const NEWLINE = 0x0a;
 
@@ -30,7 +33,10 @@ export function stampedSize(stamp: string): number {
   return parseInt(stamp, 10);
 }
 
-/** Reports whether an open file still has the planned records. Growth is harmless only after a complete line. */
+/**
+ * Checks whether an open file has changed since the job was planned. A file that has only grown counts as intact, unless the planned part
+ * ended in the middle of a line.
+ */
 export function compareWithStamp(file: number, stamp: string): 'intact' | 'grown-mid-line' | 'changed' {
   const [size = 0, mtimeMs, tailChecksum] = stamp.split(' ').map(Number);
   const now = fstatSync(file);

@@ -1,7 +1,10 @@
 import { type RecordChunk, RecordTooLongError } from '@synod/mapreduce';
 import { BLOCK_BYTES, RECORD_BYTES_MAX } from './block';
 
-/** Returns the position after the last record end in a piece of a stream, or 0 if the piece has no record end. Pieces arrive in order. */
+/**
+ * Returns the position after the last record that ends in a chunk of a stream, or 0 if no record ends there. Chunks must be passed in
+ * order.
+ */
 export type LastRecordEnd = (piece: Buffer) => number;
 
 /**
@@ -30,7 +33,7 @@ export async function* streamRecords(
   if (unfinishedBytes > 0) yield { offset, bytes: Buffer.concat(unfinished) };
 }
 
-/** Cuts a stream at fixed positions, so that `mapBatch` sees the same batches whatever the timing of decompression. */
+/** Cuts a stream into chunks of a fixed size. `mapBatch` then always sees the same batches, regardless of the timing of decompression. */
 async function* equalPieces(stream: AsyncIterable<Buffer> | Iterable<Buffer>): AsyncGenerator<Buffer> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const bytes of stream) {

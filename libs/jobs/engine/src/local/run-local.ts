@@ -19,7 +19,10 @@ export type LocalInput = readonly Value[] | Readonly<Record<string, Value>>;
 
 /** Outcome of `runLocal`. */
 export interface LocalResult {
-  /** Results as text; with `jsonl` output, each value is JSON. A reducer sorts the pairs; otherwise they are in input order. */
+  /**
+   * Result pairs as text; with `jsonl` output, each value is JSON. The pairs are sorted if the job has a reducer, and otherwise in input
+   * order.
+   */
   readonly pairs: [key: string, value: string][];
   readonly counters: Record<string, number>;
   /** Error message of each skipped record or key. */
@@ -27,7 +30,8 @@ export interface LocalResult {
 }
 
 /**
- * Runs a job in this process with the engine of the workers. Neither reads the job's input nor writes its output.
+ * Runs a job in this process, with the same engine that the workers use. Does not access the input and output that the job's definition
+ * names.
  * @throws {Error} if the job is invalid or fails; the message names the record
  */
 export async function runLocal<Data>(job: JobDefinition<Data> | PlainJob, records: LocalInput): Promise<LocalResult> {
@@ -61,7 +65,7 @@ function documentsOf(records: LocalInput, { input = { files: '' }, settings }: J
   return [[`records.${format}`, Buffer.concat(documents.flatMap(([, bytes]) => [bytes, Buffer.from('\n')]))]];
 }
 
-/** Returns a sink that fills a list, and refuses the same pairs as an output file of the given format. */
+/** Returns a sink that appends pairs to a list. The sink rejects any pair that an output file of the given format would reject. */
 function listSink(pairs: [Buffer, Buffer][], format: ResultSink['format']): ResultSink {
   const done = (): Promise<void> => Promise.resolve();
   return {

@@ -44,7 +44,7 @@ describe('an output file', () => {
   });
 });
 
-/** Test double of one task's output in the store. Keeps every write, so that a repeated write shows. */
+/** Test double of one task's output in the store. Records every write, so that tests can detect duplicate writes. */
 class StoreDouble {
   readonly written: string[] = [];
   private checkpoint: Checkpoint | undefined;

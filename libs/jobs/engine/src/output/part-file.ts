@@ -9,7 +9,9 @@ import type { ResultSink } from './result-sink';
 
 const BUFFER_BYTES = 256 * 1024;
 
-/** Output file of one attempt, with one line for each pair. Users see the file only after the master has moved it. */
+/**
+ * Output file of one attempt, with one line for each pair. Users see the file only after the master has moved it into the output folder.
+ */
 export class PartFile implements ResultSink {
   // Every attempt writes its own file from the start, so there are no checkpoints.
   readonly resumed = undefined;
@@ -71,7 +73,7 @@ export class PartFile implements ResultSink {
   }
 }
 
-/** Creates a file, but never its folder. If the folder is gone, the job may have ended, and nothing may be written. */
+/** Creates a file, but never its parent folder. A missing folder may mean that the job has ended, and then nothing must be written. */
 function createFile(name: string): number {
   try {
     return openSync(name, 'wx');

@@ -10,7 +10,10 @@ export interface Checkpoint {
   readonly skipped: readonly BadRecord[];
 }
 
-/** Limits on the results that one record or key may write to the store. The limits leave half of a transaction for the rest of the batch. */
+/**
+ * Limits on the results that one record or key may write to the store. They are half of a transaction's limits, which leaves room for the
+ * other results in the same batch.
+ */
 export const CALL_RESULTS_MAX = { pairs: 5_000, bytes: 4 * 2 ** 20 } as const;
 
 /** Destination of the final pairs of one attempt: an output file, or the store. */
@@ -19,15 +22,18 @@ export interface ResultSink {
   readonly resumed: Checkpoint | undefined;
   /** Format of the output file, or `store`. For the store, each `save` is one transaction, and the engine enforces `CALL_RESULTS_MAX`. */
   readonly format: Format | 'store';
-  /** Returns the reason why the output cannot hold a pair, or undefined. The engine blames the record that emitted the pair. */
+  /**
+   * Returns the reason why the output cannot store a pair, or undefined if it can. The engine reports a rejected pair as a failure of the
+   * record that emitted it.
+   */
   refusal(key: Buffer, value: Buffer): string | undefined;
-  /** Copies a pair. */
+  /** Adds a copy of a pair to the output. */
   add(key: Buffer, value: Buffer): void;
-  /** True if the sink needs a call of `save`. The engine asks after every record or key. */
+  /** True if it is time to call `save`. The engine checks this flag after every record or key. */
   readonly due: boolean;
-  /** Writes the pairs since the last call and the checkpoint, atomically.  */
+  /** Atomically writes the checkpoint and all pairs added since the last call. */
   save(checkpoint: Checkpoint): Promise<void>;
-  /** Saves a last time, and waits until all pairs are durable. */
+  /** Performs the final save, and waits until all pairs are durable. */
   finish(checkpoint: Checkpoint): Promise<void>;
   /** Releases the sink's resources after success or failure. Waits for any unfinished write, and never fails. */
   close(): Promise<void>;

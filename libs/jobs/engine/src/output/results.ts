@@ -6,7 +6,7 @@ import type { StorePort } from '../tasks/store-port';
 import { PartFile } from './part-file';
 import type { ResultSink } from './result-sink';
 
-/** Special cursor for a task whose results are all saved. Cannot be confused with an input position or a base64 key. */
+/** Special cursor value, which means that all results of the task are saved. It differs from every input position and every base64 key. */
 const FINISHED = '(finished)';
 
 /** Final pairs of an attempt, on their way to a file or the store. Counts the pairs, and enforces the job's output limit. */
@@ -30,7 +30,7 @@ export class Results {
     return this.sink instanceof PartFile && this.format === 'text';
   }
 
-  /** Cursor that an earlier attempt of the task saved last. */
+  /** Cursor of the last checkpoint that an earlier attempt of the task saved. */
   get resumeAfter(): string | undefined {
     return this.sink.resumed?.cursor;
   }
@@ -62,7 +62,7 @@ export class Results {
     this.sink.append(bytes);
   }
 
-  /** Saves a checkpoint. The pairs added so far must belong to exactly the input up to the cursor. */
+  /** Saves a checkpoint. The pairs added so far must be exactly the results of the input up to the cursor. */
   save(cursor: string): Promise<void> {
     return this.attempt.progress.during(this.sink.save(this.attempt.checkpoint(cursor)));
   }

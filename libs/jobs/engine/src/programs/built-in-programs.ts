@@ -72,8 +72,8 @@ function mapBlocks(add: (blocks: readonly Block[], collector: Collector) => void
 }
 
 /**
- * Returns a function that joins blocks into one text, so that many small rows of the store cost one call of the kernel. Each block starts
- * a new line. Each call overwrites the previous text.
+ * Returns a function that joins blocks into one text, so that many small rows of the store need only one call to the WebAssembly kernel.
+ * Each block starts on a new line. Each call of the function overwrites the text that the previous call returned.
  */
 function joiner(): (blocks: readonly Block[]) => Buffer {
   let text = Buffer.alloc(0);

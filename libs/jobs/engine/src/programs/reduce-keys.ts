@@ -2,7 +2,9 @@ import type { Groups } from '@synod/kernel';
 import type { Results } from '../output/results';
 import type { Attempt } from '../tasks/attempt';
 
-/** Calls `reduce` at each key of a cursor. Saves checkpoints between keys, and omits the keys that an earlier attempt has saved. */
+/**
+ * Calls `reduce` for each key of a cursor, and saves checkpoints between keys. Skips the keys whose results an earlier attempt has saved.
+ */
 export async function reduceKeys(
   groups: Groups,
   results: Results,

@@ -17,7 +17,7 @@ export interface JobSettings {
   readonly asynchronous: boolean;
   /** Maximum number of unfinished calls of `map` in one task. */
   readonly concurrency: number;
-  /** Maximum calls of `map` per second. Each attempt uses the whole rate, so the scheduler runs one map attempt at a time. */
+  /** Maximum calls of `map` per second. A single attempt may use the full rate, so the scheduler runs only one map attempt at a time. */
   readonly rate?: number;
   /** Number of failing records and keys that the whole job may skip. */
   readonly skippedMax: number;

@@ -9,7 +9,7 @@ export type Combiner = (group: Groups, emit: (value: string | Uint8Array) => voi
 
 export interface CollectorOptions extends SpillOptions {
   readonly partitions: Partitioning;
-  /** Combiner for the fold `list`. It runs once for each key of each spill. */
+  /** Combiner, used only if the table keeps all values (fold `list`). It runs once for each key in each spill. */
   readonly combine?: Combiner | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface Collected {
   readonly inline: string | undefined;
   /** Hash of the emitted pairs. It does not depend on their order, on spills or on the combiner. */
   readonly digest: string;
-  /** Numbers of pairs before and after folding. */
+  /** Numbers of pairs before and after the values of each key are combined. */
   readonly emitted: number;
   readonly pairs: number;
   readonly spills: number;

@@ -32,14 +32,14 @@ const SOURCES_PER_REQUEST = 500;
 export interface FetchOptions {
   readonly shuffle: ShuffleClient;
   readonly sorter: Pick<Sorter, 'addBlock'>;
-  /** Callback for each received piece, with the share of the map outputs that are complete. */
+  /** Callback that runs whenever data arrives. It receives the fraction of map outputs that are completely fetched. */
   readonly progress: (share: number) => void;
   readonly pause: (ms: number) => Promise<void>;
 }
 
 /**
- * Adds some partitions of every map output to a sorter, each block exactly once. After a fault, the download resumes behind the last
- * intact block.
+ * Fetches the given partitions of every map output into a sorter, adding each block exactly once. After a failure, the download resumes
+ * after the last intact block.
  * @returns the number of bytes fetched
  * @throws {FetchFailedError} lists the outputs that could not be fetched
  */
@@ -70,7 +70,7 @@ export async function fetchOutputs(
 class WorkerFetch {
   /** Map outputs that are not complete yet, in the order of their download. */
   private readonly wanted: AttemptId[];
-  /** Number of bytes of the first wanted output that are already in the sorter. */
+  /** Number of bytes of the current map output that were already added to the sorter. */
   private offset = 0;
   private acceptsFiles = true;
   private failures = 0;
@@ -140,7 +140,10 @@ class WorkerFetch {
       throw new SynodError('unavailable', 'the stream ended before anything was complete');
   }
 
-  /** Reads the outputs that the reducer's own worker holds. Stops at the first problem, and leaves the rest to requests. */
+  /**
+   * Reads directly the map outputs that are stored on the reducer's own worker. Stops at the first one that is missing or unreadable. The
+   * remaining outputs are then fetched with requests.
+   */
   private readHeld(): void {
     try {
       for (const output of this.source.held ?? []) {

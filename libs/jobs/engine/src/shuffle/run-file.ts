@@ -3,7 +3,7 @@ import { crc32, SynodError } from '@synod/runtime';
 
 /** A run file is a sequence of the kernel's blocks. Each block has a header with its size and its CRC-32, in four big-endian bytes each. */
 const HEADER_BYTES = 8;
-/** Size of the write buffer. The many small partitions of a small task then take one system call. */
+/** Size of the write buffer. Buffering lets a small task write all its partitions with one system call. */
 const BUFFER_BYTES = 32 * 1024;
 
 /** Part of a run file that consists of whole blocks. */
@@ -21,7 +21,7 @@ export class RunFile {
 
   constructor(private readonly path: string) {}
 
-  /** Whole content before the first flush; undefined afterwards. */
+  /** Entire content of the file while it is still only in the write buffer; undefined after the first flush. */
   get unwritten(): Buffer | undefined {
     return this.opened === undefined ? this.buffer.subarray(0, this.buffered) : undefined;
   }
@@ -89,7 +89,10 @@ export function* readBlocks(file: number, { start, end }: Extent, name: string):
   decoder.end();
 }
 
-/** Checks and returns the blocks in bytes of a run file. @throws {SynodError} `corrupt` if a block is damaged or incomplete */
+/**
+ * Parses bytes from a run file into blocks, and verifies their checksums.
+ * @throws {SynodError} `corrupt` if a block is damaged or incomplete
+ */
 export function* decodeBlocks(bytes: Uint8Array, name: string): Generator<Buffer, void> {
   const decoder = new BlockDecoder(name);
   decoder.extend(bytes.length).set(bytes);
@@ -97,7 +100,7 @@ export function* decodeBlocks(bytes: Uint8Array, name: string): Generator<Buffer
   decoder.end();
 }
 
-/** Finds and checks the blocks in bytes of a run file that arrive in pieces of any size. */
+/** Incremental parser for a run file whose bytes arrive in chunks of any size. Verifies the checksum of each block. */
 export class BlockDecoder {
   private buffer = Buffer.alloc(0);
   /** Range of the buffer that is not decoded yet. */
@@ -107,13 +110,13 @@ export class BlockDecoder {
   /** @param name source of the bytes, for error messages */
   constructor(private readonly name: string) {}
 
-  /** Number of bytes that the next header or block lacks. Zero or less means that the block is complete. */
+  /** Number of bytes still needed to complete the next header or block. Zero or less means that the block is complete. */
   get missingBytes(): number {
     const present = this.filled - this.start;
     return HEADER_BYTES + (present < HEADER_BYTES ? 0 : this.buffer.readUInt32BE(this.start)) - present;
   }
 
-  /** Returns space for the next piece. The caller must fill the space. Earlier blocks become invalid. */
+  /** Returns buffer space for the next chunk, which the caller must fill. Blocks that were returned earlier become invalid. */
   extend(size: number): Buffer {
     if (this.filled + size > this.buffer.length) {
       const rest = this.buffer.subarray(this.start, this.filled);

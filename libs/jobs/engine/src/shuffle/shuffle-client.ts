@@ -11,7 +11,7 @@ export interface FetchRequest {
   readonly partitions: PartitionRange;
   /** Map outputs to send. `offset` is the number of bytes that the reducer already has. */
   readonly sources: readonly { readonly attempt: AttemptId; readonly offset: number }[];
-  /** Whether a worker on the reducer's machine may answer with `file`. */
+  /** Whether a worker on the reducer's machine may answer with a file location instead of the data. */
   readonly acceptsFiles: boolean;
 }
 
@@ -25,7 +25,7 @@ export interface FetchedPiece {
   /** Index of the map output in `sources`. */
   readonly index: number;
   readonly data: Uint8Array;
-  /** Location of all requested bytes, in place of `data`. */
+  /** File location of all requested bytes. Sent instead of `data`. */
   readonly file?: LocalFile | undefined;
   readonly last: boolean;
   readonly missing: boolean;

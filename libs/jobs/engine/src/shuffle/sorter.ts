@@ -2,15 +2,19 @@ import { formatLines, Groups, type Layout, type Lines, mergeRuns } from '@synod/
 import type { Extent } from './run-file';
 import { SpillingTable, type SpillOptions } from './spilling-table';
 
-/** Hash seed of a sorter's table. Must differ from the collectors' seed, because inserting keys in slot order makes linear probing slow. */
+/**
+ * Hash seed of a sorter's table. Must differ from the seed that map tasks use. Otherwise, keys would arrive in the order of their hash
+ * slots, which makes linear probing slow.
+ */
 const TABLE_SEED = 2;
 
 /**
- * Sorts pairs by key and then by value, with limited memory (external merge sort). Folds the pairs first, so each key is sorted once.
+ * Sorts pairs by key and then by value, with limited memory (external merge sort). First groups the pairs by key in a hash table, so that
+ * duplicate keys need no sorting.
  * Source: Dean & Ghemawat, OSDI 2004, §3.1 step 5.
  */
 export class Sorter extends SpillingTable<SpillOptions> {
-  /** Size of the sorted blocks that have been read. Folding makes the total smaller than the input. */
+  /** Total size of the sorted blocks read so far. Combining the values of equal keys makes this smaller than the input. */
   sortedBytes = 0;
   private readonly runs: Extent[] = [];
 

@@ -16,7 +16,10 @@ export interface SpillOptions {
   readonly progress?: (() => void) | undefined;
 }
 
-/** Kernel table with a memory limit. All spills go into one temporary file, so a task cannot run out of file descriptors. */
+/**
+ * Hash table of the WebAssembly kernel that spills to disk at a memory limit. All spills go into one temporary file, so a task cannot run
+ * out of file descriptors.
+ */
 export abstract class SpillingTable<Options extends SpillOptions> {
   /** Destination for emitted pairs. Adding a pair does no I/O and runs no user code. */
   readonly pairs = new BlockWriter();
@@ -59,7 +62,7 @@ export abstract class SpillingTable<Options extends SpillOptions> {
     this.inBatches(text, LINE_SEPARATORS, (batch) => this.table.addLines(batch));
   }
 
-  /** Removes the temporary file, and passes the memory on to the next task. */
+  /** Removes the temporary file, and releases the table's memory for reuse by the next task. */
   release(): void {
     this.table.release();
     this.file?.remove();

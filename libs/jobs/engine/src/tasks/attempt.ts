@@ -11,9 +11,9 @@ export class Attempt {
   readonly settings: JobSettings;
   readonly scratchPrefix: string;
   readonly progress: Progress;
-  /** Ids of the records and keys that killed earlier attempts. */
+  /** Ids of the records and keys that made earlier attempts crash or hang. */
   readonly skipList: ReadonlySet<string>;
-  /** File for the current record. Only an attempt in careful mode has the file. */
+  /** File that identifies the current record, for diagnosing a crash. Present only in careful mode, which runs one record at a time. */
   readonly placeFile: PlaceFile | undefined;
   /** Counters of the engine. */
   readonly counters = {
@@ -30,7 +30,9 @@ export class Attempt {
     'output-bytes': 0,
   };
   readonly userCounters = new Map<string, number>();
-  /** False if two attempts may produce different outputs even with a deterministic map. */
+  /**
+   * Whether this attempt's output can be compared with that of another attempt. False if the two may differ even with a deterministic map.
+   */
   comparable = true;
   private readonly skipped: BadRecord[] = [];
 

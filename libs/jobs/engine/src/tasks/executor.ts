@@ -12,15 +12,15 @@ import type { ExecutorReport, Finished, Order } from './orders';
 import { runMap } from './run-map';
 import { runReduce } from './run-reduce';
 
-/** Kinds of error that would occur on every machine. */
+/** Kinds of error that would occur on every machine, so that a retry cannot help. */
 const PERMANENT: readonly ErrorKind[] = ['invalid-argument', 'permission-denied', 'expired'];
 const MESSAGE_CHARACTERS_MAX = 1_000;
 
-/** Runs one attempt at a time, and reports its end. */
+/** Runs one attempt at a time, and reports each attempt's outcome. */
 export class Executor {
   constructor(private readonly ports: ExecutorPorts) {}
 
-  /** Runs an attempt. The promise never rejects, because a failure is a report too. */
+  /** Runs an attempt. The promise never rejects: a failure is sent as a report. */
   async run(order: Order): Promise<void> {
     let report: ExecutorReport;
     try {
@@ -46,7 +46,10 @@ export async function runAttempt(order: Order, program: Program, ports: Executor
   }
 }
 
-/** Returns the size of a table under a tight memory limit. A task needs two tables, space for sorting, and the heap of user code. */
+/**
+ * Returns the size limit for a table of pairs if the job has little memory; otherwise undefined. The memory must fit two tables, space for
+ * sorting, and the heap of user code.
+ */
 function tableBytes({ memoryMb = Infinity }: JobLimits): number | undefined {
   return memoryMb < 1_024 ? (memoryMb * 2 ** 20) / 8 : undefined;
 }
@@ -55,7 +58,10 @@ function programOf({ program, settings }: Order): Program {
   return program.kind === 'built-in' ? builtInProgram(program.name, settings) : userProgram(loadBundle(program.path));
 }
 
-/** Classifies an error. Errors of user code and of the input are marked where they occur, so the rest are faults of machines. */
+/**
+ * Classifies an error. Errors from user code or from the input are already classified where they occur. Any other error counts as a machine
+ * fault, unless it would occur on every machine.
+ */
 export function failureOf(error: unknown): Failure {
   if (error instanceof AttemptError) return error.failure;
   const permanent = error instanceof SynodError ? PERMANENT.includes(error.kind) : error instanceof MemoryLimitError;

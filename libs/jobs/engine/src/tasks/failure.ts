@@ -13,11 +13,14 @@ export interface Place {
 /** Cause of a failed attempt. */
 export interface Failure {
   /**
-   * Kind of fault. A `user` failure is repeated once, a `machine` failure is retried elsewhere, and an `input` failure ends the job.
-   * A `path` failure ends the job only after every worker has had such a failure.
+   * Kind of failure, which determines what happens next:
+   * - `user`: the task is retried once.
+   * - `machine`: the task is retried on another worker.
+   * - `input`: the job fails.
+   * - `path`: the job fails only after every worker has had this kind of failure.
    */
   readonly kind: 'user' | 'machine' | 'input' | 'path';
-  /** Complete description in one line, including the place and the source position. */
+  /** Complete description in one line, including the failing record or key and the position in the source code. */
   readonly message: string;
   readonly place?: Place | undefined;
   /** Position in the user's source code, as `file:line:column`. */
@@ -50,7 +53,7 @@ export function badRecord(place: Place, cause: string, source?: string): BadReco
   return { kind: 'user', message, place, source };
 }
 
-/** Returns the error for a cause that no further attempt can avoid. */
+/** Returns the error for a permanent failure, which a retry cannot fix. */
 export function badInput(message: string): AttemptError {
   return new AttemptError({ kind: 'input', message });
 }

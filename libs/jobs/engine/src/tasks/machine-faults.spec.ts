@@ -13,7 +13,10 @@ const job = defineJob({ map: ({ value, emit }) => emit(value, 1), combine: sum, 
 
 afterEach(() => jest.restoreAllMocks());
 
-/** Runs a job that spills in its map and in its reduce. The call with the given index fails, if the job makes so many calls. */
+/**
+ * Runs a job that spills in both its map and its reduce task. Makes call number `failingIndex` of the `fs` function `name` fail, if the job
+ * makes that many calls.
+ */
 async function runWithFault(name: 'openSync' | 'writeSync' | 'readSync', code: string, failingIndex: number) {
   const real = fs[name] as (...args: unknown[]) => number;
   const [open, close] = [jest.spyOn(fs, 'openSync'), jest.spyOn(fs, 'closeSync')];

@@ -51,7 +51,7 @@ export interface ShuffleOrder {
   /** Number of hash partitions, or the boundaries between range partitions. */
   readonly partitions: number | readonly Uint8Array[];
   readonly runFile: string;
-  /** Size below which the report may carry the output, in place of the run file. The default is 0. */
+  /** Size below which the map output may be sent inside the attempt's report instead of being written to a run file. The default is 0. */
   readonly inlineBytes?: number;
 }
 
@@ -61,11 +61,14 @@ interface AttemptOrder {
   readonly settings: JobSettings;
   /** Path prefix of all temporary files. */
   readonly scratchPrefix: string;
-  /** Ids of the records or keys that killed earlier attempts. The attempt omits these records, and does not report them again. */
+  /** Ids of the records or keys that made earlier attempts crash or hang. The attempt skips them, and does not report them again. */
   readonly skip?: readonly string[] | undefined;
-  /** Path of a `PlaceFile`. The path turns on careful mode: the attempt runs one record at a time, and names each record in the file. */
+  /**
+   * Path of a `PlaceFile`. Setting the path turns on careful mode: the attempt runs one record at a time, and first writes each record's
+   * location to this file.
+   */
   readonly placeFile?: string | undefined;
-  /** Secret of the job in a secure cluster. All orders for one executor have the same token. */
+  /** Secret token of the job in a secure cluster. All attempts on one executor have the same token. */
   readonly token?: string | undefined;
 }
 
@@ -94,8 +97,9 @@ export interface Finished {
   /** Records and keys that the attempt skipped because user code threw. */
   readonly skipped: readonly BadRecord[];
   /**
-   * Output of a map for the reducers. `offsets` has the start of each partition in the run file, and the end of the last partition. An
-   * empty digest must not be compared. `inline` is the content of an output without a file, in base64.
+   * Output of a map task, for the reducers. `offsets` has the start of each partition in the run file, followed by the end of the last one.
+   * `digest` is empty if the output cannot be compared with that of another attempt. `inline` is the content of a small output that has no
+   * file, in base64.
    */
   readonly run?: { readonly offsets: readonly number[]; readonly digest: string; readonly inline?: string | undefined };
 }
@@ -103,7 +107,10 @@ export interface Finished {
 /** Message from an executor to its worker. The executor itself reads and writes all large data. */
 export type ExecutorReport =
   | { readonly kind: 'ready' }
-  /** Proof that the attempt is not stuck. `done` is the finished share of the work, from 0 to 1; it stays 0 if the total is unknown. */
+  /**
+   * Progress report, which shows that the attempt is not stuck. `done` is the finished fraction of the work, from 0 to 1. It stays 0 if the
+   * total is unknown.
+   */
   | { readonly kind: 'progress'; readonly records: number; readonly done: number }
   | Finished
   | { readonly kind: 'failed'; readonly failure: Failure }

@@ -16,7 +16,7 @@ export class PlaceFile {
     writeSync(this.file, `${JSON.stringify(place)}\n`, 0);
   }
 
-  /** Clears the place, so that a death outside user code blames no record. */
+  /** Clears the current record from the file, so that no record is blamed if the executor dies outside user code. */
   leave(): void {
     writeSync(this.file, '\n', 0);
   }
@@ -26,7 +26,10 @@ export class PlaceFile {
   }
 }
 
-/** Returns the record on which a careful attempt stopped. Returns undefined if the file is missing or names no record. */
+/**
+ * Returns the record that an attempt in careful mode was processing when it stopped. Returns undefined if the file is missing or names no
+ * record.
+ */
 export function readPlace(path: string): Place | undefined {
   try {
     return JSON.parse(readFileSync(path, 'utf8').split('\n', 1)[0] as string) as Place;

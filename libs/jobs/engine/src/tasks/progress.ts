@@ -3,7 +3,10 @@ import type { ExecutorReport } from './orders';
 /** Minimum time between two progress reports. */
 export const PROGRESS_MS = 200;
 
-/** Reports the progress of an attempt. A timer cannot do so, because a report must prove that user code has returned. */
+/**
+ * Reports the progress of an attempt. Reports are triggered by finished work, not by a timer, because they must prove that user code is not
+ * stuck.
+ */
 export class Progress {
   /** Estimate of the final position, or 0 if unknown. */
   total = 0;
@@ -14,7 +17,9 @@ export class Progress {
 
   constructor(private readonly send: (report: ExecutorReport) => void) {}
 
-  /** Waits for a call to the store, and keeps reporting meanwhile. A slow store must not look like user code that hangs. */
+  /**
+   * Waits for a call to the store, and keeps sending progress reports meanwhile. Otherwise a slow store would look like hanging user code.
+   */
   async during<T>(call: Promise<T>): Promise<T> {
     const timer = setInterval(() => this.report(), PROGRESS_MS);
     try {

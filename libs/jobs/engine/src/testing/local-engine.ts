@@ -17,12 +17,12 @@ export interface LocalJob extends Pick<Order, 'skip' | 'placeFile'> {
   /** Location of the documents. The default is `files`. */
   readonly from?: 'files' | 'store';
   readonly splitBytes?: number;
-  /** Ranges to use in place of `splitBytes`. Each range is one split. */
+  /** Explicit file ranges, each of which becomes one split. They override `splitBytes`. */
   readonly ranges?: readonly FileRange[];
   readonly partitions?: ShuffleOrder['partitions'];
   /** Size at which tables spill to disk. */
   readonly memoryBytes?: number;
-  /** Opener of a store output. Without an opener, the results go into files. */
+  /** Function that opens an output in the store. If absent, the results are written to files. */
   readonly openSink?: () => ResultSink;
   readonly report?: (report: ExecutorReport) => void;
 }

@@ -26,7 +26,7 @@ export class AsyncMap {
   private readonly window: WaitingCall[] = [];
   private windowBytes = 0;
   private running = 0;
-  /** True once a call has failed the attempt. No further call starts. */
+  /** True once a call has caused the attempt to fail. No further calls start. */
   private failing = false;
   private wake: (() => void) | undefined;
   private readonly concurrency: number;
@@ -105,7 +105,10 @@ export class AsyncMap {
     this.wake?.();
   }
 
-  /** Applies the results of ended calls until `delayMs` returns 0. If the delay is infinite, waits for the next call to end. */
+  /**
+   * Applies the results of finished calls in input order, until `delayMs` returns 0. While the delay is infinite, waits for the next call
+   * to finish.
+   */
   private async settleUntil(delayMs: () => number): Promise<void> {
     for (;;) {
       while (this.window[0]?.open === false) await this.settle(this.window.shift() as WaitingCall);
@@ -142,7 +145,7 @@ class WaitingCall extends Call {
   pairBytes = 0;
   private readonly pairs: [string | Uint8Array, Encoded][] = [];
 
-  /** Moves the pairs into the outbox. A refused pair fails the call. */
+  /** Moves the call's buffered pairs into the outbox. If the outbox rejects a pair, the call fails. */
   deliver(outbox: Outbox): void {
     try {
       for (const [key, value] of this.pairs) outbox.add(key, value);

@@ -10,7 +10,7 @@ const HELD_BYTES_MAX = 16 * 1024 * 1024;
 export interface Subject {
   readonly id: string;
   place(): Place;
-  /** Error of the engine that passed through user code, such as a failed read of a key's values. */
+  /** Error that the engine raised while user code was running, such as a failed read of a key's values. */
   readonly fault?: Error | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface CallContext {
   late(subject: Subject): void;
   /** Throws if user code must not use a counter name. */
   checkCounter(name: string): void;
-  /** Commits the outbox in the middle of a call. */
+  /** Passes the pairs emitted so far to the next stage, before the call has finished. */
   overflow(subject: Subject): void;
 }
 
@@ -34,7 +34,7 @@ export class Call {
   thrown: { readonly error: unknown } | undefined = undefined;
   pairCount = 0;
   counts: Map<string, number> | undefined = undefined;
-  /** True if pairs left the outbox before the end of the call. Such a call cannot be undone. */
+  /** True if some pairs were passed to the next stage before the call finished. The call can then no longer be undone. */
   overflowed = false;
 
   constructor(

@@ -67,7 +67,7 @@ export function toBuffer(data: Encoded): Buffer {
   return bytes;
 }
 
-/** Decodes emitted bytes. Replacing invalid UTF-8 would make different keys or values equal. */
+/** Decodes emitted bytes as UTF-8, and throws if they are invalid. Replacing invalid bytes could make different keys or values equal. */
 export function strictText(bytes: Uint8Array): string {
   if (!isUtf8(bytes))
     throw new TypeError('emitted bytes are needed as text, but are not valid UTF-8; emit them as base64');

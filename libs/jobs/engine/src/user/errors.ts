@@ -22,7 +22,7 @@ export function describeThrown(thrown: unknown): { text: string; source: string 
   return { text: oneLine(`${thrown.name}: ${thrown.message}${cause}`), source: userSource(String(thrown.stack)) };
 }
 
-/** Reports whether user code threw because a write found no space on a disk. */
+/** Reports whether user code threw because a disk is full. */
 export function isFullDisk(thrown: unknown): thrown is Error {
   return isError(thrown) && 'syscall' in thrown && 'code' in thrown && thrown.code === 'ENOSPC';
 }

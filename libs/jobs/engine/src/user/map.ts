@@ -31,7 +31,7 @@ export async function mapRecords(
   }
 }
 
-/** Calls `mapBatch` for each block. To find or omit a bad record, falls back to batches of one record. */
+/** Calls `mapBatch` for each block. Falls back to batches of one record when a bad record must be found or skipped. */
 export async function mapBatches(map: (batch: JobBatch) => unknown, { input, stage, results }: MapRun): Promise<void> {
   const { settings, placeFile, skipList } = stage.attempt;
   const run = (span: RecordSpan, call: Call): unknown => map(batchOf(span, call));

@@ -7,15 +7,15 @@ import { asJson, asNumber, asText, asTextOrBytes, type Encoded, type Encoder, to
 /** Buffers the pairs that a call of user code emits. The pairs reach the next stage only if the call succeeds. */
 export interface Outbox {
   readonly encode: Encoder;
-  /** Bytes of memory that the held pairs need. */
+  /** Memory used by the buffered pairs, in bytes. */
   readonly size: number;
-  /** Copies a pair, without I/O. Every error is therefore the fault of user code. */
+  /** Buffers a copy of a pair. Does no I/O, so any error is caused by user code. */
   add(key: string | Uint8Array, value: Encoded): void;
   /** Copies a pair whose key is a range of `bytes`. */
   addSlice(bytes: Uint8Array, start: number, end: number, value: Encoded): void;
-  /** Passes the held pairs to the next stage. */
+  /** Passes the buffered pairs to the next stage. */
   commit(): void;
-  /** Drops the held pairs. */
+  /** Drops the buffered pairs. */
   rollback(): void;
 }
 

@@ -1,7 +1,10 @@
-/** Maximum lag that later calls may recover by starting sooner. Without this allowance, late timers would prevent high rates. */
+/**
+ * Maximum delay that later calls may make up for by starting sooner. Without this allowance, timers that fire late would make high rates
+ * unreachable.
+ */
 const CATCH_UP_MS = 10;
 
-/** Spaces calls evenly in time. The first call waits too, so that consecutive tasks do not exceed the rate together. */
+/** Rate limiter that spaces calls evenly in time. Even the first call waits, so that the rate also holds across consecutive tasks. */
 export class Pacer {
   private readonly intervalMs: number;
   private nextMs: number;

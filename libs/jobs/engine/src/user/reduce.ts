@@ -43,7 +43,7 @@ function reducerOf(reduce: ReducerName | Reduce, strictness: Strictness): GroupF
   return guarded(reduce, strictness);
 }
 
-/** Wraps a user's `reduce` or `combine`, and refuses the mistakes that would silently lose data. */
+/** Wraps a user's `reduce` or `combine`, and throws on mistakes that would otherwise lose data silently. */
 function guarded(reduce: Reduce, strictness: Strictness): GroupFunction {
   if (strictness === 'lenient')
     return ({ key, groups }, call) => reduce(strictText(key), groups.texts(), call.emit, call.count);
@@ -66,7 +66,7 @@ function readableOnce(values: Iterator<string>): Iterable<string> {
   };
 }
 
-/** Sorts the pairs of `produce` on their way to the results. */
+/** Sorts the pairs that `produce` emits, and then adds them to the results. */
 async function sorted(
   produce: (receiver: PairReceiver) => Promise<void>,
   { results, attempt }: ReduceRun,

@@ -6,22 +6,25 @@ import { describeThrown, isFullDisk } from './errors';
 import type { Outbox } from './outboxes';
 import { StrayWork } from './stray-work';
 
-/** Limits on the counters of user code. The journal holds the counters of every task. */
+/** Limits on the counters that user code defines. Needed because the master's journal stores the counters of every task. */
 const COUNTERS_MAX = 100;
 const COUNTER_NAME_CHARACTERS_MAX = 64;
 
-/** Policy for lost results, such as an `emit` after the end of its call. Programs without `defineJob` rely on `lenient`. */
+/**
+ * Policy for results that would be lost, such as an `emit` after its call has finished. `strict` fails the attempt. Programs without
+ * `defineJob` use `lenient`.
+ */
 export type Strictness = 'strict' | 'lenient';
 
 /**
- * Runs the calls of one user function: `map`, `combine` or `reduce`. Each call is a small transaction. Its pairs and counts are kept if
- * the call succeeds. Otherwise they are dropped, and the record is blamed.
+ * Runs the calls of one user function: `map`, `combine` or `reduce`. Each call is a small transaction. Its pairs and counts are kept if the
+ * call succeeds. Otherwise they are dropped, and the failure is attributed to the record.
  * Source: Dean & Ghemawat, OSDI 2004, §4.6 (skipping bad records), §4.9 (counters).
  */
 export class Stage implements CallContext {
   readonly encode: Encoder;
   private readonly counterNames: Set<string>;
-  /** Error that ends the attempt. User code can neither catch the error nor have it skipped. */
+  /** Fatal error that ends the attempt. User code cannot suppress it by catching it, and the job's error policy cannot skip it. */
   private fault: Error | undefined = undefined;
   /** Timers and I/O that have started since the first call of user code. */
   private strayWork: StrayWork | undefined = undefined;
@@ -36,13 +39,13 @@ export class Stage implements CallContext {
     this.counterNames = new Set(attempt.userCounters.keys());
   }
 
-  /** Returns false if the record or key has killed an earlier attempt. */
+  /** Reports whether a record or key should be processed. Returns false if it made an earlier attempt crash or hang. */
   admits(subject: Subject): boolean {
     const { skipList } = this.attempt;
     return skipList.size === 0 || !skipList.has(subject.id);
   }
 
-  /** Calls a synchronous function. The caller must then settle or undo the call. */
+  /** Calls a synchronous user function. The caller must then pass the result to `settle` or `undo`. */
   call<S extends Subject>(subject: S, run: (subject: S, call: Call) => unknown): Call {
     const call = new Call(subject, this);
     this.enter(call);
@@ -73,7 +76,7 @@ export class Stage implements CallContext {
   }
 
   /**
-   * Keeps the effects of an ended call, or applies the job's error policy.
+   * Keeps the pairs and counts of a successful call. For a failed call, applies the job's error policy.
    * @returns false if the record was skipped
    */
   settle(call: Call): boolean {

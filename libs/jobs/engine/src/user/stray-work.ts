@@ -4,7 +4,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 export const STRAY_WAIT_MS = 1_000;
 const POLL_MS = 10;
 
-/** Timers, connections and file operations that this process starts from now on. */
+/** Tracks the timers, connections and file operations that this process starts after this object is created. */
 export class StrayWork {
   private readonly before = pendingCount();
 

@@ -76,8 +76,8 @@ export function* recordsOf(block: InputBlock, delimiter: string): Generator<Reco
 }
 
 /**
- * Fails the job if a malformed CSV row spans several lines. After an unclosed quote, these lines may be valid rows, which skipping would
- * lose.
+ * Fails the job if a malformed CSV row spans several lines. An unclosed quote may have swallowed valid rows, so skipping the malformed row
+ * could lose data.
  */
 function refuseRunawayQuote({ block, start, end, offset }: RecordSpan, delimiter: string): void {
   const newline = block.bytes.indexOf(NEWLINE, start);

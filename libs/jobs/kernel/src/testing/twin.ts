@@ -48,7 +48,7 @@ export function words(input: Buffer, rule: WordRule): string[] {
     .map(({ segment }) => Buffer.from(segment).toString('latin1'));
 }
 
-/** Adds multiples of 2^-200 as big integers, and rounds once. */
+/** Computes an exact sum with big integers, and rounds only the total. The numbers must be multiples of 2^-200. */
 export function sum(numbers: readonly number[]): number {
   return Number(numbers.reduce((total, number) => total + BigInt(number * 2 ** 200), 0n)) / 2 ** 200;
 }

@@ -22,8 +22,8 @@ const HEADERS_MAX = 64 * 1024;
 /** Flow-control window for receiving on the whole connection, in bytes. */
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
 /**
- * Maximum number of received bytes buffered for slow handlers. Above this limit, the peer gets no more connection-level flow-control
- * credit.
+ * Maximum number of received bytes that are buffered for slow handlers. Above this limit, the connection stops replenishing the peer's
+ * connection-level flow-control window.
  */
 const HELD_MAX = 64 * 1024 * 1024;
 /** Limit for a connection's unsent data, in bytes. Above it, the connection refuses new streams. */
@@ -38,13 +38,13 @@ const OUTPUT_MAX = 128 * 1024;
  */
 const REPLIES_MAX = 10_000;
 /**
- * Limit on stream resets, to stop HTTP/2 "rapid reset" attacks (CVE-2023-44487). A counter tracks the resets sent or caused by the client.
- * Each completed stream decrements the counter, and each outgoing ping clears it.
+ * Limit on stream resets, to stop HTTP/2 "rapid reset" attacks (CVE-2023-44487). The limit applies to a counter of the resets that the
+ * client has sent or caused. The counter decreases by one when a stream completes, and returns to 0 when this end sends a ping.
  */
 const CANCELLED_MAX = 10_000;
 /**
- * Maximum number of consecutive control frames accepted from the peer, to stop floods. The count resets on incoming requests or data, and
- * on outgoing data or pings. `REPLIES_MAX` limits incoming pings separately.
+ * Maximum number of consecutive control frames that the peer may send, to stop floods. The count returns to 0 when a request or data
+ * arrives, and when this end sends data or a ping. Incoming pings are not counted here; `REPLIES_MAX` limits them.
  */
 const IDLE_MAX = 10_000;
 
@@ -111,7 +111,7 @@ export class Http2Connection implements StreamConnection {
   private closing = false;
   private over = false;
   private pong: (() => void) | undefined;
-  /** Whether a flow-control window may have grown, so that blocked streams should try to send again. */
+  /** Whether a flow-control window may have grown. If true, blocked streams should try to send again. */
   private hasMoreRoom = false;
   private hasSentHeaders = false;
   private readonly streamsMax: number;
@@ -210,7 +210,10 @@ export class Http2Connection implements StreamConnection {
     this.writer.frame(Frame.ping, Flag.none, 0, new Uint8Array(8));
   }
 
-  /** Counts any peer activity as a ping reply, because the real reply may be delayed on a slow connection. */
+  /**
+   * Records that the peer has sent something, and treats this as the reply to a pending ping. On a slow connection, the real reply may be
+   * delayed.
+   */
   heard(): void {
     this.pong?.();
     this.pong = undefined;
@@ -391,7 +394,10 @@ export class Http2Connection implements StreamConnection {
     this.breakOff(id, code);
   }
 
-  /** Closes a stream that the peer has cancelled or misused. Fails the whole connection if too many streams end this way. */
+  /**
+   * Closes a stream that the peer has cancelled, or on which it has violated the protocol. Fails the whole connection if too many streams
+   * end this way.
+   */
   private breakOff(id: number, code: ErrorCode): void {
     const stream = this.streams.get(id);
     if (stream === undefined) return;
@@ -473,7 +479,7 @@ export class Http2Connection implements StreamConnection {
     if (ends) stream.remoteEnded();
   }
 
-  /** §6.5 */
+  /** Handles a SETTINGS frame (RFC 9113 §6.5). */
   private settings(bytes: Buffer, start: number, end: number, flags: number, stream: number): void {
     ofConnection(stream);
     if (flags & ACK) return sized(end === start);
@@ -551,7 +557,7 @@ export class Http2Connection implements StreamConnection {
   }
 }
 
-/** Returns the length of the payload of the frame at `at`. */
+/** Returns the payload length of the frame that starts at offset `at`. */
 function lengthAt(bytes: Buffer, at: number): number {
   const length = bytes.readUIntBE(at, 3);
   if (length > PAYLOAD_BYTES_MAX) throw new ConnectionError(ErrorCode.frameSize, `a frame has ${length} bytes`);

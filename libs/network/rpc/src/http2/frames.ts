@@ -86,7 +86,7 @@ export class FrameWriter {
     return this.fullBytes + this.at;
   }
 
-  /** Writes a frame. A payload of the maximum size is not copied, and must not change until it is sent. */
+  /** Writes a frame. A maximum-size payload is not copied, so the caller must not modify it until it is sent. */
   frame(type: Frame, flags: number, stream: number, payload: Uint8Array = NOTHING): void {
     const { length } = payload;
     const copiedBytes = length < PAYLOAD_BYTES_MAX ? length : 0;

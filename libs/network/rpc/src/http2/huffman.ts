@@ -5,7 +5,10 @@ import { HUFFMAN_BITS } from './hpack-tables';
  * negative entry `~b` is a leaf for the byte `b`, and 0 marks an invalid code.
  */
 const TREE = buildTree();
-/** Limits for the cache of decoded header strings: entry count and bytes per entry. Clients tend to repeat the same few values. */
+/**
+ * Limits for the cache of decoded header strings: number of entries, and bytes per entry. A cache helps because clients tend to repeat the
+ * same few values.
+ */
 const KNOWN_MAX = 1_024;
 const KNOWN_BYTES_MAX = 64;
 const known = new Map<string, string>();

@@ -6,7 +6,7 @@ import { Http2Socket } from './socket';
 
 const { keepaliveTimeMs, keepaliveTimeoutMs } = DEFAULT_RPC_LIMITS;
 
-/** Returns a fake client connection that ignores pings and delays each write by `delayMs()`. */
+/** Returns a fake client connection. The connection ignores pings, and delays each write by `delayMs()`. */
 function slowConnection(delayMs: () => number): Socket {
   const duplex = new Duplex({
     read: () => undefined,

@@ -101,7 +101,7 @@ function runAll(functions: readonly (() => void)[]): void {
   for (const run of functions) run();
 }
 
-/** Returns the other end of a connection. */
+/** Returns information about the peer of a connection. */
 export function peerOf(socket: Socket): Peer {
   const encrypted = socket instanceof TLSSocket;
   const certified = encrypted && socket.authorized && !socket.destroyed;

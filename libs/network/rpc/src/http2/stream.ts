@@ -8,7 +8,7 @@ export const STREAM_WINDOW = 1024 * 1024;
 /** Target chunk size for buffered incoming data. Smaller chunks are concatenated until they reach this size. */
 const HELD_CHUNK_BYTES = 4_096;
 
-/** Other end of a connection. */
+/** Information about the peer of a connection. */
 export interface Peer extends CertifiedIdentity {
   readonly address: string;
   /** Whether the connection uses TLS. */
@@ -21,7 +21,7 @@ export interface StreamConnection {
   readonly writer: FrameWriter;
   /** Remaining flow-control window for sending on the connection, in bytes. */
   sendWindow: number;
-  /** Adds to the connection's count of bytes received but not yet consumed by stream handlers. */
+  /** Adds `bytes` to the connection's count of buffered input: data that was received, but that stream handlers have not consumed yet. */
   hold(bytes: number): void;
   /** Total number of bytes that the streams have queued but not yet written to the connection's output. */
   unsentBytes: number;

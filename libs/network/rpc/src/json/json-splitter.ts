@@ -37,7 +37,9 @@ export class JsonSplitter {
     this.keep(chunk.subarray(start));
   }
 
-  /** Removes and returns the text left over after the last complete JSON object or array, such as a truncated value. */
+  /**
+   * Removes and returns the leftover text after the last complete JSON object or array. The leftover may be a truncated value, for example.
+   */
   rest(): string {
     const text = Buffer.concat(this.chunks.splice(0)).toString();
     this.bytes = 0;

@@ -78,7 +78,7 @@ function encoded([name, value]: Field, { literal, usesTable, isCoded }: Form): B
   return Buffer.concat([start, known === 0 ? string(name, isCoded) : Buffer.alloc(0), string(value, isCoded)]);
 }
 
-/** Generates a value with probability 1/`cases`, and null otherwise. */
+/** Returns a generator that produces a value with probability 1/`cases`, and null otherwise. */
 function sometimes<T>(value: fc.Arbitrary<T>, cases: number): fc.Arbitrary<T | null> {
   return fc.oneof({ weight: cases - 1, arbitrary: fc.constant(null) }, value);
 }
@@ -116,7 +116,7 @@ const status = fc.oneof(
   fc.constantFrom('100', '101', '103', '404', '502', '099', '20', '2000', 'abc', ''),
 );
 const otherField = sometimes(fc.tuple(fc.nat(3), fc.tuple(otherName, otherValue)), 5);
-/** Wraps a header-list generator to occasionally insert an extra field at a random position. */
+/** Wraps a generator of header lists. The result occasionally inserts an extra field at a random position. */
 const withOtherField = (fields: fc.Arbitrary<Field[]>): fc.Arbitrary<Field[]> =>
   fc
     .tuple(fields, otherField)
@@ -128,7 +128,10 @@ const responseFields = withOtherField(
   ]),
 );
 const trailerFields = withOtherField(fc.constant<Field[]>([['grpc-status', '0']]));
-/** Optional trailing byte for a fuzzed HPACK header block: a misplaced table size update, a dynamic table index or an invalid index. */
+/**
+ * Optional last byte for a fuzzed HPACK header block. The byte is one of: a misplaced table size update, a dynamic table index, an invalid
+ * index.
+ */
 const lastByte = sometimes(fc.constantFrom(0x20, 0x3f, 0xbe, 0xbf, 0x80), 10);
 const headerBlock = (fields: fc.Arbitrary<Field[]>): fc.Arbitrary<Buffer> =>
   fc

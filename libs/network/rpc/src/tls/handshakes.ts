@@ -6,8 +6,8 @@ export interface Handshaking {
 }
 
 /**
- * Unfinished TLS handshakes of one port, at most `countMax` (invariant `handshakes-bounded`). At the limit, the oldest handshake of the
- * busiest host is dropped, so that one host cannot lock out the rest.
+ * Tracks the unfinished TLS handshakes of one port, at most `countMax` (invariant `handshakes-bounded`). At the limit, it finds the host
+ * with the most handshakes and drops that host's oldest one. One host therefore cannot lock out the others.
  */
 export class Handshakes<Socket extends Handshaking> {
   /** Sockets by remote host, oldest first. */
@@ -29,7 +29,10 @@ export class Handshakes<Socket extends Handshaking> {
     return oldest;
   }
 
-  /** Stops tracking a TLS handshake. Finds the handshake by its addresses, because Node.js does not expose the TCP socket of a TLS socket. */
+  /**
+   * Stops tracking a TLS handshake. The handshake is looked up by address and port, because Node.js does not expose the TCP socket beneath
+   * a TLS socket.
+   */
   end({ remoteAddress, remotePort, localAddress }: Handshaking): void {
     const own = this.hosts.get(remoteAddress) ?? [];
     const index = own.findIndex((each) => each.remotePort === remotePort && each.localAddress === localAddress);

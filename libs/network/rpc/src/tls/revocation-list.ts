@@ -9,8 +9,8 @@ const INTEGER = 0x02;
 const SEQUENCE = 0x30;
 
 /**
- * Reads the serial numbers in a certificate revocation list, PEM or DER (RFC 5280, §5.1). Like etcd, ignores the signature and the expiry of
- * the list: the operator vouches for the file.
+ * Reads the serial numbers in a certificate revocation list, PEM or DER (RFC 5280, §5.1). Like etcd, this function does not check the
+ * list's signature or expiry, because the operator's file is trusted.
  * @returns serial numbers in upper-case hexadecimal digits, as Node.js writes them
  * @throws {RangeError} if the bytes are not a revocation list
  */

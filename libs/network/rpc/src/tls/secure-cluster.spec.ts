@@ -37,7 +37,7 @@ const days = (from: number, to: number) => ({
 let root: string;
 let original: CertsFolder;
 let foreign: CertsFolder;
-/** Copy of `original` for one test. */
+/** Certificate folder of the current test. Each test gets a fresh copy of `original`. */
 let certs: CertsFolder;
 let warnings: LogFields[];
 let cleanups: (() => unknown)[];
@@ -75,7 +75,7 @@ function unchecked({ cert, key }: CertificateFiles): TlsMaterial {
   return load({ ca: named(certs.authorityFiles.cert), identity: { cert: named(cert), key: named(key) } });
 }
 
-/** Starts a server whose `Range` answers with the identity of the caller. */
+/** Starts a test server whose `Range` method returns the identity of the caller. */
 async function serve(tls: TlsMaterial, engine: GrpcEngine = 'built-in'): Promise<string> {
   const pages = () => ({ status: 404, body: '' });
   const server = new GrpcServer({

@@ -17,8 +17,8 @@ export interface TlsFiles {
   /** Certificate with its intermediate certificates, and its key. Required for a server, optional for a client. */
   readonly identity?: { readonly cert: NamedFile; readonly key: NamedFile };
   /**
-   * File of trusted CA certificates. On a server, setting it makes client certificates mandatory, except on the client port of a secure
-   * cluster. On a client, it replaces Node's default CAs.
+   * File of trusted CA certificates. On a client, they replace Node's default CAs. On a server, this option makes client certificates
+   * mandatory. The exception is the client port of a secure cluster, where they stay optional.
    */
   readonly ca?: NamedFile;
   /** Certificate revocation list file, in PEM or DER format. Both clients and servers reject the listed certificates. */
@@ -30,8 +30,8 @@ export interface TlsFiles {
   /** Whether the client skips certificate verification. Connections are still encrypted, but the server is not authenticated. */
   readonly acceptsAnyServer?: boolean;
   /**
-   * Identity and port of this node in a secure cluster; see `nodeTlsFiles`. A client passes an empty object. Absent if the cluster is not
-   * secure.
+   * Settings for a secure cluster; absent if the cluster is not secure. A node passes its identity and its kind of port (see
+   * `nodeTlsFiles`). A client passes an empty object.
    */
   readonly cluster?: { readonly node?: CertifiedNode; readonly port?: 'client' | 'peer' };
 }
@@ -51,8 +51,8 @@ export interface Loaded {
 }
 
 /**
- * OpenSSL options that give each connection exactly one full handshake. Renegotiation would let a client swap its certificate after the
- * check. A resumed session would skip the verification.
+ * OpenSSL options that force exactly one full handshake per connection. They disable renegotiation, which would let a client swap its
+ * certificate after the check. They also disable session resumption, which would skip the verification.
  */
 const ONE_HANDSHAKE = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET;
 

@@ -21,7 +21,7 @@ const LOOK_MS = 1_000;
 const HANDSHAKE_MS = 10_000;
 const UNTRUSTED = 'the authority of the certificate is no longer trusted';
 
-/** Certificate chain at the other end of an open connection. */
+/** Certificate chain that the peer of an open connection has presented. */
 interface Presented {
   readonly chain: readonly X509Certificate[];
   readonly expiryMs: number;
@@ -139,7 +139,7 @@ export class TlsMaterial {
     this.listeners.clear();
   }
 
-  /** Role that the other end must have on a peer port. */
+  /** Node role that a peer's certificate must have. Defined only for a peer port. */
   private get peerRole(): NodeRole | undefined {
     const { cluster } = this.files;
     return cluster?.port === 'peer' ? cluster.node?.role : undefined;
@@ -178,7 +178,8 @@ export class TlsMaterial {
   }
 
   /**
-   * Checks the name, role and revocation of a certificate that has passed the handshake. In a secure cluster, starts to watch the connection.
+   * Checks the name, role and revocation of a certificate that has passed the handshake. In a secure cluster, also tracks the connection,
+   * to close it when the certificate becomes invalid.
    * @returns the reason to refuse the certificate, or undefined if it is acceptable
    */
   private admit(

@@ -8,11 +8,11 @@ import { decodeGroupRecord, encodeGroupRecord, RECORD_KIND } from '../log-record
 const ARCHIVES = Buffer.of(0x00, 0x01);
 /** Maximum size of one log archive. A larger archive is deleted, and the replica that needed it must fetch a new snapshot. */
 const ARCHIVE_BYTES_MAX = 4 * 2 ** 30;
-/** Time to keep an unused log archive after its snapshot transfer has ended. Each read restarts this time. */
+/** Time for which an unused log archive is kept after its snapshot transfer has finished. Each read of the archive resets the timer. */
 const LINGER_US = 15_000_000;
 /**
- * Size limits for one page of archived log entries. A replica fetches one page per round trip. To let the replica catch up, a page must be
- * larger than what clients write during a round trip.
+ * Size limits for one page of archived log entries. A lagging replica fetches one page per round trip. It can catch up only if a page holds
+ * more data than clients write during one round trip.
  */
 const PAGE_MAX = { bytes: 4 << 20, entries: 1_000 };
 

@@ -4,7 +4,10 @@ import type { GroupRecord } from '../log-records';
 
 /** Register of the replicas that were added to this node or removed from it. Built from the node's log. */
 export class ReplicaRegister {
-  /** Id of the last removed replica of each group. Replica ids only increase, so lower ids also count as removed. */
+  /**
+   * Id of the replica most recently removed from this node, for each group. Replica ids only increase, so all lower ids also count as
+   * removed.
+   */
   private readonly tombstones = new Map<GroupId, ReplicaId>();
   private readonly joins = new Map<GroupId, GroupConfiguration>();
   /** Groups that were bootstrapped on this node and have not been erased since. */
@@ -35,12 +38,12 @@ export class ReplicaRegister {
     return this.held.has(group);
   }
 
-  /** Returns the groups that have left this node and have not come back. */
+  /** Returns the groups whose replica was removed from this node and has not been replaced by a new replica here. */
   erasedGroups(): GroupId[] {
     return [...this.tombstones.keys()].filter((group) => !this.holds(group));
   }
 
-  /** Returns the records of a group to append again before the log is truncated. */
+  /** Returns a group's tombstone and join records, which the host must append again before it truncates the log. */
   recordsOf(group: GroupId): GroupRecord[] {
     const records: GroupRecord[] = [];
     const [replicaId, configuration] = [this.tombstones.get(group), this.joins.get(group)];

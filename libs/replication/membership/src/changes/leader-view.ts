@@ -30,24 +30,27 @@ export function leaderView(
 }
 
 /**
- * Reports whether a member is at most `LAG_MAX` log entries behind. With a short log, this is true even for a member that has never
- * started.
+ * Reports whether a member is at most `LAG_MAX` log entries behind the leader. If the whole log is shorter than `LAG_MAX`, this is true
+ * even for a member that has never started.
  */
 export function isInSync({ chosenThrough, progressOf }: LeaderView, { replicaId }: GroupMember): boolean {
   return chosenThrough - (progressOf(replicaId) ?? 0) <= LAG_MAX;
 }
 
-/** Reports whether a member is in sync and has confirmed at least one log entry. */
+/** Reports whether a member is at most `LAG_MAX` log entries behind the leader, and has confirmed at least one entry. */
 export function hasCaughtUp(view: LeaderView, member: GroupMember): boolean {
   return (view.progressOf(member.replicaId) ?? 0) > 0 && isInSync(view, member);
 }
 
-/** Reports whether a member could vote or lead without delay. */
+/** Reports whether a member is connected and has caught up, so that it could vote or lead without delay. */
 export function isReady(view: LeaderView, member: GroupMember): boolean {
   return view.isConnected(member) && hasCaughtUp(view, member);
 }
 
-/** Reports whether a majority of the voters of `next` is ready. Otherwise the group would stall after the change. */
+/**
+ * Reports whether a majority of the voters in the configuration `next` is connected and has caught up.
+ * Without such a majority, the group would stall after switching to `next`.
+ */
 export function keepsQuorum(view: LeaderView, next: GroupConfiguration): boolean {
   const voters = next.members.filter(({ learner }) => !learner);
   return voters.filter((member) => isReady(view, member)).length >= quorumOf(voters.length);

@@ -1,15 +1,19 @@
 /** Result of comparing the digests that the replicas of a group computed at one log position. */
 export type DigestVerdict<D> =
   | { readonly kind: 'equal' }
-  /** A majority of the witnesses have the same digest. `odd` lists the digests that differ. */
+  /**
+   * The digests differ, but one has a majority. Digests of copied state do not count in the vote. `odd` lists the digests that differ from
+   * the majority.
+   */
   | { readonly kind: 'outvoted'; readonly odd: readonly D[] }
   /** The replicas' digests differ and no digest has a majority, so the correct state is unknown. */
   | { readonly kind: 'no-majority' };
 
 /**
- * Compares the digests of a group's replicas. Invariant `only-a-majority-condemns`.
- *
- * Invariant `a-copy-is-no-witness`: a digest with `isCopy` has no vote, because a copy repeats the errors of its source.
+ * Compares the state digests of a group's replicas.
+ * Invariant `only-a-majority-condemns`: a digest counts as wrong only if a majority agrees on another digest.
+ * Invariant `a-copy-is-no-witness`: a digest with `isCopy` has no vote, because state copied from another replica has that replica's
+ * errors.
  * @param groupSize number of replicas, including replicas that sent no digest
  */
 export function compareDigests<D extends { readonly hash: bigint; readonly isCopy?: boolean }>(

@@ -1,7 +1,10 @@
 import { invariant } from '@synod/invariant';
 import type { Log } from '@synod/runtime';
 
-/** Extra free space needed before a full disk is usable again, as a fraction of the disk reserve. This margin prevents flapping. */
+/**
+ * Extra free space that a full disk must regain before it accepts data again, as a fraction of the reserved space.
+ * This margin keeps the disk from switching back and forth between full and usable.
+ */
 const MARGIN_PART = 0.25;
 const MARGIN_BYTES_MAX = 64 * 2 ** 20;
 

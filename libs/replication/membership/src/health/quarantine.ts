@@ -12,7 +12,9 @@ export interface CorruptFolder {
    * @throws {SynodError} if the limit has been reached
    */
   checkQuarantineRoom(): Promise<void>;
-  /** Reserves the incarnation id that the data folder will use after quarantine. The reservation survives restarts. */
+  /**
+   * Reserves the new id (incarnation) that the data folder will get after its contents are quarantined. The reservation survives restarts.
+   */
   reserveIncarnation(): Promise<string>;
   /**
    * Moves the contents of the data folder to quarantine. Gives the folder a new id.

@@ -1,6 +1,6 @@
 import { type Cancel, type Log, SynodError, type Timers } from '@synod/runtime';
 
-/** Pause between two scrub steps. Keeps the scrub near 1% of one processor. */
+/** Pause between two steps of the scrubber. Keeps the scrubber's CPU usage near 1% of one core. */
 const STEP_PAUSE_US = 250_000;
 const FIRST_PASS_US = 10_000_000;
 
@@ -9,7 +9,7 @@ export interface ScrubberOptions {
   readonly store: { scrub(pause: () => Promise<void>): Promise<void> };
   /** Pause between two passes over the store. */
   readonly periodUs: number;
-  /** Called once, with the place of the damage. The scrubber then stops. */
+  /** Called once when corruption is found. The error describes its location. The scrubber then stops. */
   readonly found: (corruption: SynodError) => void;
   readonly ports: { readonly timers: Timers; readonly log: Log };
 }

@@ -4,18 +4,21 @@ import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
 /** Polling interval while waiting until the cluster can run without this member. */
 const CHECK_US = 1_000_000;
 /**
- * Number of consecutive safety checks required before a self-repair restart. Each check must confirm that the cluster can run without this
- * member.
+ * Base number of consecutive successful checks required before a node restarts to repair itself. Each check confirms that the cluster can
+ * run without the node. A node that comes later in the repair order needs a multiple of this number.
  */
 const SPARED_CHECKS = 5;
-/** Interval between repeated corruption warnings, counted in self-repair checks. */
+/** Number of self-repair checks between two repeated warnings about the corruption. */
 const REMINDER_CHECKS = 30;
 
 /** Status of a node in its Paxos groups, used to decide when the node may repair itself. */
 export interface Standing {
   /** Whether each of the node's groups has a responsive majority without the node. */
   readonly canBeSpared: boolean;
-  /** Position of this node in the order in which nodes repair themselves; negative if the node was removed. */
+  /**
+   * Position of this node in the repair order: a node with a higher position waits longer before it repairs itself.
+   * Negative if the node was removed.
+   */
   readonly position: number;
 }
 

@@ -18,7 +18,7 @@ export interface JournalCut {
 
 /**
  * Truncates LevelDB's journal at the first missing or damaged batch. Must run before LevelDB opens the folder. Otherwise LevelDB would skip
- * the gap and apply later batches, producing a state that never existed (invariant `store-is-a-prefix`).
+ * the gap and apply later batches, which would produce a state that never existed (invariant `store-is-a-prefix`).
  * @returns the position of the cut; undefined if the journal is intact
  */
 export async function cutJournal(disk: Disk): Promise<JournalCut | undefined> {

@@ -32,7 +32,7 @@ const SETTINGS = {
 const CHECKSUM_BYTES = 4;
 /** Default amount of data that a range read fetches from LevelDB at a time, in bytes. */
 const READ_AHEAD_BYTES = 64 << 10;
-/** Extra bytes to read ahead per requested row, if a range read names a number of rows. */
+/** Extra bytes to read ahead for each requested row, when a range read has a row limit. */
 const READ_AHEAD_ROW_BYTES = 128;
 /** Maximum number of rows in one fetch. The event loop is blocked while the rows are verified. */
 const BATCH_ROWS_MAX = 1_024;
@@ -66,7 +66,7 @@ export class LevelEngine implements Engine {
     this.reclaimer = new SpaceReclaimer(this.db, WATERMARKS);
   }
 
-  /** Opens LevelDB, and checks that no batch before the last one is missing. */
+  /** Opens LevelDB, and checks that the stored write batches have no gap. Only the newest batches may be lost. */
   async open(): Promise<void> {
     try {
       await this.db.open();
@@ -93,7 +93,9 @@ export class LevelEngine implements Engine {
     }
   }
 
-  /** Yields the entries of a range in batches. Ignores the limit, because memtables may hide some entries. */
+  /**
+   * Yields the entries of a range in batches. Ignores the range's limit, because deletions in the memtables may hide some of these entries.
+   */
   async *range(range: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry[]> {
     const { start, end, limit = 0, expectedCount = limit } = range;
     const lt = WATERMARKS.compare(end) < 0 ? WATERMARKS : end;

@@ -10,11 +10,13 @@ const REMOVALS_PER_SAMPLE = 17;
 /** Minimum size of deleted data that justifies a compaction, in bytes. */
 const DEAD_BYTES_MIN = 4 << 20;
 /**
- * Threshold of deleted data that triggers a compaction. It is a fraction of the store's size or of the free disk space, whichever is
- * smaller.
+ * Threshold of deleted data that triggers a compaction, as a fraction of the store's size or of the free disk space, whichever is smaller.
  */
 const DEAD_SHARE = 1 / 8;
-/** Amount of data that one step compacts. Each step also rewrites about ten tables beyond its ends. Closing the store waits for a step. */
+/**
+ * Amount of data that one compaction step covers, in bytes. LevelDB also rewrites about ten table files outside each step's key range, so
+ * small steps waste work. Large steps delay closing the store, which waits for the current step.
+ */
 const STEP_BYTES = 128 << 20;
 /** Length of the key prefixes that mark the start and end of a compaction step, in bytes. */
 const BOUND_BYTES = 24;
@@ -27,7 +29,7 @@ const LAST_BOUND = (1n << BigInt(8 * BOUND_BYTES)) - 1n;
 export class SpaceReclaimer {
   /** Estimated size of the rows that were removed since the last compaction began. */
   private deadBytes = 0;
-  /** Estimated size of the removed rows that the running compaction drops. */
+  /** Estimated size of the removed rows that the current compaction will free. */
   private compactingBytes = 0;
   private removals = 0;
   private running: Promise<void> | undefined;

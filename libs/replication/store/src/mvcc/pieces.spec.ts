@@ -6,7 +6,7 @@ import { LevelStore } from '../level/level-store';
 import { bisect, totalBytes } from './pieces';
 import { Versions } from './versions';
 
-/** Returns a measure for which each key has one megabyte. */
+/** Returns a size estimator that counts one megabyte for each of the given keys. */
 const measureOf = (keys: readonly Buffer[]) => async (from: Buffer, to: Buffer | undefined) =>
   1e6 * keys.filter((key) => key.compare(from) >= 0 && (to === undefined || key.compare(to) < 0)).length;
 

@@ -12,10 +12,16 @@ type Measure = (start: Buffer, end: Buffer | undefined) => Promise<number>;
 const HALVINGS_MAX = 1_000;
 const PIECES_MAX = 1_000;
 const BOUND_BYTES_MAX = 1_024;
-/** Size below which a piece is not halved. The index of a table file knows only the positions of whole blocks. */
+/**
+ * Size below which a piece is not halved. Smaller sizes cannot be estimated, because a table file's index records only the positions of
+ * whole blocks.
+ */
 const RESOLUTION_BYTES = 32 << 10;
 
-/** Divides a range into pieces of at most about `pieceBytes`, without knowing any key. Halves the largest piece again and again. */
+/**
+ * Divides a key range into pieces of roughly `pieceBytes` or less. Repeatedly halves the largest piece, using size estimates only and
+ * reading no keys.
+ */
 export async function bisect(
   start: Buffer,
   end: Buffer | undefined,
@@ -60,7 +66,8 @@ export function totalBytes(pieces: readonly Piece[]): number {
 }
 
 /**
- * Returns the mean of two keys, read as fractions in base 256. Returns undefined unless the mean lies strictly between the keys.
+ * Returns the key halfway between two keys, treating keys as fractions in base 256. Returns undefined if that midpoint does not lie
+ * strictly between them.
  * @param high undefined for the fraction 1, which is above all keys
  */
 function keyBetween(low: Buffer, high: Buffer | undefined): Buffer | undefined {

@@ -9,7 +9,7 @@ const LARGE = 'x'.repeat(600);
 
 /**
  * Returns a store with the given writes, at the timestamps 1, 2, 3 and so on.
- * @param earlier number of leading writes that an earlier release makes
+ * @param earlier number of initial writes to store in the layout of earlier releases
  */
 function storeWith(writes: readonly (readonly [string, string | undefined])[], earlier = 0): MemoryStore {
   const store = new MemoryStore();

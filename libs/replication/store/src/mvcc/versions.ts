@@ -18,7 +18,7 @@ export interface Version {
   readonly value: Buffer | undefined;
   /** Timestamp of the write. */
   readonly version: bigint;
-  /** Timestamp from which the owner of the store may delete the key. Undefined for a permanent key. */
+  /** Timestamp at which the key expires and may be deleted. Undefined for a permanent key. */
   readonly deadline?: bigint | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface PageOptions {
   readonly bytesMax: number;
 }
 
-/** Key range and limits of a survey. */
+/** Key range and limits of a survey, which divides the range into pieces and estimates their sizes. */
 export interface SurveyOptions {
   readonly start: Buffer;
   /** Exclusive end of the range. Undefined to include all keys from `start` on. */
@@ -62,14 +62,15 @@ export interface VersionId {
   readonly key: Buffer;
   readonly version: bigint;
   /**
-   * - `plain`: a small value that owns no further rows. The removal needs no read.
-   * - `linked`: a large value or a deletion. Both have a further row.
+   * Kind of the version, which determines how it is removed:
+   * - `plain`: a small value, stored in a single row. Removing it needs no read.
+   * - `linked`: a large value or a deletion. Each has a second row in another table.
    * - `copy`: the duplicate of a newest version, written by `putTwice`. The version itself stays.
    */
   readonly kind: 'plain' | 'linked' | 'copy';
 }
 
-/** Part of a search for garbage. */
+/** One page of results from a scan for obsolete versions. */
 export interface GarbagePage {
   /**
    * Obsolete versions, invisible to all reads at or above the garbage-collection floor. The caller must remove them in the order returned,
@@ -81,25 +82,29 @@ export interface GarbagePage {
 }
 
 /**
- * Location of a version's value. A row contains a timestamp, one of these bytes, and any inline value. The timestamp is the version's own,
- * until `put` moves the row into the history. From then on, the timestamp says when the version was replaced.
+ * Tag byte that says where a version's value is stored. A row contains a timestamp, the tag, and the value if it is inline. The timestamp
+ * is initially the time at which the version was written. Once `put` has moved the row into the history, it is the time at which the
+ * version was replaced.
  */
 const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
 /** Flag in the tag byte of a row that ends with a deadline. */
 const HAS_DEADLINE = 0x80;
 const TIMESTAMP_BYTES = 8;
 const HEADER_BYTES = TIMESTAMP_BYTES + 1;
-/** Maximum size of an inline value. An overwrite copies an inline value. A separate value costs one more row and one more read. */
+/**
+ * Maximum size of a value that is stored inline, in the version's row. An inline value must be copied when its key is overwritten. A
+ * separately stored value costs one more row and one more read.
+ */
 const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
 const VISITS_MAX = 20_000;
-/** Cost of a read in the history of a key, as a number of examined keys. */
+/** Cost of one read from a key's history, expressed as a number of examined keys. It counts toward the work limit of a page. */
 const HISTORY_VISITS = 20;
 /** Maximum bytes of large values to read for a size estimate. The remaining large values are assumed to have the mean size. */
 const SAMPLED_BYTES_MAX = 256 << 10;
-/** Typical space for the compressed key, the header and the checksum of a row in a table file. */
+/** Typical overhead of a row in a table file, in bytes: the compressed key, the header and the checksum. */
 const STORED_OVERHEAD_BYTES = 20;
-/** Number of small pieces that a survey joins into one piece. A higher number makes the pieces more even. */
+/** Number of small pieces that are measured and joined to form each piece of a key range. A higher number makes the sizes more even. */
 const SURVEY_FINENESS = 4;
 
 /**
@@ -143,8 +148,8 @@ export class Versions {
   }
 
   /**
-   * Writes the newest version of a key with a duplicate in the history, as earlier releases do. Never call this method after a `put` or
-   * after the removal of a duplicate: the replaced version would be lost.
+   * Writes the newest version of a key, plus a duplicate in the history, as earlier releases do. Never call this method after a `put`, or
+   * after a duplicate was removed. The version being replaced would then have no copy in the history, and would be lost.
    */
   putTwice(
     transaction: PointTransaction,
@@ -202,7 +207,10 @@ export class Versions {
     });
   }
 
-  /** Divides a range into pieces by the size of its keys and newest values. Reads only the first rows, and asks the store for the size of the rest. */
+  /**
+   * Divides a key range into pieces, by the size of its keys and their newest values. Reads only the first rows, and uses the store's size
+   * estimates for the rest.
+   */
   async survey(store: PointStore, options: SurveyOptions): Promise<Piece[]> {
     const { start, end, limit, pieceBytes } = options;
     const { head, storedBytes } = await withSnapshot(store, (snapshot) => this.measureHead(snapshot, options));
@@ -290,7 +298,7 @@ export class Versions {
     return row;
   }
 
-  /** Returns a piece for each of the first rows of a range, and the space that these rows take in table files. */
+  /** Measures the first rows of a range. Returns one piece for each row, and the total space that these rows take in table files. */
   private async measureHead(snapshot: PointSnapshot, { start, end, limit }: SurveyOptions) {
     const head: Piece[] = [];
     const sampled = { count: 0, bytes: 0 };

@@ -5,8 +5,8 @@ import type { Anomaly } from './verdict';
 const { ww, wr, rw, process, realtime } = EDGE;
 
 /**
- * Kinds of dependency cycle, most severe first, with the names used by Adya and Elle. If the `one` flag is set, the cycle has exactly one
- * anti-dependency (`rw`) edge.
+ * Kinds of dependency cycle, most severe first, named as in Adya's thesis and in the Elle checker. If the `one` flag is set, the cycle has
+ * exactly one anti-dependency (`rw`) edge.
  */
 const KINDS = [
   { name: 'G0', mask: ww, one: false },
@@ -15,19 +15,22 @@ const KINDS = [
   { name: 'G2', mask: ww | wr | rw, one: false },
 ] as const;
 
-/** Extra edge kinds for each pass of `findCycles`: none, then process order, then both process and real-time order. */
+/**
+ * Ordering edges that each pass of `findCycles` also follows.
+ * The first pass follows none, the second follows process order, and the third follows both process order and real-time order.
+ */
 const TIMES = [
   { suffix: '', mask: 0 },
   { suffix: '-process', mask: process },
   { suffix: '-realtime', mask: process | realtime },
 ] as const;
 
-/** Maximum number of searches in one call of `anyCycle`. */
+/** Maximum number of start nodes from which `anyCycle` searches for a cycle. */
 const STARTS_MAX = 64;
 
 /**
  * Finds cycles in a dependency graph. For each strongly connected component, reports one short cycle that shows the most severe anomaly.
- * @param nodes operations, indexed by graph node. Graph nodes beyond this list are time barriers (see `addTimeEdges`).
+ * @param nodes operations, indexed by graph node. Graph nodes beyond this list are helper nodes for real-time order (see `addTimeEdges`).
  */
 export function findCycles(graph: DependencyGraph, nodes: readonly Operation<unknown, unknown>[]): Anomaly[] {
   const anomalies: Anomaly[] = [];

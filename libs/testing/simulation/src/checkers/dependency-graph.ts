@@ -8,7 +8,7 @@ export const EDGE = {
   rw: 4,
   /** Process order: the same process issued both transactions, one after the other. */
   process: 8,
-  /** The first transaction ended before the second began. */
+  /** Real-time order: the first transaction ended before the second began. */
   realtime: 16,
 } as const;
 

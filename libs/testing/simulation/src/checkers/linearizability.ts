@@ -17,8 +17,8 @@ export interface Model<I, O> {
 export const STEPS_MAX = 2_000_000;
 
 /**
- * One candidate linearization of the history so far: the resulting state, and a bit mask of the pending operations that have already taken
- * effect.
+ * One candidate linearization of the history so far. Consists of the resulting state and a bit mask.
+ * The mask marks the pending operations that have already taken effect.
  */
 interface Configuration {
   readonly state: string;
@@ -164,8 +164,9 @@ class Search<I, O> {
 }
 
 /**
- * Frontier of the linearizability search: the partial linearizations still to explore. Candidate A makes an otherwise equal candidate B
- * redundant if A uses a subset of B's operations with unknown outcomes.
+ * Frontier of the linearizability search: the candidate linearizations that remain to be explored.
+ * Two candidates may differ only in which operations with unknown outcomes they have applied.
+ * If one candidate has applied a subset of the other's operations, only the candidate with the subset is kept.
  */
 class Frontier {
   private readonly cheapest = new Map<
@@ -175,7 +176,7 @@ class Frontier {
 
   constructor(private readonly unknown: bigint) {}
 
-  /** Adds a partial linearization to the search, unless an existing one subsumes it. */
+  /** Adds a candidate linearization to the search, unless an existing candidate makes it redundant. */
   add({ state, taken }: Configuration): boolean {
     const known = taken & ~this.unknown;
     const price = taken & this.unknown;

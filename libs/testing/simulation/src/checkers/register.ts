@@ -64,8 +64,8 @@ export function checkRegisters(operations: readonly RegisterOperation[], stepsMa
 }
 
 /**
- * Simplifies writes with an unknown outcome, to speed up the linearizability search. Drops a write if no operation can have observed it. An
- * observed write is treated as ending when its first observer ends.
+ * Simplifies writes with an unknown outcome, to speed up the linearizability search. Drops a write if no operation can have observed it. If
+ * operations saw the written value, the write gets the earliest end time of those operations.
  */
 export function pruned(operations: readonly RegisterOperation[]): RegisterOperation[] {
   const writes = new Map<string, number>();

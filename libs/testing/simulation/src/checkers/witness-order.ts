@@ -26,7 +26,10 @@ export interface Atomic {
   readonly writes: readonly Put[];
 }
 
-/** Atomic operation in a history. Successful operations must have a `position`. Indeterminate ones list their attempted writes in `output`. */
+/**
+ * Atomic operation in a history. Successful operations must have a `position`. Operations with an unknown outcome list their attempted
+ * writes in `output`.
+ */
 export type AtomicOperation = Operation<unknown, Atomic>;
 
 /** Operation with its revision or timestamp. */
@@ -48,7 +51,7 @@ const EMPTY: Cell = { value: undefined, version: undefined };
  * commit timestamp. The checker replays the operations on a map in position order. The history passes if all responses match the replay and
  * the order respects real time. For transactions, this proves strict serializability.
  *
- * Each position has at most one write, which precedes the reads at that position.
+ * At most one write has a given position. That write is ordered before the reads with the same position.
  */
 export function checkWitnessOrder(operations: readonly AtomicOperation[]): Verdict {
   const replay = new Replay(operations);
@@ -63,7 +66,7 @@ export function checkWitnessOrder(operations: readonly AtomicOperation[]): Verdi
 class Replay {
   /** All operations that took effect, in the order of their positions. Complete after `run`. */
   readonly order: AtomicOperation[] = [];
-  /** Whether the checker had to guess when an indeterminate operation took effect. */
+  /** Whether the checker had to guess the position of an operation with an unknown outcome. */
   guessed = false;
   private readonly cells = new Map<string, Cell>();
   private readonly known: Placed[];
@@ -104,8 +107,8 @@ class Replay {
   }
 
   /**
-   * Places writes with an unknown outcome in the write order, using the versions that reads observed. Writes that cannot be placed are
-   * collected in `unknown`.
+   * Finds the positions of writes with an unknown outcome. If a read returned the written value, the value's version gives the position.
+   * Writes that cannot be placed are collected in `unknown`.
    */
   private placeUnknown(operations: readonly AtomicOperation[]): void {
     const versions = new Map<string, bigint>();
@@ -155,7 +158,7 @@ class Replay {
     return anomalies;
   }
 
-  /** Looks for an in-doubt write that explains a read's result, and orders that write just before the read. */
+  /** Looks for a write with an unknown outcome that explains a read's result, and orders that write just before the read. */
   private adopt(sight: Sight, observer: AtomicOperation): void {
     const waiting = this.unknown.get(sight.key) ?? [];
     const explains = (operation: AtomicOperation): boolean => {
@@ -184,7 +187,7 @@ class Replay {
   }
 }
 
-/** Finds violations of real-time order: A precedes B in `order`, although B ended before A began. */
+/** Finds violations of real-time order: operation A comes before operation B in `order`, although B ended before A began. */
 function timeTravel(order: readonly AtomicOperation[]): Anomaly[] {
   const anomalies: Anomaly[] = [];
   let latest: AtomicOperation | undefined;

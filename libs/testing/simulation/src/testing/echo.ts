@@ -17,7 +17,7 @@ export const notes: Protocol<Note, Note> = { name: '/test.Notes/Exchange', up: j
 /** One end of a connection, with everything that it received. */
 export interface Seen {
   connection: Connection<Note>;
-  /** Received messages, each tagged with the simulation event number of its delivery. */
+  /** Received messages, each with the number of the simulation event that delivered it. */
   readonly received: { readonly text: string; readonly event: number }[];
   /** Recorded calls of the callback `closed`. */
   readonly closed: { readonly reason: string; readonly refused: boolean; readonly at: number }[];

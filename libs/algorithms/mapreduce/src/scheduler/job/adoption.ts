@@ -53,8 +53,8 @@ export function rescheduleMissing<P extends Payloads>(job: Job<P>, worker: Worke
 }
 
 /**
- * Reschedules the maps whose outputs were lost under the previous master. Losses are not journaled, so they are inferred from a missing
- * worker or a later failure of the map.
+ * Reschedules the map tasks whose outputs were lost under the previous master. The journal does not record such losses.
+ * An output therefore counts as lost if its worker is gone, or if the same map task failed in a later attempt.
  */
 export function rescheduleGivenUp<P extends Payloads>(job: Job<P>): void {
   const { maps, shuffles } = job.state;

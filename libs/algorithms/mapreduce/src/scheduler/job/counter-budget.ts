@@ -1,10 +1,13 @@
 import type { Payloads } from '../model';
 import type { Job } from './job';
 
-/** Room in the journal for the counters of all running jobs. Each finished task stores its own counters, with their names. */
+/**
+ * Maximum total size of the counters of all running jobs in the journal, in bytes. Counters can grow large, because each finished task
+ * stores its own copy of the names and values.
+ */
 const COUNTER_BYTES_MAX = 128 * 2 ** 20;
 
-/** Fails the job with the largest counters if the counters of all running jobs exceed their room. */
+/** Fails the job with the largest counters if the counters of all running jobs together exceed `COUNTER_BYTES_MAX`. */
 export function limitCounterBytes<P extends Payloads>(jobs: Iterable<Job<P>>): void {
   const running = [...jobs].filter((job) => job.running);
   if (running.reduce((sum, { state }) => sum + state.counterBytes, 0) <= COUNTER_BYTES_MAX) return;

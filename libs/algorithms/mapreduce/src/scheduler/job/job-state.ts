@@ -24,7 +24,10 @@ export class JobState<P extends Payloads> {
   reduceStarts: readonly number[] = [];
   /** Approximate size of each partition, summed over the maps. */
   partitionBytes: number[] = [];
-  /** Sums over the latest completion of each task (invariant `counters-are-exact`; Dean & Ghemawat, §4.9). */
+  /**
+   * Totals of the job's counters. Only the latest successful attempt of each task contributes (invariant `counters-are-exact`; Dean &
+   * Ghemawat, §4.9).
+   */
   readonly counters = new Map<string, number>();
   /** Approximate size of the counters in the job's journal entries. */
   counterBytes = 0;

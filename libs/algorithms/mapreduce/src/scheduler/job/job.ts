@@ -17,7 +17,7 @@ export interface Context<P extends Payloads> {
   readonly effects: EffectQueue<P>;
   readonly roster: Roster<P>;
   readonly describeSplit: (input: P['input'], index: number) => string;
-  /** Counter of the latest attempt that this master has assigned. */
+  /** Sequence number of the latest attempt that this master has assigned. */
   counter: number;
   nowMs: number;
 }
@@ -41,7 +41,7 @@ export class Job<P extends Payloads> {
   faultCount = 0;
   backupCount = 0;
   lastTurn = 0;
-  /** Numbers of pending journal writes that block new maps, new reduces and the shuffle. */
+  /** Number of pending journal writes that each kind of work must wait for: new map attempts, new reduce attempts and the shuffle. */
   private readonly blockers = { map: 0, reduce: 0, shuffle: 0 };
   /** State of the job's final output. Tasks that write this output start only once it is open (invariant `output-opens-before-use`). */
   private output: 'closed' | 'opening' | 'open' = 'closed';
@@ -64,7 +64,7 @@ export class Job<P extends Payloads> {
     return this.state.maps.running.size + this.state.reduces.running.size;
   }
 
-  /** Returns the table whose tasks may start now, or undefined if the job must wait. */
+  /** Returns the task table (maps or reduces) from which tasks may start now. Returns undefined if the job must wait. */
   startable(): TaskTable<P> | undefined {
     const { maps, reduces, plan, shuffles } = this.state;
     const { roster } = this.context;
@@ -149,7 +149,10 @@ export class Job<P extends Payloads> {
     if (this.faults.push({ node, reason, atMs: this.context.nowMs }) > FAULTS_KEPT) this.faults.shift();
   }
 
-  /** Opens the output only after the job is durable, because no master would clean up after an unknown job. */
+  /**
+   * Asks the host to open the job's output once the job is durable in the journal. If the output were opened earlier and the master
+   * crashed, the next master would not know the job and would never clean up its output.
+   */
   private open(): void {
     this.output = 'opening';
     this.context.effects.emitWhenDurable({ kind: 'open', job: this.state.id });
@@ -195,7 +198,7 @@ export class Job<P extends Payloads> {
   }
 }
 
-/** Returns the work that must wait until an entry is durable. */
+/** Returns the kind of work (map, reduce or shuffle) that must wait until a journal entry is durable, if any. */
 function dependentTasks(entry: JobEntry): 'map' | 'reduce' | 'shuffle' | undefined {
   if (entry.kind === 'planned') return 'map';
   if (entry.kind === 'blamed') return entry.task;

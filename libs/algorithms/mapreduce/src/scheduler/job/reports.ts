@@ -44,7 +44,10 @@ export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, r
   }
 }
 
-/** Returns the task of an attempt. Returns undefined if the attempt was assigned before the task's latest error of user code. */
+/**
+ * Returns the task that an attempt belongs to. Returns undefined if the attempt is obsolete, because it was assigned before the latest
+ * user-code error in the task.
+ */
 export function currentTask<P extends Payloads>(job: Job<P>, attempt: AttemptId): Task<P> | undefined {
   const name = parseAttemptId(attempt);
   if (name === undefined) return undefined;
@@ -135,7 +138,7 @@ function blameUser<P extends Payloads>(
   job.proceed();
 }
 
-/** Moves a job away from a worker that cannot open the job's files. Fails the job if no other worker is left. */
+/** Handles a worker's failure to open a job's files: gives the job's tasks to other workers. Fails the job if no other worker is left. */
 function blamePath<P extends Payloads>(
   job: Job<P>,
   from: WorkerName,
@@ -148,7 +151,7 @@ function blamePath<P extends Payloads>(
   else job.decide({ kind: 'failed', cause: 'input', reason, attempt });
 }
 
-/** Returns the names of the nodes that produced map outputs. A reducer knows only their addresses. */
+/** Returns the names of the nodes that hold the given map outputs. A reducer identifies these nodes only by their network addresses. */
 function holdersOf<P extends Payloads>(job: Job<P>, sources: readonly AttemptId[]): string {
   const nodes = sources.flatMap((source) => {
     const completion = currentTask(job, source)?.completion;
@@ -157,7 +160,7 @@ function holdersOf<P extends Payloads>(job: Job<P>, sources: readonly AttemptId[
   return nodes.length === 0 ? 'a lost worker' : [...new Set(nodes)].join(', ');
 }
 
-/** Gives up a map output that a reduce could not fetch, so that the map runs again. */
+/** Marks a map output as lost after a reduce task failed to fetch it, so that the map task runs again. */
 function loseSource<P extends Payloads>(job: Job<P>, source: AttemptId): void {
   const map = currentTask(job, source);
   if (map?.kind !== 'map' || !map.done || map.completion?.attempt !== source) return;

@@ -10,12 +10,12 @@ export interface Attempt<P extends Payloads = Payloads> extends WorkerName {
   readonly task: Task<P>;
   /** Time of the assignment, or of the adoption by this master. */
   readonly startedMs: number;
-  /** Number of attempts that were queued ahead of this attempt in its slot; 0 if an earlier master assigned the attempt. */
+  /** Number of attempts ahead of this one in the worker slot's queue at the time of assignment; 0 if an earlier master assigned it. */
   readonly ahead: number;
   readonly adopted: boolean;
-  /** Processed share of the input, from 0 to 1. */
+  /** Fraction of the input that the attempt has processed, from 0 to 1. */
   fraction: number;
-  /** First progress that this master has received. */
+  /** First progress report that this master received for the attempt, and the time of its arrival. */
   firstSeen?: { readonly fraction: number; readonly atMs: number };
 }
 
@@ -25,7 +25,10 @@ export interface Task<P extends Payloads = Payloads> {
   readonly index: number;
   readonly inputBytes: number;
   running: readonly Attempt<P>[];
-  /** Latest successful attempt. Kept after the loss of its output, for the comparison with the next attempt. */
+  /**
+   * Result of the latest successful attempt. It is kept even if the output is lost, so that the next attempt's result can be compared with
+   * it.
+   */
   completion: Completion<P> | undefined;
   /** Whether the output of `completion` is available. */
   done: boolean;
@@ -38,7 +41,7 @@ export interface Task<P extends Payloads = Payloads> {
 export class TaskTable<P extends Payloads> {
   readonly tasks: readonly Task<P>[];
   readonly running = new Map<AttemptId, Attempt<P>>();
-  /** Done tasks, by the worker that completed them. */
+  /** Completed tasks, grouped by the worker that ran them. */
   readonly doneBy = new Map<WorkerId, Set<Task<P>>>();
   readonly pace = new Pace();
   /** Stack of tasks to start. Retries are on top, because other work waits for them. May contain tasks that are no longer idle. */
@@ -108,7 +111,7 @@ export class TaskTable<P extends Payloads> {
     this.doneBy.set(completion.worker, (this.doneBy.get(completion.worker) ?? new Set<Task<P>>()).add(task));
   }
 
-  /** Makes a done task idle again. */
+  /** Marks a completed task's output as lost, so that the task becomes idle and runs again. */
   loseOutput(task: Task<P>): void {
     const { worker } = completionOf(task);
     const held = this.doneBy.get(worker);
@@ -121,7 +124,7 @@ export class TaskTable<P extends Payloads> {
   }
 }
 
-/** Returns the completion of a task that must be done. */
+/** Returns the result of a task's successful attempt. The task must have completed. */
 export function completionOf<P extends Payloads>({ kind, index, done, completion }: Task<P>): Completion<P> {
   invariant(done && completion !== undefined, 'task-is-done', () => `${kind} ${index}`);
   return completion;

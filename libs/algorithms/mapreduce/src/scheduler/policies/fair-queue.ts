@@ -1,13 +1,13 @@
 /** Use of the cluster by one job, or by all jobs of one user. */
 interface Usage {
   readonly runningCount: number;
-  /** Counter of the latest assigned attempt; 0 before the first. */
+  /** Sequence number of the latest attempt assigned to this job or user; 0 if none was assigned yet. */
   readonly lastTurn: number;
 }
 
 /**
- * Chooses the job for a free slot. Picks the user with the fewest running attempts, and then that user's job with the fewest. Ties are
- * served round-robin, so a small job can overtake a large job even on a single slot.
+ * Chooses the job for a free slot. Picks the user with the fewest running attempts. Among that user's jobs, again picks the one with the
+ * fewest running attempts. Ties are served round-robin, so a small job can overtake a large job even on a single slot.
  * @param candidates jobs that have a task to start, oldest first
  * @param all all running jobs, for counting the attempts of each user
  */

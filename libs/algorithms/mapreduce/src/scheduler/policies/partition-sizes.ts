@@ -27,13 +27,14 @@ export function hasData(sizes: PackedSizes, start: number, end: number): boolean
   return false;
 }
 
-/** Input size below which a further reduce task costs more time than it saves. */
+/** Minimum input size of a reduce task, in bytes. For smaller tasks, the overhead exceeds the gain from parallelism. */
 const REDUCE_BYTES_MIN = 2 ** 20;
-/** Preferred upper limit for the input of a reduce task. A failure then wastes only seconds. */
+/** Preferred maximum input size of a reduce task, in bytes. At this size, a failed task wastes only seconds of work. */
 const REDUCE_BYTES_MAX = 64 * 2 ** 20;
 
 /**
- * Joins neighbouring partitions into reduce tasks of similar size. Aims at a multiple of `slots` tasks, so that no slot idles at the end.
+ * Groups adjacent partitions into reduce tasks of similar size. Tries to make the number of tasks a multiple of `slots`, so that no slot is
+ * idle at the end of the job.
  * @returns the first partition of each task
  */
 export function joinPartitions(partitionBytes: readonly number[], slots: number): number[] {

@@ -1,6 +1,6 @@
 import type { WorkerId } from '../../ids';
 
-/** Pause after a machine fault. Each further fault in a row doubles the pause. */
+/** Time for which a worker gets no tasks of a job after a machine fault. Each consecutive fault doubles the time. */
 const BACK_OFF = { firstMs: 50, maxMs: 5_000 };
 /** Time for which a job avoids a worker after a failed fetch from that worker. Each further failure doubles the time. */
 const AVOIDANCE = { firstMs: 1_000, maxMs: 3_600_000 };
@@ -13,14 +13,17 @@ interface Penalty {
 /** Keeps the tasks of one job away from faulty workers. A worker with a full disk fails fast, and would otherwise attract every task. */
 export class Penalties {
   private readonly paused = new Map<WorkerId, Penalty>();
-  /** Workers that could not fetch a map output. These workers pause too, but are probably healthy. */
+  /** Workers that failed to fetch a map output. They get no tasks for a while, although they are probably healthy. */
   private readonly waiting = new Map<WorkerId, Penalty>();
   /**
    * Workers whose map outputs could not be fetched. A successful map does not clear this penalty, because the output may still be
    * unreachable.
    */
   private readonly avoided = new Map<WorkerId, Penalty>();
-  /** Workers that could not open a file of the job. The penalty never ends, so a file that is missing everywhere is tried on every worker. */
+  /**
+   * Workers that could not open a file of the job. This penalty never expires, so the job tries each worker in turn before it gives up on a
+   * missing file.
+   */
   private readonly withoutAccess = new Set<WorkerId>();
 
   faulted(worker: WorkerId, nowMs: number): void {
@@ -51,8 +54,8 @@ export class Penalties {
   }
 
   /**
-   * Returns the workers that may get a task now. If all healthy workers have a penalty for failed fetches, ignores the penalty that ends
-   * first.
+   * Returns the workers that may get a task now. A worker is avoided for a while if its map outputs could not be fetched.
+   * If that applies to every healthy worker, the worker whose penalty expires first is eligible anyway.
    */
   eligible<W extends { readonly worker: WorkerId }>(workers: readonly W[], nowMs: number): readonly W[] {
     const { paused, waiting, avoided, withoutAccess } = this;

@@ -1,13 +1,16 @@
-/** Number of recent attempts that define the usual pace. */
+/** Number of recent attempts from which the typical task speed is computed. */
 const SAMPLES_MAX = 31;
-/** Minimum age of a straggler. Younger attempts may only be waiting for their process to start. */
+/** Minimum running time before an attempt can count as a straggler. A newer attempt may just be waiting for its process to start. */
 const STRAGGLER_AGE_MS = 2_000;
-/** Factor by which a straggler is slower than the usual pace. */
+/** Slowdown, relative to the typical task speed, at which an attempt counts as a straggler. */
 const SLOWDOWN = 2;
 /** Share of the running attempts that may be backups. One backup is always allowed. */
 const BACKUP_SHARE = 0.1;
 
-/** Usual speed of the tasks of one phase: the median time for each input byte. A task that is merely large is therefore no straggler. */
+/**
+ * Typical speed of the tasks in one phase, measured as the median time per input byte. Measuring per byte prevents a large task from being
+ * mistaken for a straggler.
+ */
 export class Pace {
   private readonly samples: number[] = [];
   private msPerByte: number | undefined;

@@ -3,8 +3,8 @@ import type { Blame } from '../journal';
 import type { Payloads } from '../model';
 
 /**
- * Decides how a task continues after an error of user code. The task is repeated once, in careful mode if the record is unknown. A second
- * error puts the record on the skip list, if the job allows that.
+ * Decides how a task continues after an error in user code. The task is retried once. If the bad record is unknown, the retry runs in
+ * careful mode, which tracks the current record. After a second error, the record is skipped if the job allows skipping.
  * Source: Dean & Ghemawat, §4.6. Differs from the paper: careful mode replaces the signal handler, which cannot see a hang or a kill.
  * @returns the task's new history, or undefined if the job must fail
  */

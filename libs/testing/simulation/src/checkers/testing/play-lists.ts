@@ -7,13 +7,13 @@ export type ListDefect =
   | 'stale-snapshot'
   /** Planted bug: one read in a transaction misses the last element of its list. The transaction's other reads are correct. */
   | 'fractured-read'
-  /** The writes of an acknowledged transaction are lost. */
+  /** Planted bug: the writes of an acknowledged transaction are lost. */
   | 'dropped-append'
-  /** An append appears twice, as after a retry. */
+  /** Planted bug: an appended value appears twice in its list, as after a retry. */
   | 'doubled-append'
   /** Planted bug: a read returns the last two elements of a list in the wrong order. */
   | 'swapped-appends'
-  /** A read returned a value that an aborted transaction had appended. */
+  /** Planted bug: a read returns a value that an aborted transaction has appended. */
   | 'aborted-append';
 
 export interface PlayListOptions {

@@ -28,7 +28,7 @@ export function playRegisters({ seed, clients, operations, unknownPercent, defec
   const history: RegisterOperation[] = [];
   const held = new Map<string, string>();
   const before = new Map<string, string>();
-  /** Keys with an unambiguous value: their last write had no concurrent operation on the same key. */
+  /** Keys whose value is known for certain, because no other operation on the key overlapped its last write. */
   const certain = new Set<string>();
   let revision = 0n;
   let planted = defect === undefined;
