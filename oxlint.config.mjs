@@ -36,8 +36,8 @@ const OUTSIDE_WORLD = [
 
 /**
  * Returns the import rules of one project.
- * @param inTests whether the rules are for specs, end-to-end tests and `testing/` folders. Only these and the tools may import simulators,
- *   test doubles and test harnesses.
+ * @param inTests whether the rules are for test code: specs, end-to-end tests and `testing/` folders. Only test code and tools may import
+ *   simulators, test doubles and test harnesses.
  */
 function boundaries({ name, root, layer }, { inTests }) {
   const allowed = MAY_IMPORT[layer];

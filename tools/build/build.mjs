@@ -34,7 +34,7 @@ export function bundleOptions(overrides) {
   };
 }
 
-/** Returns a project's entry points, by bundle name. These are all `main.ts` and `*-main.ts` files under `src`. The fallback is `index.ts`. */
+/** Returns a project's entry points by bundle name: all `main.ts` and `*-main.ts` files under `src`, or `index.ts` if there are none. */
 export function entriesOf(project) {
   const source = path.join(WORKSPACE, project, 'src');
   const mains = readdirSync(source, { recursive: true }).filter((name) => /(^|\/|-)main\.ts$/.test(name));
@@ -48,7 +48,7 @@ export async function buildProject(project) {
   await (project.startsWith('apps/') ? buildWithLoader(options) : build(options));
 }
 
-/** Writes each entry point as NAME.bundle.js, and a copy of program-loader.cjs as NAME.js. */
+/** Bundles each entry point into NAME.bundle.js. Also copies program-loader.cjs to NAME.js, which loads that bundle. */
 async function buildWithLoader(options) {
   const { outputFiles } = await build({
     ...options,

@@ -40,8 +40,8 @@ function withLazyExports(code) {
 }
 
 /**
- * Rewrites a module so that it copies its imported values once, at load time. Otherwise, each use of an import calls up to four getters.
- * The copies stay correct because the workspace has no import cycles and no `export let`.
+ * Rewrites a module so that it copies its imported values once, at load time. Without the copies, each use of an import calls up to four
+ * getters. Copying is safe because the workspace has no import cycles and no `export let`.
  */
 function withCopiedImports(code) {
   return code.replaceAll(IMPORT, (_, variable, call) => {

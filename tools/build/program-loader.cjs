@@ -60,7 +60,7 @@ function writeCache(script, sourceChecksum) {
   }
 }
 
-/** Calls `action` once: after `WARM_UP_MS`, or when the process exits earlier. */
+/** Calls `action` once, either after `WARM_UP_MS` or on process exit, whichever comes first. */
 function afterWarmUp(action) {
   process.once('exit', action);
   setTimeout(() => {

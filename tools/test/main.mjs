@@ -22,8 +22,8 @@ const SEEDS = {
   jobs: 1000,
 };
 /**
- * Number of seeds per area that the `simulation` stage runs without planted bugs. The `mutants` stage can skip its control runs for these
- * seeds.
+ * List of `area=count` pairs: the number of seeds that the `simulation` stage runs on the unmodified code. The `mutants` stage does not
+ * need to run these seeds again as a control.
  */
 const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
 

@@ -12,7 +12,7 @@ const REMAINS_SECONDS_MAX = 20;
 const FAILURE_LINES_MAX = 15;
 const FAILURE_COLUMNS_MAX = 300;
 
-/** Process groups of the commands that run now. */
+/** Process groups of the currently running commands. */
 const running = new Set();
 /** Folder for the temporary files of all stages. */
 const scratch = mkdtempSync(path.join(tmpdir(), 'synod-test-'));

@@ -15,8 +15,8 @@ export function blocks(heading: string, language = 'sh'): string[] {
 }
 
 /**
- * Runs shell commands from the README in the folder `cwd`. First replaces their ports and `/tmp/` paths with the test's own ports and
- * folder (`place`).
+ * Runs shell commands from the README in the folder `cwd`. The ports and `/tmp/` paths in the commands are first replaced with the test's
+ * own ports and folder, which `place` provides.
  */
 export async function runCommands(place: Place, cwd: string, commands: string): Promise<string> {
   const shift = place.portBase - DEFAULT_PORT_BASE;

@@ -30,7 +30,10 @@ import { Place } from './test-cluster';
 
 type Method = MethodDefinition<MessageShape, MessageShape>;
 
-/** Names of all services in protos/. This test fails if `probeTable` lacks the allowed callers of a new service or method. */
+/**
+ * Names of all services in protos/. Each method of these services needs an entry in `probeTable` that lists its allowed callers, or the
+ * test fails.
+ */
 const ALL_SERVICES = fileDescriptors().flatMap(({ services }) => services as ServiceName[]);
 const CLIENT_SERVICES = ALL_SERVICES.filter((name) => !PEER_SERVICES.some((peer) => peer === name));
 const methodsOf = (name: ServiceName) => Object.entries<Method>(serviceDefinition(name));
@@ -58,7 +61,10 @@ async function attempt(caller: RawCaller, port: number, method: Method, request:
   return judged;
 }
 
-/** Sends the same test request as each test caller. Returns one line of text for each caller that was wrongly admitted or not refused. */
+/**
+ * Sends one test request once as each test caller. Returns one line of text for each caller that did not get the expected verdict
+ * (`admitted` or `refused`).
+ */
 async function violations(node: Service, method: Method, { admits, request }: Probe): Promise<string[]> {
   const found: string[] = [];
   for (const name of SUSPECTS) {

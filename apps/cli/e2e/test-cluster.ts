@@ -34,7 +34,7 @@ export interface ReadyLine {
   readonly processes: readonly RunningProcess[];
 }
 
-/** Two ways to start Synod: with `node`, or with `npx`. */
+/** Command lines that start Synod, either with `node` or with `npx`. */
 export const STARTS = {
   directly: [process.execPath, builtProgram('cli')],
   byNpx: ['npx', 'synod'],

@@ -18,7 +18,10 @@ export function serviceLock(service: Service): string {
 /** Cluster that a command starts and stops. Its nodes run either in separate processes or in one shared process. */
 export type ForegroundCluster = Pick<Supervisor, 'start' | 'ready' | 'running' | 'stop'>;
 
-/** Starts a cluster's processes, and stops them when `stop` resolves. Also stops them if they do not become ready in time. */
+/**
+ * Starts a cluster's processes, and runs them until the promise `stop` resolves. Stops the processes early if they do not become ready in
+ * time.
+ */
 export async function runInForeground(
   cluster: ForegroundCluster,
   stop: Promise<void>,
@@ -41,16 +44,16 @@ export async function runInForeground(
 }
 
 /**
- * Time after a SIGHUP during which an exit of the parent npm process is ignored. Closing the terminal kills npm even under `nohup`, but the
- * cluster must keep running.
+ * Grace period after a SIGHUP. If the parent npm process exits within this period, the cluster keeps running. The exception is needed
+ * because closing the terminal kills npm even under `nohup`.
  */
 const HANGUP_MS = 2_000;
 
 /**
- * Resolves when this process should stop:
- * - It receives a stop signal.
- * - The `npx` command that started it ends.
- * - The parent named in SYNOD_PARENT_PID ends. `startCluster` sets this variable.
+ * Resolves when this process should stop, that is, on the first of these events:
+ * - The process receives a stop signal.
+ * - The `npx` command that started the process exits.
+ * - The parent process named in SYNOD_PARENT_PID exits. `startCluster` sets this variable.
  */
 export function stopRequested(): Promise<void> {
   return new Promise((resolve) => {

@@ -43,7 +43,7 @@ async function get(member: TestMember): Promise<string | undefined> {
 }
 
 /**
- * Reports whether `member` can serve a read while all other members are suspended. Resumes them afterwards.
+ * Suspends all other members, and reports whether `member` can still serve a read. Resumes the other members before returning.
  * @param afterMs delay between the suspension and the read
  */
 async function readsAlone(member: TestMember, afterMs: number): Promise<boolean> {

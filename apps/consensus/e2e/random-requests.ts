@@ -1,7 +1,7 @@
 import type { etcdserverpb } from '@synod/messages';
 import fc from 'fast-check';
 
-/** Random etcd API call. If `back` is set, the call uses the revision that is `back` revisions before the latest one. */
+/** Randomly generated etcd API call. If `back` is set, the call targets the latest revision minus `back`. */
 export type Call =
   | { readonly kind: 'range'; readonly request: etcdserverpb.RangeRequest; readonly back: number | undefined }
   | { readonly kind: 'put'; readonly request: etcdserverpb.PutRequest }

@@ -24,8 +24,8 @@ const MEANWHILE_BYTES = 20 * MB;
 /** Time limit for a member to catch up. It only guards against a hanging test. */
 const CATCH_UP_MS_MAX = 400_000;
 /**
- * Maximum memory growth per member, in kB. While a follower is suspended, the leader normally uses about 84,000 kB more, for log entries
- * and queued messages.
+ * Maximum memory growth per member, in kB. For comparison, the leader normally grows by about 84,000 kB while a follower is suspended,
+ * because it keeps log entries and queued messages.
  */
 const GROWTH_MAX_KB = 130_000;
 

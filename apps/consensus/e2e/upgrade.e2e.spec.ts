@@ -7,7 +7,7 @@ import { unpackRelease } from './kept-release';
 import { TestCluster, type TestMember } from './test-cluster';
 
 const earlier = unpackRelease('release-1');
-/** Program of an older release, for the upgrade and downgrade tests. */
+/** Path of an older release's executable, for the upgrade and downgrade tests. */
 const OTHER = process.env['SYNOD_OTHER_RELEASE'] ?? earlier.program;
 
 const KV = serviceDefinition('etcdserverpb.KV');
@@ -83,7 +83,7 @@ async function roll(writer: Writer, program: string, members = cluster.members):
   }
 }
 
-/** Checks that every member has all acknowledged writes, and all data from before the upgrade. */
+/** Checks that every member still has the data from before the upgrade and all acknowledged writes. */
 async function expectAll(kept: KeptFolders, written: number): Promise<void> {
   for (const member of cluster.members) {
     const range = { key: bytes('written/'), rangeEnd: bytes('written0') };

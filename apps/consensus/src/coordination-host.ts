@@ -67,7 +67,7 @@ export interface CoordinationHostOptions {
   /** Background tasks to notify of Paxos and state machine events. `CoordinationHost` registers its own tasks here too. */
   readonly tasks: BackgroundTasks;
   readonly members: Pick<Membership, 'numberOf' | 'includes' | 'change' | 'allSpeak'>;
-  /** Forwards requests to the leader if another member is the leader. */
+  /** Link for forwarding requests to the leader. Used only while another member is the leader. */
   readonly link: LeaderLink;
   /** Provider that issues and checks login tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
   readonly tokens?: TokenProvider | undefined;

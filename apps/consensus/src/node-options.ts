@@ -20,7 +20,7 @@ export interface ConsensusNodeOptions {
    * to a member.
    */
   readonly joins?: boolean;
-  /** Id of the cluster to rejoin, if this node's data was corrupt. */
+  /** Id of the cluster that this node must rejoin. Set only when the node is recovering from data corruption. */
   readonly returnsTo?: string;
   /** Token of the cluster (`--initial-cluster-token`), the same on all initial members. */
   readonly token?: string;
@@ -60,7 +60,7 @@ export interface ConsensusNodeOptions {
   readonly maintenance?: MaintenanceOptions;
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;
-  /** Options of the leader's lease. With a lease, the leader answers linearizable reads without asking a majority. */
+  /** Options for the leader lease. The lease lets the leader answer linearizable reads without contacting a majority. */
   readonly leases?: LeaseOptions;
   readonly limits?: RequestLimits;
   /** Whether to reject membership changes that could leave the cluster without a quorum. The default is true. */

@@ -157,7 +157,7 @@ async function halfWay(name: string, code = ''): Promise<Job> {
 const openGate = (name: string): void => writeFileSync(pathOf(`${name}.gate`), '');
 const holderOf = (job: Job): string => job.workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId ?? '';
 
-/** Checks that a job of `submitDigits` ends with the exact output and counter, and without any error of user code. */
+/** Checks that a job started by `submitDigits` finishes with the expected output and counter, and without any failure in user code. */
 async function unharmed({ jobId, output }: Job, ...furtherLines: string[]): Promise<Job> {
   const job = await ended(jobId);
   expect(job).toMatchObject({ reason: '', counters: { seen: '6' }, maps: { failures: 0 }, reduces: { failures: 0 } });

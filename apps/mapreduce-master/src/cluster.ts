@@ -49,7 +49,7 @@ export class ClusterMembership {
     return (await this.client.routing.ready()).clusterId;
   }
 
-  /** Lets this master lead whenever no other master does. */
+  /** Joins the leader election, so that this master takes over whenever there is no leader. */
   standForElection(self: LeaderRecord, candidate: Candidate): void {
     const { FollowLeader } = serviceDefinition('synod.mapreduce.v1.Master');
     const followLeader = (address: string, signal: AbortSignal) =>

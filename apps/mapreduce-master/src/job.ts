@@ -29,7 +29,7 @@ export interface JobSpec {
   readonly settings: JobSettings;
   /** Number of reduce tasks. By default, it is derived from the size of the map outputs. */
   readonly reducers?: number | undefined;
-  /** Size of a split. By default, it is derived from the size of the input and the number of worker slots. */
+  /** Size of an input split, in bytes. The default depends on the input size and the number of worker slots. */
   readonly splitBytes?: number | undefined;
 }
 

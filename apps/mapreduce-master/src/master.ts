@@ -3,24 +3,24 @@ import { Leader, type LeaderParts } from './leader/leader';
 import type { Candidate, Term } from './leadership/term';
 import { pause, sharedController } from './waiting';
 
-/** Maximum time for which a call waits for the end of a takeover. */
+/** Maximum time for which a call waits for a new master to take over as leader. */
 const TAKEOVER_US = 2_000_000;
 
-/** Another master that leads. */
+/** Current leader, as seen by a standby master. */
 export interface RemoteLeader {
   readonly address: string;
-  /** Signal that aborts when the master at `address` is no longer known to lead. */
+  /** Signal that aborts when this master stops regarding the master at `address` as the leader. */
   readonly ended: AbortSignal;
 }
 
-/** MapReduce master. Knows the current leader, and hosts a new `Leader` for each term of its own. */
+/** MapReduce master. Tracks which master is the leader, and creates a new `Leader` object each time this master is elected. */
 export class Master implements Candidate {
   private known: Leader | string | undefined;
   private unchanged = sharedController();
 
   constructor(private readonly parts: LeaderParts) {}
 
-  /** Host of all jobs; undefined while this master does not lead. */
+  /** `Leader` object that runs all jobs; undefined while this master is not the leader. */
   get leader(): Leader | undefined {
     return this.known instanceof Leader ? this.known : undefined;
   }

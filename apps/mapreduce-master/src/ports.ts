@@ -1,6 +1,6 @@
 import type { Clock, Log, Random, Timers } from '@synod/runtime';
 
-/** Access to the machine that all parts of the master share. */
+/** System services, such as the clock and the log, that all parts of the master share. */
 export interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;

@@ -8,7 +8,7 @@ const TRANSIENT_KINDS = ['unavailable', 'outcome-unknown', 'overloaded', 'confli
 const DISK_FAULT_CODES = ['EIO', 'ESTALE'];
 const TRANSIENT_CODES = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', ...DISK_FAULT_CODES];
 
-/** Reports whether an idempotent action may succeed later, although it has failed with `error`. */
+/** Reports whether `error` is transient, so that retrying an idempotent action may succeed. */
 export function isTransient(error: unknown): error is Error {
   if (error instanceof SynodError) return TRANSIENT_KINDS.includes(error.kind);
   return isSystemError(error) && TRANSIENT_CODES.includes(error.code ?? '');

@@ -69,7 +69,7 @@ interface Options extends Partial<Pick<TaskOrder, 'attempt' | 'program' | 'token
   readonly print?: (text: string) => void;
 }
 
-/** Runs a map attempt over the given records. Returns the attempt's end and console output. */
+/** Runs a map attempt over the given records. Returns the attempt's outcome and its console output. */
 async function run(records: Act[], options: Options = {}): Promise<AttemptEnd & { log: string }> {
   const name = `input${++attempts}`;
   const { job = 'a', careful = false, limits = {}, runFile = file(`${name}.run`), print, ...change } = options;

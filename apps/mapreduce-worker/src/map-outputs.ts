@@ -7,7 +7,7 @@ export const INLINE_LIMITS = { outputBytes: 16 * 1024, totalBytes: 16 * 2 ** 20 
 /** Output of a finished map attempt on this worker. */
 export interface MapOutput {
   readonly path: string;
-  /** Content of a small output. The file at `path` then does not exist. */
+  /** Content of a small map output that is kept in memory. If this field is set, there is no file at `path`. */
   readonly inline?: Buffer | undefined;
   /** Positions of the partitions in the file. Partition `p` starts at `offsets[p]` and ends at `offsets[p + 1]`. */
   readonly offsets: readonly number[];
@@ -24,7 +24,9 @@ export class MapOutputs {
     return this.held.size;
   }
 
-  /** Size below which the output of a new attempt may stay in memory; 0 once the stored outputs have reached the memory limit. */
+  /**
+   * Maximum size of a map output that a new attempt may keep in memory. It is 0 while the outputs already in memory fill the memory limit.
+   */
   get inlineBytes(): number {
     return this.memoryBytes < INLINE_LIMITS.totalBytes ? INLINE_LIMITS.outputBytes : 0;
   }
@@ -38,7 +40,10 @@ export class MapOutputs {
     return this.held.get(attempt);
   }
 
-  /** Returns the location or the bytes of some partitions, without the first `offset` bytes. Returns undefined for a missing output. */
+  /**
+   * Returns a range of partitions from a map output: the bytes if the output is in memory, and otherwise their location in a file. Skips
+   * the first `offset` bytes. Returns undefined if the output is missing.
+   */
   locate(attempt: AttemptId, partitions: PartitionRange, offset = 0): LocalFile | Buffer | undefined {
     const output = this.held.get(attempt);
     if (output === undefined) return undefined;
@@ -47,7 +52,7 @@ export class MapOutputs {
     return output.inline?.subarray(start + offset, end) ?? { path: output.path, start: start + offset, end };
   }
 
-  /** Removes an output from the list, so that reducers can no longer request it. The caller must delete the file. */
+  /** Unregisters a map output, so that reducers can no longer request it. The caller must delete the output's file. */
   drop(attempt: AttemptId): void {
     this.memoryBytes -= this.held.get(attempt)?.inline?.length ?? 0;
     this.held.delete(attempt);

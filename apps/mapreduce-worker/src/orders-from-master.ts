@@ -21,7 +21,7 @@ const BUILT_IN_NAMES: Partial<Record<mapreduceV1.BuiltInProgram__Output, BuiltIn
   BUILT_IN_PROGRAM_SORT: 'sort',
 };
 
-/** Converts a task from the master into an order for an executor. */
+/** Converts a task from the master into the instruction (`TaskOrder`) that is sent to an executor. */
 export function orderOf(task: Task, { bundle, runFile, outputs }: TaskFiles): TaskOrder {
   const program = required(task.program, 'program');
   const common = {

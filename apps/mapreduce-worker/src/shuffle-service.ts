@@ -15,8 +15,8 @@ type Piece = mapreduceV1.FetchResponse;
 const MISSING = { data: Buffer.alloc(0), last: true, missing: true };
 
 /**
- * Returns the gRPC service that sends map outputs to reducers. The output of another job counts as missing, so a caller cannot
- * find out which outputs exist.
+ * Returns the gRPC service that sends map outputs to reducers. In a secure cluster, outputs that belong to a job other than the caller's
+ * are reported as missing, so the caller cannot find out whether they exist.
  * @param refusals log of refused calls in a secure cluster; undefined if calls need no token
  */
 export function shuffleService(

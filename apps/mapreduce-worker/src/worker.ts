@@ -22,14 +22,17 @@ export interface WorkerParts {
 
 export interface WorkerIdentity {
   readonly nodeId: string;
-  /** Random id of this process. A restarted worker has lost its attempts and map outputs. */
+  /** Random id of this process. A new id shows that the worker has restarted, and has therefore lost its attempts and map outputs. */
   readonly incarnation: string;
   /** Address from which reducers fetch map outputs. */
   readonly address: string;
   readonly slots: number;
 }
 
-/** Host of the `WorkerLedger`: carries out the orders of the newest master. Work continues while no master is connected. */
+/**
+ * MapReduce worker. Performs the I/O for the `WorkerLedger` state machine, and runs the tasks that the newest master assigns. Tasks keep
+ * running while no master is connected.
+ */
 export class Worker {
   private readonly ledger = new WorkerLedger<Session, mapreduceV1.AttemptReport>();
   private readonly logs = new TaskLogs();

@@ -11,10 +11,10 @@ import { GrpcChannels } from '@synod/rpc';
 
 const SHAPE = { consensus: 1, 'storage-shard': 1, 'txn-coordinator': 0, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 const CHANGE_SETTINGS = serviceDefinition('synod.consensus.v1.StoreAdmin').ChangeSettings;
-/** Free space above the node's reserve at the start. */
+/** Disk space that the node may fill during the test before it reaches its free-space reserve. */
 const ROOM_BYTES = 300 << 20;
 const VALUE = Buffer.alloc(256 << 10, 'v');
-/** Folder on a file system that other programs rarely write to. Their files would change the free space during the test. */
+/** Folder on a file system that other programs rarely write to, so that the free space stays stable during the test. */
 const QUIET_FOLDER = process.env.SYNOD_QUIET_FOLDER ?? (existsSync('/dev/shm') ? '/dev/shm' : tmpdir());
 
 const root = mkdtempSync(join(QUIET_FOLDER, 'synod-full-'));

@@ -14,7 +14,7 @@ export interface StorageNodeOptions {
   readonly returnsTo?: string | undefined;
   /** Writes the cluster id to the data folder durably. */
   readonly join: (clusterId: string) => Promise<void>;
-  /** Durably marks the data folder, so that the previous release refuses to open it. */
+  /** Function that durably marks the data folder as upgraded. The previous release refuses to open a marked folder. */
   readonly finalizeFormat?: () => Promise<void>;
   /** Addresses at which other nodes and clients reach this node, and the node's zone and weight for the planner. */
   readonly advertised: {

@@ -27,8 +27,8 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
 };
 
 /**
- * Checks a request against the caller's rights, without reading any stored data (invariant `access-needs-a-right`).
- * @returns the request to run; for a user's mutations, the user is added as the owner of the session
+ * Checks a request against the caller's permissions, without reading any stored data (invariant `access-needs-a-right`).
+ * @returns the request to run. In a `mutate` request from a user, that user is set as the session's owner.
  * @throws {SynodError} `permission-denied`
  */
 export function authorize(request: StorageRequest, permit: Permit): StorageRequest {

@@ -37,8 +37,8 @@ interface DriverPorts {
  */
 export class CommitDriver {
   /**
-   * Promise of the reply to the client: the transaction's outcome, or `unknown` after a timeout. It does not wait for all shards to apply
-   * the decision.
+   * Promise of the reply to the client: the transaction's outcome, or `unknown` after a timeout. The promise may resolve before all shards
+   * have applied the decision.
    */
   readonly answer: Promise<Reply>;
   private readonly core: Coordinator;

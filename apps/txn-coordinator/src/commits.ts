@@ -110,7 +110,7 @@ export class Commits {
 
   /**
    * Rejects writes that would add data to a shard with a full disk. Without this check, the shard would vote to abort, and the client would
-   * retry until it times out.
+   * keep retrying until its timeout.
    */
   private checkSpace(shard: ShardId, writes: readonly Write[]): void {
     const fullNode = this.ports.routing.fullNodeOf(shard);

@@ -7,7 +7,7 @@ const HOLD_US_MAX = 20_000;
 interface Round {
   readonly sentUs: number;
   unanswered: number;
-  /** Resolves when the answers may be delivered. */
+  /** Promise that resolves when the responses to this group of requests may be delivered. */
   readonly released: Promise<void>;
   readonly release: () => void;
   cancelHold?: Cancel;
@@ -15,7 +15,7 @@ interface Round {
 
 /**
  * Keeps concurrent commits in step, so that they share messages and disk syncs. If several requests are sent together, each response is
- * delayed until the other responses arrive. The delay has a fixed limit, and at most doubles a request's latency.
+ * held back until the other responses arrive. The delay never exceeds a fixed limit or the request's own latency.
  */
 export class Lockstep {
   private round: Round | undefined;

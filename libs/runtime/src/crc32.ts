@@ -2,7 +2,7 @@ import { crc32 as crc32OfNode } from 'node:zlib';
 
 /**
  * Minimum input size, in bytes, at which Node's native CRC-32 is faster than a JavaScript loop.
- * Must be positive, because for an empty buffer Node 20 may return 0 instead of the previous checksum.
+ * Must be positive to keep empty buffers away from the native function: Node 20 may return 0 for them instead of the previous checksum.
  */
 const NATIVE_BYTES_MIN = 64;
 const POLYNOMIAL = 0xedb8_8320;

@@ -11,8 +11,8 @@
  */
 export interface Disk {
   /**
-   * Opens a file for reading and writing. If `create` is true, a missing file is created. Otherwise, a missing file causes `ENOENT`. A
-   * missing folder always causes `ENOENT`.
+   * Opens a file for reading and writing. Rejects with `ENOENT` if the file is missing, unless `create` is true. Always rejects with
+   * `ENOENT` if the parent folder is missing.
    */
   open(name: string, options?: OpenOptions): Promise<DiskFile>;
   /**

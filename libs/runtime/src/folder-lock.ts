@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:net';
 import path from 'node:path';
 import { SynodError } from './errors';
 
-/** Lock that this process holds on a folder until it calls `release` or ends. */
+/** Lock on a folder, held until this process calls `release` or exits. */
 export interface FolderLock {
   release(): Promise<void>;
 }

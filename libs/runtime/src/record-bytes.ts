@@ -3,7 +3,7 @@ import { SynodError } from './errors';
 /** Buffer in which a `ByteWriter` builds a record. It grows if needed. */
 interface Scratch {
   readonly bytes: Buffer;
-  /** Length of the buffer. Node 20 reads this field several times faster than `bytes.length`. */
+  /** Cached length of the buffer. In Node 20, reading this field is several times faster than reading `bytes.length`. */
   readonly size: number;
   readonly view: DataView;
   /** Cached views of the buffer: element `n` is a view of its first `n` bytes. */

@@ -1,7 +1,7 @@
 import type { Clock } from './clock';
 import type { Log, LogFields } from './log';
 
-/** Maximum number of lines for one kind of refusal in one period. */
+/** Maximum number of log lines per rate-limit period for each kind of rejected caller. */
 const LINES_MAX = 10;
 const PERIOD_US = 10_000_000;
 /** Maximum length of a logged string. The limit is needed because untrusted callers supply some strings, such as user names. */
@@ -10,13 +10,13 @@ const TEXT_LENGTH_MAX = 200;
 interface Tally {
   total: number;
   periodEndUs: number;
-  /** Number of lines written in the current period. */
+  /** Number of log lines written in the current rate-limit period. */
   lines: number;
-  /** Number of refusals since the last line. */
+  /** Number of rejections since the last log line. */
   omitted: number;
 }
 
-/** Counts all refused callers and logs a bounded number of them, so that an attacker cannot fill the disk. */
+/** Log of rejected callers. Counts every rejection, but rate-limits the log lines so that an attacker cannot fill the disk. */
 export class RefusalLog {
   private readonly tallies = new Map<string, Tally>();
 

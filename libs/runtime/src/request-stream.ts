@@ -285,9 +285,9 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
 }
 
 /**
- * Rejects a request that is meant for another cluster (invariant `requests-stay-in-their-cluster`). A cluster that was restored from a
- * backup has lost the records that detect duplicate requests.
- * Without this check, it could apply a write twice when a client of the old cluster retries.
+ * Rejects a request that is meant for another cluster (invariant `requests-stay-in-their-cluster`).
+ * This check protects a cluster restored from a backup. Such a cluster has lost the records that detect duplicate requests, so it could
+ * apply a write twice when a client of the old cluster retries.
  * @throws {SynodError} `unavailable`, so that the client tries its other addresses
  */
 function checkCluster(wanted: string | undefined, own: string | undefined): void {

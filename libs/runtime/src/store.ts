@@ -9,7 +9,7 @@ export interface KeyRange extends ForwardRange {
 /** Synchronous read access to keys and ranges. */
 export interface StoreReader extends PointReader {
   /**
-   * Iterates lazily over a key range, in order. The iteration must finish within one event-loop turn, unless it reads a snapshot.
+   * Iterates lazily over a key range, in order. Except on a snapshot, the iteration must finish within one event-loop turn.
    *
    * `StoreTransaction.range` includes the transaction's own writes. The caller must not commit a transaction while iterating over
    * `Store.range` (invariant `range-reads-one-version`).

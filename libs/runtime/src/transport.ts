@@ -22,7 +22,7 @@ export interface Protocol<Up, Down> {
   readonly name: string;
   readonly up: Codec<Up>;
   readonly down: Codec<Down>;
-  /** Maximum size of a batch that the server accepts. By default, the limit of the server applies. */
+  /** Maximum size of a message batch that the server accepts, in bytes. Defaults to the server's general message size limit. */
   readonly upBytesMax?: number;
 }
 
@@ -43,11 +43,11 @@ export interface Connection<Out> {
   /** Bytes sent and received so far; undefined if the transport does not count them. */
   readonly traffic?: Traffic;
   /**
-   * Credentials of the node or client that opened the connection. Set only on the server side. A secure service treats undefined as
-   * unauthenticated.
+   * Credentials of the node or client that opened the connection. Set only on the server side. In secure mode, a connection without
+   * credentials is unauthenticated.
    */
   readonly caller?: Caller | undefined;
-  /** Closes the connection. Only the other node's `closed` callback is called. Repeated calls do nothing. */
+  /** Closes the connection. The peer's `closed` callback is called, but the local one is not. Repeated calls do nothing. */
   close(): void;
 }
 
@@ -55,9 +55,9 @@ export interface Connection<Out> {
 export interface ConnectionHandler<In> {
   receive(message: In): void;
   /**
-   * Called once when the connection ends. No message arrives afterwards. Not called if this end has called `close()`.
-   * @param refused true if the other machine refused the connection, because the service is not running there
-   * @param rejection set if the other node could not identify this end; the other node has then handled no message
+   * Called once when the connection ends, unless the local side closed it with `close()`. No message arrives afterwards.
+   * @param refused true if the remote machine refused the connection, because the service is not running there
+   * @param rejection set if the peer could not authenticate the local side; in that case, the peer has handled none of the messages
    */
   closed(reason: string, refused?: boolean, rejection?: SynodError): void;
 }

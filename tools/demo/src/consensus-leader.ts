@@ -22,7 +22,7 @@ export async function consensusLeader(cluster: DemoCluster, channels: GrpcChanne
   return leader;
 }
 
-/** Reports whether a member considers itself the leader. Other members' views may be stale. */
+/** Reports whether a member considers itself the leader. Only the member's own answer counts, because followers may name an old leader. */
 async function leads(channels: GrpcChannels, address: string): Promise<boolean> {
   try {
     const status = serviceDefinition('etcdserverpb.Maintenance').Status;

@@ -16,8 +16,8 @@ interface Phase {
   readonly maps?: number;
   readonly reducers?: number;
   /**
-   * Moment at which the fault is injected. `at the gate` means that the test has paused a task in the middle of its work.
-   * Faults at `submitted` and `reduces done` may come slightly late, because these phases last only milliseconds.
+   * Point in the job at which the fault is injected. `at the gate` means that the test has paused a task in the middle of its work.
+   * The phases `submitted` and `reduces done` last only milliseconds, so a fault aimed at them may arrive slightly late.
    */
   readonly moment: 'submitted' | 'at the gate' | 'in the shuffle' | 'reduces done';
 }

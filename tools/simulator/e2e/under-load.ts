@@ -41,7 +41,7 @@ export async function underLoad(
   }
 }
 
-/** Clients that repeat the steps of the workloads, each on its own connection. */
+/** Clients that run the workloads in a loop. Each client has its own connection. */
 class Load {
   private readonly contexts = [newContext(), newContext(), newContext()] as const;
   private readonly workloads: readonly Workload[] = [

@@ -9,7 +9,7 @@ import { SimulatedCluster, type ClusterShape } from './simulated-cluster';
 import type { ClientHost, Tally } from './workload/workload';
 
 const SECOND_US = 1_000_000;
-/** Duration of a fault plan. A shorter run executes only the beginning of the plan. */
+/** Duration of a fault plan. If a run is shorter than this, it executes only the beginning of the plan. */
 const PLAN_US = 15 * SECOND_US;
 /** Time limit for the cluster to recover after all faults have ended. */
 const HEAL_US = 30 * SECOND_US;

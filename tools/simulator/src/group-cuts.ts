@@ -3,7 +3,8 @@ import { Draws, type FaultPlan } from '@synod/simulation';
 const SECOND_US = 1_000_000;
 
 /**
- * Adds up to five network cuts to a fault plan. Each cut separates one member from the rest of its service, but not from clients.
+ * Adds two to five network partitions to half of all fault plans. Each partition separates one member from the other members of its
+ * service. Clients can still reach the member.
  * @param services member names of each service
  */
 export function withGroupCuts(plan: FaultPlan, services: readonly (readonly string[])[], horizonUs: number): FaultPlan {

@@ -20,7 +20,7 @@ export interface Verdict {
 export interface HuntOptions {
   /** Whether to try only the seed recorded for the mutant. */
   readonly recordedOnly: boolean;
-  /** Highest seed known to pass without the planted bug. Seeds up to this one need no control run on the unmodified code. */
+  /** Highest seed known to pass on the unmodified code. Seeds up to this one need no control run (a run without the planted bug). */
   readonly soundThrough: number;
   readonly builder: MutantBuilder;
 }

@@ -20,7 +20,7 @@ interface Vouched {
 
 /** Listener through which an additional checker observes the logs of the Paxos groups. */
 export interface LogListener {
-  /** Observes a vote that is durable on the voter's disk. */
+  /** Observes a vote after the voter has synced it to disk. */
   voted(group: string, by: Member, vote: Pick<Vote, 'instance' | 'ballot'>): void;
   /** Observes each log entry once, when the first replica applies the entry. */
   chosen(group: string, by: Member, delivery: Delivery): void;
@@ -29,10 +29,10 @@ export interface LogListener {
 /**
  * Observes all replicas of all nodes, and checks these invariants:
  *
- * - `one-command-per-instance`: all replicas apply the same command at an instance, across restarts.
+ * - `one-command-per-instance`: all replicas apply the same command at each log position, even across restarts.
  * - `deposed-values-change-nothing`: a deposed leader's commands have no effect. A log entry is ignored if an earlier entry has a higher
  *   fencing ballot.
- * - `acked-is-durable`: after a restart, a node still has all promises and votes that it sent, except truncated votes.
+ * - `acked-is-durable`: after a restart, a node still has all promises and votes that it sent, except votes truncated from the log.
  * - `truncated-is-applied`: after a crash, the store contains everything that was truncated from the log.
  */
 export class ReplicaWatcher implements ReplicationObserver {

@@ -2,9 +2,9 @@ import { coordinatorProtocol, oracleProtocol, storageProtocol } from '@synod/mes
 import type { Connection, ConnectionHandler, Numbered, Protocol, Transport } from '@synod/runtime';
 import type { NodePorts } from '@synod/simulation';
 
-/** Rate of injected faults: about 1 in this many requests is delayed or loses its reply. */
+/** Inverse fault rate: about 1 in N requests is delayed or loses its reply. */
 const FAULT_ONE_IN = 10;
-/** Choices for the maximum injected delay. The largest is long enough to expire a session. */
+/** Upper bounds for an injected delay. Each delay uses a random bound. The largest bound is long enough for a session to expire. */
 const DELAYS_US = [2_000, 2_000, 20_000, 20_000, 100_000, 1_000_000];
 /** Maximum injected delay of a timestamp request. It is long enough for a shard's leader to lose and regain leadership. */
 const TIMESTAMP_DELAY_US = 200_000;

@@ -110,7 +110,7 @@ function racingScenario(seed: number): Scenario {
 
 /**
  * Returns a scenario with many blind writes (writes without a prior read).
- * It tests races in which a put still waits for its timestamp while a transaction or a new leader overtakes it.
+ * The scenario tests this race: while a put waits for its timestamp, a transaction or a new leader overtakes the put.
  */
 function overtakingScenario(seed: number): Scenario {
   return { ...racingScenario(seed), workloads: (context) => [new KeyValueRegisters(context, 8, 'two-keys')] };

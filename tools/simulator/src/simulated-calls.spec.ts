@@ -29,7 +29,7 @@ function addServices(server: Pick<GrpcServer, 'addService'>): void {
 interface Bench {
   readonly channels: Channels;
   readonly address: string;
-  /** Waits for a promise, advancing the simulation if there is one. */
+  /** Waits for a promise. On the simulated network, also runs the simulation until the promise settles. */
   settle<T>(promise: Promise<T>): Promise<T>;
   stop(): Promise<void>;
 }

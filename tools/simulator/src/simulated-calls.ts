@@ -17,7 +17,7 @@ type Asked =
 type Answered = string | { readonly failure?: RequestFailure };
 
 type AnyMethod = MethodDefinition<MessageShape, MessageShape>;
-/** gRPC handler without its request and response types. The types are checked when the handler is registered. */
+/** Type-erased gRPC handler. The request and response types are checked when the handler is registered. */
 type AnyHandler = (...args: unknown[]) => unknown;
 
 /** Duration of the server's pause when a client's send queue is full. */

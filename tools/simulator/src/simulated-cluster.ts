@@ -66,7 +66,7 @@ export class SimulatedCluster {
   turbulent = false;
   /** Whether to simulate a lagging follower. If so, one storage node that leads no shard receives messages from its peers late. */
   lagging = false;
-  /** Runs before each start of a storage node, and returns the options to start with. */
+  /** Hook that runs before each start of a storage node. It returns the options that the node starts with. */
   prepareStorage = (options: StorageNodeOptions): Promise<StorageNodeOptions> => Promise.resolve(options);
   /** Names of the storage machines that are out of service. Starting one of these machines does not start a storage node. */
   readonly absent = new Set<string>();
@@ -244,7 +244,7 @@ export class SimulatedCluster {
       ?.nodeId;
   }
 
-  /** Repeatedly triggers leadership transfers for random shards on `node`. */
+  /** Repeatedly asks `node` to transfer the leadership of a random shard. */
   private transferLater(node: StorageNode, ports: NodePorts): void {
     const { random, timers } = ports;
     timers.after(random.below(TRANSFER_US_MAX), () => {

@@ -11,7 +11,7 @@ const ROOT_TOKEN_US = 1_500_000;
 const LOOKUP_US_MAX = 5_000;
 const ROLES: Readonly<Record<string, string>> = { storage: 'storage-shard', coordinator: 'txn-coordinator' };
 
-/** Simulated users of a secure cluster. Replaces only TLS and the user table; the access checks and clients are production code. */
+/** Simulated users of a secure cluster. Only TLS and the user table are simulated. The access checks and clients are production code. */
 export class SimulatedUsers {
   /** Latest shard request of each kind that the `root` user has sent. The simulated attacker steals ids from these requests. */
   readonly overheard = new Map<StorageRequest['kind'], StorageRequest>();

@@ -60,7 +60,9 @@ export async function operating(
 export class OperatedCluster {
   readonly supervisor: Supervisor;
   readonly crashes: SupervisorEvent[] = [];
-  /** Folder of the service programs. It must be inside the workspace, so that the previous release's programs can find their npm packages. */
+  /**
+   * Folder of the service programs. It must be inside the workspace, or the previous release's programs would not find their npm packages.
+   */
   private readonly programs = mkdtempSync(path.join(WORKSPACE, 'dist/releases-'));
 
   constructor(

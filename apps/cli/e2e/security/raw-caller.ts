@@ -18,7 +18,10 @@ export type Reaction =
 /** Size of the prefix of a gRPC message: a compression flag and a 32-bit length. */
 const PREFIX_BYTES = 5;
 
-/** Minimal gRPC and HTTPS client. Shares no code with Synod's clients, so every refusal that a test sees comes from a server. */
+/**
+ * Minimal gRPC and HTTPS client for security tests. It shares no code with Synod's clients, so any rejection comes from the server and not
+ * from a client-side check.
+ */
 export class RawCaller {
   private readonly sessions = new Map<number, http2.ClientHttp2Session>();
 

@@ -41,7 +41,7 @@ type CallerName = Suspect | 'consensus';
 export const SECRET_KEY = 'vault/key';
 export const SECRET_VALUE = 'value-in-the-vault';
 export const PASSWORD = 'correct-horse-battery';
-/** Id of the first test lease. The root user's keys are attached to two such leases. */
+/** Id of the first of two test leases; the second has the next id. The root user's keys are attached to these leases. */
 export const LEASE = 4_001;
 export const STOLEN_WORKER = 'stolen-worker';
 

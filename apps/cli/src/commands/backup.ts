@@ -8,7 +8,7 @@ import { type ErrorKind, openDisk, SynodError } from '@synod/runtime';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { countText, durationText, sizeText } from '../units';
 
-/** Failures after which a restore can continue. */
+/** Kinds of error that only interrupt a restore. Running the same command again resumes the restore. */
 const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space'];
 
 export function backupCommand(): Command {

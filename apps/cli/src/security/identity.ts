@@ -22,7 +22,7 @@ export interface IdentitySources {
   readonly env: NodeJS.ProcessEnv;
   /** Certificate folder of the local cluster. Set only if the command connects to the local cluster and that cluster is secure. */
   readonly localCertsDir?: string | undefined;
-  /** Prompts for a user's password. Undefined if there is no terminal. */
+  /** Function that prompts for a user's password. The field is undefined if there is no terminal. */
   readonly askPassword?: ((user: string) => Promise<string>) | undefined;
 }
 

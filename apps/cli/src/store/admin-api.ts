@@ -9,8 +9,8 @@ import { type EndpointOptions, withClient, withEndpoints } from '../session';
 export const ADMIN = serviceDefinition('synod.consensus.v1.StoreAdmin');
 
 /**
- * Calls a method of the admin service. If the request is rejected, the error omits the member's address, because any member would give the
- * same answer.
+ * Calls a method of the admin service on a consensus member. If the request is rejected, the error message leaves out the member's address,
+ * because every member would reject the request.
  */
 export async function order<Request extends MessageShape, Response extends MessageShape>(
   coordination: EtcdCoordination,

@@ -34,7 +34,7 @@ export function summarizeMoves(store: StoreState): MoveSummary[] {
 
 /** Estimates the progress of replica moves by comparing successive states of the store. */
 export class MoveProgress {
-  /** Time and amount of completed work at the start of the speed measurement. */
+  /** Starting point for measuring the speed: a time, and the amount of work that was complete at that time. */
   private start = { atMs: 0, work: 0 };
 
   /** Returns the progress as a fraction from 0 to 1, and a status line with the remaining replica moves, bytes and time. */

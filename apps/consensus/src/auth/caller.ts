@@ -11,7 +11,7 @@ export type Caller =
 
 /** Identity and credentials of a gRPC caller. */
 export interface RemoteCaller {
-  /** Type that the caller claims to be: a Synod service or an external client. */
+  /** Kind of caller, as claimed by the caller itself: a Synod service or an external client. */
   readonly identity: Identity;
   /** Auth token from the call's metadata, or undefined without a token. */
   readonly token: string | undefined;

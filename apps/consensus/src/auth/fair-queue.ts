@@ -2,7 +2,7 @@ import { EtcdError } from '../state/errors';
 
 interface Source {
   readonly host: string;
-  /** Address of the connection, as `host:port`. */
+  /** Remote address of the caller's connection, as `host:port`. */
   readonly peer: string;
 }
 
@@ -45,7 +45,10 @@ export class FairQueue {
     this.remove(dropped).reject(new EtcdError('too-many-requests'));
   }
 
-  /** Starts the next waiting task. Prefers a caller other than `from`, so that one busy caller cannot starve the rest. */
+  /**
+   * Starts the next waiting request after a request from `from` has finished. Prefers other callers, so that one busy caller cannot starve
+   * the rest.
+   */
   private passTurn(from: Source): void {
     const { waiting } = this;
     const next =
@@ -61,8 +64,8 @@ export class FairQueue {
 }
 
 /**
- * Groups the waiting requests by host or by connection, and returns the largest group, oldest request first. In a tie, returns the group
- * with the newest request.
+ * Groups the waiting requests by host or by connection, and returns the largest group in arrival order. If several groups are equally
+ * large, returns the one that contains the newest request.
  */
 function largestGroup(waiters: readonly Waiter[], by: keyof Source): Waiter[] {
   const groups = new Map<string, Waiter[]>();

@@ -18,17 +18,20 @@ export type AccessCheck<Result = EtcdErrorName | undefined> = (
 ) => Result;
 
 /**
- * Way in which a member identifies its callers:
+ * Mode in which a member identifies its callers:
  * - `tokens`: by token, once authentication is enabled
  * - `certificates`: by token or by certificate name (etcd's `--client-cert-auth`)
- * - `secure`: like `certificates`, but always required, and also identifies nodes and jobs (`--certs-dir`)
+ * - `secure`: like `certificates`, but every caller must authenticate, including nodes and jobs (`--certs-dir`)
  */
 export type Identification = 'tokens' | 'certificates' | 'secure';
 
 /** User or job that a credential belongs to. */
 type Holder = Extract<Authority, { readonly kind: 'user' | 'job' }>;
 
-/** Limits on the running and the queued reads of unauthenticated callers. Their sum is far below the server's limit on concurrent calls. */
+/**
+ * Limits on reads by unauthenticated callers: how many may run, and how many may be queued. Together they stay far below the server's limit
+ * on concurrent calls.
+ */
 const STRANGER_READS = { runningMax: 192, waitingMax: 64 };
 
 /**

@@ -44,8 +44,8 @@ export class JwtTokens implements TokenProvider {
     private readonly options: JwtOptions,
     private readonly clock: Clock,
     /**
-     * Cluster id that a token must contain as its audience (RFC 7519, §4.1.3). If this id is not set, clusters with the same signing key
-     * accept each other's tokens, as in etcd.
+     * Cluster id that a token's audience claim must match (RFC 7519, §4.1.3). If undefined, clusters that share a signing key accept each
+     * other's tokens, as in etcd.
      */
     private readonly audience?: string,
   ) {}

@@ -4,7 +4,7 @@ import { encodePermission } from '../state/auth/auth-space';
 import type { Authorities } from '../state/auth/authority';
 import type { StoreReader } from '@synod/runtime';
 
-/** Authenticated user and the user's permissions. Permissions for the coordination service are not included. */
+/** Authenticated user with the user's rights in other services, such as the store. Omits permissions on the coordination service's keys. */
 export interface ResolvedUser {
   readonly name: string;
   /** Whether the credential has all rights. If true, `rights` is ignored. */

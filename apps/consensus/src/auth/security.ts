@@ -9,15 +9,15 @@ export interface Security {
 }
 
 export interface AuditEntry {
-  /** Name of the gRPC method. For an automatic change, the name of that change. */
+  /** Name of the gRPC method that requested the change. If the member made the change on its own, the name of the automatic action. */
   readonly action: string;
   /** Author of the change, such as `user root`. */
   readonly by: string;
-  /** Outcome of the change. If the last audit entry says `requested` or `unknown`, the change may or may not have taken effect. */
+  /** Outcome of the change. If a change's last audit entry is `requested` or `unknown`, the change may or may not have taken effect. */
   readonly outcome: 'requested' | 'done' | 'failed' | 'unknown';
 }
 
-/** Record of the changes to users, roles, members and placement. Entries are log lines with the message `audit`. */
+/** Audit log of changes to users, roles, members and shard placement. Each entry is a log line with the message `audit`. */
 export class AuditLog {
   constructor(
     private readonly log: Log,

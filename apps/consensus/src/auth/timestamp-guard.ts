@@ -6,7 +6,7 @@ import { RateLimit } from './rate-limit';
 import { resolveUser } from './resolve-user';
 import type { Security } from './security';
 
-/** Callers that may request timestamps. MapReduce workers are not listed, because a job that runs on a worker uses its own job token. */
+/** Kinds of caller that may request timestamps. MapReduce workers are not listed: their jobs request timestamps with job tokens. */
 export const TIMESTAMP_CALLERS = [
   'user',
   'job',

@@ -4,7 +4,7 @@ import type { AuthRevision } from '../state/auth/auth-space';
 /** User who owns a token. */
 export interface TokenHolder {
   readonly user: string;
-  /** Auth revision at login. Undefined for simple (non-JWT) tokens. */
+  /** Version of the users and roles (the auth revision) when the user logged in. Undefined for simple (non-JWT) tokens. */
   readonly revision?: AuthRevision;
 }
 

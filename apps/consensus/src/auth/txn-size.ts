@@ -4,13 +4,13 @@ import type { TxnRequest } from '../state/requests';
 import { isReservedRange, usesReservedOnly } from '../state/reserved';
 import type { RemoteCaller } from './caller';
 
-/** Maximum number of comparisons and operations in a transaction, as a multiple of `--max-txn-ops`. */
+/** Multiplier for `--max-txn-ops`. The product limits a transaction's total comparisons and operations, including nested ones. */
 const TOTAL_FACTOR = 8;
 /** Maximum number of comparisons and operations in a transaction sent by a Synod node. */
 const NODE_TOTAL_MAX = 1_024;
 /**
- * Maximum number of accesses to Synod's internal keys in one transaction from a user or a MapReduce worker. The limit prevents abuse,
- * because reading these keys needs no permission.
+ * Maximum number of accesses to Synod's internal keys per transaction, for users and MapReduce workers. Reading these keys needs no
+ * permission, so the limit is needed to prevent abuse.
  */
 const RESERVED_USES_MAX = 8;
 

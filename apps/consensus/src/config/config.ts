@@ -28,7 +28,7 @@ type Read = ReadSettings<typeof SETTINGS>;
 /** Listen addresses and TLS certificate for either client or peer traffic. */
 export interface Served {
   readonly listeners: readonly Listener[];
-  /** Addresses that callers connect to. */
+  /** Advertised addresses, which clients or peers use to reach this member. */
   readonly advertised: readonly Endpoint[];
   readonly tls: TlsFiles | undefined;
   /** Whether the member creates the certificate itself. */

@@ -133,8 +133,8 @@ function etcd<S extends z.ZodType>(names: string | readonly string[], schema: S)
 }
 
 /**
- * Wraps a setting's schema so that an empty string or 0 selects the default, as with some etcd flags.
- * @param unset the value that selects the default
+ * Wraps a setting's schema so that the value `unset` counts as "not set" and the default applies. Some etcd flags work this way.
+ * @param unset the value that selects the default: an empty string or 0
  */
 function defaultIf<S extends z.ZodType>(unset: '' | '0', schema: S) {
   const withoutUnset = (value: unknown): unknown => (String(value) === unset ? undefined : value);

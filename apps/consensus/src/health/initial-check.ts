@@ -12,8 +12,8 @@ export interface MemberHashes {
   /** Hashes this member's keys and their history. */
   own(): Promise<HistoryHash>;
   /**
-   * Asks another member for the hash of its keys and their history, up to a revision.
-   * @throws {SynodError} if the member does not answer, or does not have the revision
+   * Fetches another member's hash of its keys and their history up to `revision`.
+   * @throws {SynodError} if that member does not answer, or does not have the revision
    */
   ofPeer(peer: NodeId, revision: Revision, timeoutUs: number): Promise<PeerHash>;
 }

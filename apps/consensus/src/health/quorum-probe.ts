@@ -2,7 +2,7 @@ import type { Cancel, Clock, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 
 const CHECK_US = 1_000_000;
-/** Time for which a member still reports ready after it loses the quorum, in election timeouts. This is a minimum. */
+/** Minimum grace period between losing the quorum and reporting this member as not ready, in election timeouts. */
 const TIMEOUT_ELECTIONS = 4;
 
 /** Periodically runs a read barrier to check whether this member can serve linearizable requests. The health service reports the result. */

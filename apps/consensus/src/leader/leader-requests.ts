@@ -14,7 +14,7 @@ import type { ApplyResult } from '../state/results';
 export type LeaderRequest =
   /** Appends an encoded command to the log. */
   | { readonly kind: 'propose'; readonly command: Buffer }
-  /** Asks for the leader's log position. A member that has applied the log up to this position can answer a linearizable read. */
+  /** Request for the leader's log position. Once a member has applied the log up to that position, it can serve a linearizable read. */
   | { readonly kind: 'barrier' }
   | { readonly kind: 'keep-alive'; readonly lease: LeaseId }
   | { readonly kind: 'time-to-live'; readonly lease: LeaseId }

@@ -10,11 +10,11 @@ const CHECK_US = 1_000_000;
 
 /**
  * Moves Synod's internal keys to a separate key space, once per cluster; see `KeySpaces`. In a new cluster, the leader starts the move
- * immediately. After an upgrade, the leader waits until every member supports the move.
+ * immediately. After an upgrade, the leader first waits until every member runs a release that supports the move.
  */
 export class Separation implements BackgroundTask {
   private leads = false;
-  /** Whether the cluster may still be new, with an empty store. Once false, the value stays false. */
+  /** False once the cluster is known not to be new, so that later checks need not read the store. A new cluster has an empty store. */
   private maybeNew = true;
   private proposing = false;
   private cancelNext: Cancel = () => undefined;

@@ -119,7 +119,7 @@ export class StateDigests implements BackgroundTask {
 const START = Buffer.alloc(0);
 
 /**
- * Finds the members whose hash differs from the majority's.
+ * Returns the members whose hash differs from the majority's. Returns `[undefined]` if no hash has a majority and no more are expected.
  * @param members cluster size
  * @param final true if no more hashes will arrive
  */

@@ -27,7 +27,7 @@ export interface BootstrapOptions {
   readonly initialMembers: readonly InitialMember[];
   /** Whether this node joins a running cluster. Its address must already be in the member list. */
   readonly joins?: boolean;
-  /** Id of the cluster to rejoin, if this node's data was corrupt. */
+  /** Id of the cluster that this node must rejoin. Set only when the node is recovering from data corruption. */
   readonly returnsTo?: string;
   /** Token that all initial members of a cluster share (`--initial-cluster-token`). Nodes with different tokens belong to different clusters. */
   readonly token?: string;

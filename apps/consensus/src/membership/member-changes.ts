@@ -83,7 +83,9 @@ function add(view: MemberView, address: string, learner: boolean): GroupConfigur
   return withMember(located(view), { learner, address });
 }
 
-/** Rejects the addition of a voter if the voters that have already started could not form a quorum of the enlarged cluster. */
+/**
+ * Rejects a new voter if too few of the current voters have started. The started voters alone must form a quorum of the enlarged cluster.
+ */
 function rejectTooFewStarted(configuration: GroupConfiguration): void {
   const started = startedVoters(configuration).length;
   const count = voters(configuration).length;

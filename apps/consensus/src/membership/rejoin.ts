@@ -17,7 +17,10 @@ export class Rejoin implements BackgroundTask {
     private readonly ports: { readonly timers: Timers; readonly log: Log },
     /** Returns this member's entry in the list of members; undefined if this member was removed. */
     private readonly self: () => GroupMember | undefined,
-    /** Asks the leader to make this member a voter. Rejects if this member is still too far behind, or if there is no leader. */
+    /**
+     * Asks the leader to promote this member to voter. The promise rejects if this member is still too far behind, or if there is no
+     * leader.
+     */
     private readonly promote: (self: GroupMember) => Promise<unknown>,
   ) {}
 

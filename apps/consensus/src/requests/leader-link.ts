@@ -49,7 +49,8 @@ const PROOF_TIMEOUT_US = 1_000_000;
 interface Link {
   readonly stream: RequestStream<LeaderRequest, LeaderResponse>;
   /**
-   * Promise of the connection test, which resolves on the member's first reply. Undefined before the test starts and after a disconnect.
+   * Result of probing the connection. Resolves when the remote member first replies. Undefined before the probe starts and after a
+   * disconnect.
    */
   probed: Promise<void> | undefined;
 }

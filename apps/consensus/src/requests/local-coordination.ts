@@ -127,7 +127,7 @@ function write<T>(result: Promise<T>): Promise<T> {
 
 /**
  * Converts an error of the etcd API into a `SynodError`.
- * @param lost error kind for timeouts
+ * @param lost error kind to report if the request timed out
  */
 function synodError(error: unknown, lost: 'unavailable' | 'outcome-unknown'): unknown {
   if (!(error instanceof EtcdError)) return error;

@@ -3,8 +3,8 @@ import type { Timers } from '@synod/runtime';
 
 interface Waiter {
   /**
-   * Number of round trips to the leader that had started before this read arrived. Only a round trip that starts later can confirm the
-   * read.
+   * Number of the last read barrier (a round trip to the leader) that started before this read arrived. The read must wait for a later
+   * barrier.
    */
   readonly after: number;
   readonly resolve: () => void;

@@ -7,13 +7,13 @@ import { asStatus } from './member';
 
 /** Permission that a caller needs for a method while authentication is enabled. */
 export type AccessRule =
-  /** Anyone may call the method, because it exposes no keys and changes nothing. */
+  /** Access rule for methods that anyone may call. These methods expose no keys and change nothing. */
   | 'open'
-  /** Every user with a valid token may call the method. */
+  /** Access rule for methods that any user with a valid token may call. */
   | 'user'
-  /** Only users with the root role may call the method. */
+  /** Access rule for methods that require the root role. */
   | 'administrator'
-  /** The required permission depends on the content of the request. */
+  /** Access rule for methods whose required permission depends on the content of the request. */
   | 'by-permission';
 
 /** Name of a gRPC service that clients may call. */

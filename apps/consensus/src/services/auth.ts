@@ -11,7 +11,9 @@ import { callerOf } from './caller-of';
 import type { ServedMember } from './member';
 
 const ACCESSES: Readonly<Record<string, Access>> = { READ: 'read', WRITE: 'write', READWRITE: 'readwrite' };
-/** Full-access permission shown by the API for the root role. It is never stored, because root's access is implicit. */
+/**
+ * Full-access permission that the API reports for the root role. The permission is never stored, because root has all access implicitly.
+ */
 const EVERYTHING: Permission = { access: 'readwrite', key: Buffer.alloc(0), rangeEnd: Buffer.from([0]) };
 
 type Permissions = NonNullable<etcdserverpb.AuthRoleGrantPermissionRequest__Output['perm']>;

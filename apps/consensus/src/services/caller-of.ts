@@ -2,8 +2,9 @@ import type { CallContext } from '@synod/rpc';
 import type { RemoteCaller } from '../auth/caller';
 
 /**
- * Returns the caller of a gRPC method, classified as a Synod service or a client. A caller with a node certificate is a service, unless it
- * sends a token. A caller without one can claim to be a service in the call's metadata, but a secure cluster requires the certificate.
+ * Returns the caller of a gRPC method, classified as a Synod service or a client.
+ * - With a node certificate, the caller is a service, unless it also sends a token.
+ * - Without a node certificate, the caller can claim to be a service in the call's metadata. A secure cluster does not trust this claim.
  */
 export function callerOf(context: CallContext): RemoteCaller {
   const { node, token } = context;

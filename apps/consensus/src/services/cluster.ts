@@ -9,8 +9,8 @@ export function clusterService(member: ServedMember): ServiceHandlers<'etcdserve
   const change = async (operation: MemberOperation): Promise<GroupConfiguration> =>
     member.host.changeMembers(operation);
   /**
-   * Applies a membership change to one member.
-   * @param number etcd member id
+   * Changes the cluster membership of one existing member.
+   * @param number etcd id of the member to change
    * @returns the response header and the updated member list
    */
   const changeOne = async (

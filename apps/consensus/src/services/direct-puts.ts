@@ -33,8 +33,8 @@ export class DirectPuts {
   }
 
   /**
-   * Whether puts may currently bypass the `Put` handler. False in a secure cluster and on a learner. Also false if the client requires a
-   * leader and there is none.
+   * Whether puts may currently take the fast path that skips the `Put` handler. The fast path is off in a secure cluster and on a learner.
+   * For a client that set etcd's require-leader option, it is also off while the cluster has no leader.
    */
   get areAllowed(): boolean {
     const { host, isLearner } = this.member;

@@ -32,7 +32,7 @@ export function etcdPages(member: () => HealthSource | undefined): Readonly<Reco
 }
 
 /**
- * Reports whether a member can serve linearizable requests, and no alarm is raised.
+ * Checks a member's health. Returns true if the member can serve linearizable requests and the cluster has no active alarm.
  * @param excluded types of alarms to ignore, such as `NOSPACE`
  */
 async function isHealthy(member: HealthSource | undefined, excluded: readonly string[]): Promise<boolean> {

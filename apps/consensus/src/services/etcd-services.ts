@@ -21,9 +21,9 @@ import { watchService } from './watch';
 
 /** Number of bytes by which a gRPC message may exceed `--max-request-bytes`. Source: etcd, `grpcOverheadBytes`. */
 const OVERHEAD_BYTES = 512 * 1024;
-/** Options that lift the deadline cap for blocking lock and election calls. */
+/** Options that remove the upper limit on call deadlines, because lock and election calls can block indefinitely. */
 const WAITING = { deadlineMsMax: Infinity };
-/** Options for services with small requests, which contain nothing larger than a credential. */
+/** Options for services that receive only small requests. The largest field in such a request is a credential. */
 const SMALL = { messageBytesMax: 64 * 1024 };
 
 /** Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately. */

@@ -31,7 +31,7 @@ interface Load {
 /**
  * Creates the service that multiplexes key-value requests over one stream.
  * @param kv `KV` service handlers, including their access checks
- * @param member member that takes puts directly; if absent, all puts use `kv`
+ * @param member local member, for a fast path that lets puts skip `kv`; if absent, all puts go through `kv`
  */
 export function kvStreamService(kv: KvHandlers, member?: ServedMember): ServiceHandlers<'synod.consensus.v1.KvStream'> {
   const load: Load = { inProgress: 0 };

@@ -5,7 +5,10 @@ import type { ServedMember } from './member';
 /** Number of consecutive checks without a leader after which a stream fails. Source: etcd, `maxNoLeaderCnt`. */
 const LOOKS_MAX = 3;
 
-/** Returns the result of `work`. Fails with `no-leader` if this member has no leader for several election timeouts. Source: etcd, `monitorLeader`. */
+/**
+ * Waits for `work` and returns its result. Rejects with `no-leader` if this member knows of no leader for several election timeouts in a
+ * row. Source: etcd, `monitorLeader`.
+ */
 export function whileLed<T>(member: ServedMember, timers: Timers, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     let missing = 0;

@@ -133,7 +133,10 @@ export class LockQueue {
     return { entry: result.entries[0], revision: result.revision };
   }
 
-  /** Yields the current lock holder's key-value entry, then each successor's. May miss short-lived holders. */
+  /**
+   * Yields the key-value entry of the current lock holder, and then the entry of each later holder. May skip holders that release the lock
+   * quickly.
+   */
   async *holders(
     signal: AbortSignal,
   ): AsyncGenerator<{ readonly entry: KeyValue; readonly revision: Revision }, void, undefined> {
@@ -161,7 +164,7 @@ export class LockQueue {
     return this.event(spanOf(key, POINT), fromRevision, signal, counts);
   }
 
-  /** Waits until a client joins this lock queue, watching from `fromRevision`. */
+  /** Waits until a client joins this lock queue at revision `fromRevision` or later. */
   private enlisted(fromRevision: Revision, signal: AbortSignal): Promise<void> {
     return this.event(spanOf(this.prefix, prefixRangeEnd(this.prefix)), fromRevision, signal, (type) => type === 'put');
   }

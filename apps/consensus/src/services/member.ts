@@ -8,7 +8,7 @@ import { EtcdError } from '../state/errors';
 import type { Revision } from '../state/requests';
 import type { MakeHeader } from './encode';
 
-/** The gRPC services' view of the local member, with their shared helpers. */
+/** Wrapper around the local member for the gRPC services. Provides the helpers that the services share. */
 export class ServedMember {
   readonly clusterNumber: bigint;
   readonly number: bigint;

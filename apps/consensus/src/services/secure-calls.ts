@@ -22,8 +22,8 @@ const WRITERS = ['user', ...SERVICES] as const;
 const READERS = ['job', ...WRITERS] as const;
 
 /**
- * Kinds of caller that may use each method in a secure cluster. Nodes and jobs may not call an unlisted method. For users, `ACCESS_RULES`
- * decides who may call it.
+ * Kinds of caller that may use each method in a secure cluster. If a method is not listed, nodes and jobs may not call it, and
+ * `ACCESS_RULES` decides which users may.
  */
 const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof ServiceTypes[Name]]?: readonly Audience[] } } =
   {
@@ -45,8 +45,8 @@ const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof Service
   };
 
 /**
- * Wraps a service's handlers for a secure cluster. The wrapper checks that the caller may use the method, and logs denied calls and
- * changes. The handlers still check the permissions for keys and leases.
+ * Wraps a service's handlers for a secure cluster. The wrapper checks that the caller may use the method. It logs denied calls and writes
+ * changes to the audit log. Permissions for keys and leases are still checked by the handlers.
  */
 export function secured<Name extends ServedService, Handlers extends ServiceHandlers<Name>>(
   name: Name,

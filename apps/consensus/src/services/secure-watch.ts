@@ -6,7 +6,7 @@ import { isReservedRange } from '../state/reserved';
 import { callerOf } from './caller-of';
 import { asStatus, type ServedMember } from './member';
 
-/** Limit on a stream's open watches. At this limit, the member rejects new watches on Synod's internal keys. */
+/** Number of open watches at which a stream starts to reject new watches on Synod's internal keys. */
 const WATCHES_MAX = 16;
 const KEY_BYTES_MAX = 512;
 /** Interval at which a job's watch stream checks that the job is still running. */

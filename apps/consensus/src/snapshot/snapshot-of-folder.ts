@@ -33,7 +33,7 @@ export interface FolderSnapshot {
   readonly round: number;
   /** Number of log entries that were replayed on top of the store to build the snapshot. */
   readonly fromLog: number;
-  /** Number of log entries that the snapshot includes although the member did not know whether Paxos had chosen them. */
+  /** Number of unconfirmed log entries in the snapshot. An entry is unconfirmed if the member had not learned that Paxos chose it. */
   readonly unconfirmed: number;
   /** Whether this member was removed from the cluster before it stopped. */
   readonly removed: boolean;
@@ -160,7 +160,7 @@ async function write(
   }
 }
 
-/** Applies log entries to the copy of the store, then opens a snapshot of the result. */
+/** Applies log entries to a temporary copy of the member's store, then opens a snapshot of the result. */
 function openSnapshot(store: Store, prefix: Buffer, entries: OfflineGroup['entries']): StateSnapshot {
   const machine = new EtcdStateMachine(STORE_PREFIX);
   machine.load(prefix);

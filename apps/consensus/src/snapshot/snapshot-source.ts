@@ -19,7 +19,7 @@ export type RestoreStep = (transaction: StoreTransaction) => number;
 /** Snapshot file that is open for reading. */
 export interface SnapshotSource {
   /**
-   * Reads and checks the whole file.
+   * Reads and verifies the whole snapshot file, and returns its status.
    * @throws {SynodError} `corrupt`
    */
   status(): SnapshotStatus | Promise<SnapshotStatus>;

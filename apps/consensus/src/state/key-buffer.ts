@@ -5,8 +5,9 @@ import type { VersionPlace } from './results';
 const PLACE_BYTES = 12;
 
 /**
- * Builds store keys that share a prefix. Reuses one buffer to avoid allocations, because every put needs several keys. Each new key
- * overwrites the previous one, so the caller must copy a key or pass it immediately to the store's `get`, `put` or `remove`.
+ * Builds store keys that share a prefix. Every put needs several keys, so this class reuses one buffer to avoid allocations.
+ *
+ * Each new key overwrites the previous one. The caller must copy a key, or pass it immediately to the store's `get`, `put` or `remove`.
  */
 export class KeyBuffer {
   private readonly bytes = Buffer.alloc(STORE_KEY_BYTES_MAX);
@@ -19,7 +20,7 @@ export class KeyBuffer {
     this.prefixBytes = prefix.copy(this.bytes);
   }
 
-  /** Returns the prefix, followed by `key`. */
+  /** Returns a store key that consists of the shared prefix followed by `key`. */
   withKey(key: Buffer): Buffer {
     const size = this.prefixBytes + key.length;
     // The store rejects such a long key with its own error.

@@ -63,9 +63,8 @@ const NEW_STORE: Meta = {
 };
 const NO_ALARMS: readonly Alarm[] = [];
 /**
- * Sentinel value for the alarm count in the `Meta` record. It marks a store that keeps Synod's internal keys in a separate key space. In
- * the record, the deliberately invalid alarm `SEPARATED_ALARM` follows this value. Older releases cannot decode that alarm, so they stop
- * and ask for an upgrade.
+ * Sentinel that replaces the alarm count in the `Meta` record once Synod's internal keys have their own key space. The sentinel is followed
+ * by `SEPARATED_ALARM`, a deliberately invalid alarm. Older releases fail to decode that alarm, so they stop and ask for an upgrade.
  */
 const SEPARATED = 1_000;
 const SEPARATED_ALARM = Buffer.alloc(9, 0xff);
@@ -250,7 +249,7 @@ export class KeySpace {
   }
 }
 
-/** Copies a lease to another key space. Also removes it from the source, unless keys there are still attached to it. */
+/** Moves a lease to another key space. The source keeps its copy of the lease if any keys in the source are still attached to it. */
 export function moveLease(from: KeySpace, to: KeySpace, transaction: StoreTransaction, id: LeaseId): void {
   const lease = from.lease(transaction, id);
   if (lease === undefined) return;

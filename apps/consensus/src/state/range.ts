@@ -5,7 +5,7 @@ import type { KeyValue, RangeRequest, Revision, SortTarget } from './requests';
 import type { RangeResult } from './results';
 import { spanOf, type Span } from './span';
 
-/** Existing key, without its value. */
+/** Key that currently exists, with its metadata but without its value. */
 interface Alive {
   readonly key: Buffer;
   readonly latest: Latest;

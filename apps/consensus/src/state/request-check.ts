@@ -68,7 +68,9 @@ function checkRangeEnd(rangeEnd: Buffer): void {
 }
 
 interface Touched {
-  /** Keys that are written by put operations. Each key is a latin1 string, because a `Set` cannot compare the bytes of buffers. */
+  /**
+   * Keys that the put operations write. They are stored as latin1 strings, because a `Set` compares buffers by identity, not by content.
+   */
   readonly puts: Set<string>;
   readonly deletes: Span[];
 }

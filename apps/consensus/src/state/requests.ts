@@ -56,8 +56,8 @@ export interface DeleteRangeRequest {
   readonly rangeEnd: Buffer;
   readonly previous: boolean;
   /**
-   * Whether the deletion skips Synod's internal keys. Set only on requests decoded from the log. Has no effect once internal keys have
-   * their own key space.
+   * Whether the range deletion skips Synod's internal keys. This field is set only on requests decoded from the log. It has no effect once
+   * the internal keys have moved to their own key space.
    */
   readonly spareReserved?: boolean;
 }

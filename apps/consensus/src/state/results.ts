@@ -56,9 +56,9 @@ export type ApplyResult =
   | { readonly kind: 'state-checked'; readonly revision: Revision; readonly next: Buffer | undefined }
   /** Result of moving Synod's internal keys into their own key space. */
   | { readonly kind: 'separated'; readonly revision: Revision }
-  /** The command has changed users or roles. */
+  /** Result of a command that changed users or roles. */
   | { readonly kind: 'auth-changed'; readonly revision: Revision }
-  /** The command was rejected. It changed nothing. */
+  /** Result of a rejected command. A rejected command changes nothing. */
   | { readonly kind: 'refused'; readonly revision: Revision; readonly error: EtcdErrorName };
 
 /** Watch event for a put or delete of one key. */

@@ -13,15 +13,15 @@ const NO_BYTES = Buffer.alloc(0);
 export class RevisionWriter {
   private events: ChangeEvent[] = [];
   private readonly before: Meta;
-  /** Revision that the changes of this command will have. */
+  /** Revision to assign to this command's changes. */
   private readonly next: Revision;
 
   constructor(
     readonly keySpace: KeySpace,
     readonly transaction: StoreTransaction,
     /**
-     * Key space that this writer does not write to: the internal one for a client write, and vice versa (see `KeySpaces`). If the writer
-     * attaches a key to a lease from that key space, the lease moves to the writer's key space.
+     * The other of the two key spaces, client and internal (see `KeySpaces`). This writer changes no keys in it. If a key is attached to a
+     * lease from the other key space, the writer moves that lease into its own.
      */
     private readonly other: KeySpace,
   ) {

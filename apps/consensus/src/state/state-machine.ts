@@ -25,7 +25,7 @@ export interface Applied {
   readonly changes: readonly Change[];
   /** Changes to Synod's internal key space. Empty while internal keys still share the client key space. */
   readonly clusterChanges: readonly Change[];
-  /** Whether Synod's internal keys have their own key space. The `separate` command migrates them out of the client key space. */
+  /** Whether Synod's internal keys have their own key space. They share the client key space until the `separate` command is applied. */
   readonly separated: boolean;
   /** Leases that were granted or revoked, in log order. */
   readonly leases: readonly LeaseChange[];

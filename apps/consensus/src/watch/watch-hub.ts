@@ -141,7 +141,7 @@ export class WatchHub implements BackgroundTask {
     }
   }
 
-  /** Cancels every watch for which `ends` returns true. Each receives a compaction error at `revision`. */
+  /** Cancels every watch for which `ends` returns true. Each canceled watch receives a compaction error at `revision`. */
   endAsCompacted(ends: (request: WatchRequest) => boolean, revision: Revision): void {
     for (const watcher of [...this.watchers].filter(({ request }) => ends(request))) {
       this.end(watcher);

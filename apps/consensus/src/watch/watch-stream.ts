@@ -192,7 +192,7 @@ export class WatchStream {
   }
 
   /**
-   * Sends one progress notification that covers the watches in `informed`.
+   * Sends a single progress notification on behalf of all watches in `informed`.
    *
    * Invariant `progress-after-events`: a notification is sent only after all events up to its revision.
    */

@@ -14,11 +14,11 @@ const REQUEST_ID_LENGTH_MAX = 128;
 /** Minimum time between two updates to a client that watches a job. */
 const WATCH_INTERVAL_US = 100_000;
 /**
- * Maximum number of update intervals that may pass before a watching client gets an update, even if nothing has changed. Regular updates
- * let the client detect a frozen master.
+ * Maximum number of update intervals without a message to a client that watches a job. After that, the client gets an update even if
+ * nothing has changed, so that it can detect a frozen master.
  */
 const QUIET_INTERVALS_MAX = 10;
-/** Maximum time for which a cancellation waits for the job's end. */
+/** Maximum time for which a cancel request waits for the job to stop. */
 const CANCEL_US = 5_000_000;
 
 type View = JobView<JobPayloads>;

@@ -31,8 +31,8 @@ const FOLDERS_MAX = 1_000_000;
 /** Maximum number of concurrent `stat` calls. */
 const STATS_AT_ONCE = 32;
 /**
- * Maximum number of input files that may grow during a job. The most recently modified files get this allowance. Each of them costs one
- * extra read.
+ * Number of most recently modified input files that may keep growing while a job runs. The number is limited, because each such file costs
+ * one extra read.
  */
 const GROWING_FILES_MAX = 100;
 
@@ -90,8 +90,9 @@ interface Search {
 }
 
 /**
- * Searches a folder and its subfolders. Follows all partial matches together, so that each folder is read only once.
- * @param positions indexes of the segments that may match the folder's entries
+ * Searches a folder and its subfolders for files that match a glob. Tracks all partial matches at once, so that each folder is read only
+ * once.
+ * @param positions indexes of the glob segments that may match the folder's entries
  */
 async function walk(
   search: Search,

@@ -7,7 +7,7 @@ import { isDataFolder } from '@synod/service-kit';
 /** Function that rejects with `permission-denied` if a job may not use an absolute path. The path need not exist. */
 export type PathCheck = (file: Buffer) => Promise<void>;
 
-/** Substitute for a user's `Permit` when the caller is unidentified. */
+/** Stand-in for a user's `Permit`, used when the caller is anonymous. */
 const NO_CALLER: Pick<Permit, 'deny'> = {
   deny(action, remedy) {
     throw new SynodError('permission-denied', `cannot ${action}; ${remedy} (see --job-folders)`);
@@ -20,7 +20,7 @@ const USER = '{user}';
 /** Absolute path without symbolic links. Each character is one byte, because a file name need not be valid UTF-8. */
 type RealPath = string;
 
-/** Folders in which jobs may have their input and output. Invariant `job-files-stay-in-job-folders`. */
+/** Restricts the input and output paths of jobs to the configured folders (invariant `job-files-stay-in-job-folders`). */
 export class JobFolders {
   /**
    * @param folders values of `--job-folders`
@@ -31,7 +31,9 @@ export class JobFolders {
     private readonly certsDir: string | undefined,
   ) {}
 
-  /** Returns the check for the paths of one job. The error text does not reveal whether a refused path exists. */
+  /**
+   * Returns a function that checks whether a user's job may use a path. The function's errors do not reveal whether a refused path exists.
+   */
   async checkFor(user: string, permit = NO_CALLER): Promise<PathCheck> {
     const folders = this.foldersOf(user);
     const open = await Promise.all(folders.map((folder) => realPathOf(Buffer.from(folder))));
@@ -67,7 +69,9 @@ export class JobFolders {
   }
 }
 
-/** Resolves the symbolic links in the existing part of a path, and appends the rest. */
+/**
+ * Resolves the symbolic links in a path that may not exist. Resolves the longest prefix that exists, and appends the remaining components.
+ */
 async function realPathOf(file: Buffer): Promise<RealPath> {
   const whole = file.toString('latin1');
   for (const part of lineageOf(whole)) {

@@ -20,8 +20,8 @@ export function isStagingFolder(name: string): boolean {
  *   .out.synod-<job>/<attempt>     the file of each attempt
  *   .out.synod-<job>/result        the committed parts, until the folder is renamed to `out`
  *
- * A new leader and a deposed leader may commit at the same time. Both have the same list of parts from the journal, and a commit only
- * renames. So each step happens once, and a late commit finds nothing to move.
+ * A new leader and a deposed leader may safely commit at the same time. Both read the same list of parts from the journal, and a commit
+ * consists only of renames. Each rename succeeds only once, and the slower leader finds nothing left to move.
  */
 export class OutputFolder {
   private readonly parent: string;

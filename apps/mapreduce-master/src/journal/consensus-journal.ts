@@ -5,11 +5,14 @@ import type { Journal } from './journal';
 
 /** Maximum size of a value that a node may write in a secure cluster. */
 const CHUNK_BYTES = 16 * 1024;
-/** Number of keys per read. Even if every value is a full-size chunk, the response is only half as large as the largest gRPC message. */
+/**
+ * Number of keys per read. In the worst case, every value is a full-size chunk, and the response reaches half of gRPC's message size limit.
+ */
 const PAGE_KEYS = 512;
 
 /**
- * Journal in the coordination store. A large entry is written in chunks. Its head is written last, so the entry appears atomically.
+ * Journal in the coordination store. A large entry is written in chunks. The entry's header, under `<key>`, is written last, so the entry
+ * appears atomically.
  *
  * | key | value |
  * | --- | --- |
@@ -66,7 +69,10 @@ export class ConsensusJournal implements Journal {
     this.writer.write({ kind: 'put', key: storeKey(key), value });
   }
 
-  /** Reads all keys, page by page. The pages are consistent, because no other master can write during this epoch. */
+  /**
+   * Reads all keys of the journal, page by page. The pages are consistent with each other, because no other master can write during this
+   * epoch.
+   */
   private async readAll(): Promise<Map<string, Buffer>> {
     const stored = new Map<string, Buffer>();
     const { key: first, rangeEnd } = prefixRange(jobKeys.journal);

@@ -83,7 +83,10 @@ export class FencedWriter {
   }
 }
 
-/** Divides operations into transactions. The etcd API forbids a transaction that puts a key and also changes the key in another way. */
+/**
+ * Divides operations into etcd transactions. Operations that touch the same key may need separate transactions, because etcd rejects a
+ * transaction that puts a key and also makes another change to that key.
+ */
 function* transactionsOf(operations: readonly Operation[]): Generator<Operation[]> {
   let current: Operation[] = [];
   for (const operation of operations) {

@@ -26,7 +26,7 @@ export interface Submission {
   readonly checkPath: PathCheck;
 }
 
-/** Returns the id of a submitted job. A repeated request gets the same id at every master. */
+/** Returns the id of a submitted job. The id is derived from the request, so every master gives a retried request the same id. */
 export function jobIdOf({ spec, owner, requestId }: Submission): JobId {
   const name = spec.program.name
     .toLowerCase()
@@ -39,7 +39,7 @@ export function jobIdOf({ spec, owner, requestId }: Submission): JobId {
   return `${name === '' ? 'job' : name}-${hash.slice(0, 10)}`;
 }
 
-/** Checks submissions before anything runs. Reserves the output folder and room in the journal for each job. */
+/** Validates submitted jobs before they start. For each job, reserves the output folder and some journal space. */
 export class Admission {
   private readonly reserved = new Map<
     JobId,
@@ -53,8 +53,9 @@ export class Admission {
   ) {}
 
   /**
-   * Prepares a job for the scheduler. Returns a plan too if planning is quick, which saves a round trip to the journal.
-   * @throws {SynodError} `not-found` if there is no input; `already-exists` if the output is taken; `overloaded` if too many jobs wait
+   * Prepares a job for the scheduler. If planning is quick, also returns the job's plan, which saves a separate journal write later.
+   * @throws {SynodError} `not-found` if there is no input; `already-exists` if the output is taken; `overloaded` if too many jobs are
+   * running or waiting
    */
   async admit(id: JobId, submission: Submission, slots: number): Promise<{ job: AcceptedJob; plan: Plan | undefined }> {
     const { spec, owner, bundle, checkPath } = submission;
@@ -76,7 +77,7 @@ export class Admission {
     }
   }
 
-  /** Registers a job that a previous leader has admitted. */
+  /** Takes over a job from a previous leader: reserves the job's output and journal space again. */
   inherit(id: JobId, { owner, output }: AcceptedJob, plan: Plan | undefined): void {
     this.reserved.set(id, { owner, output, bytes: plan === undefined ? 0 : journalBytes(plan) });
   }

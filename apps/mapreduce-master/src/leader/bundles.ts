@@ -32,8 +32,9 @@ export class Bundles {
   }
 
   /**
-   * Removes the bundles that no job needs.
-   * @param retryable programs of failed and cancelled jobs, oldest first. The newest are kept, up to `RETRY_BYTES_MAX`.
+   * Removes the program bundles that no job needs.
+   * @param retryable programs of failed and cancelled jobs, oldest first. The newest of these programs are kept, up to a total size of
+   * `RETRY_BYTES_MAX`.
    */
   collect(running: Iterable<Program>, retryable: Iterable<Program>): void {
     const kept = new Set(hashesOf(running));

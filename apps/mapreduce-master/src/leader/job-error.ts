@@ -3,8 +3,8 @@ import { type Log, SynodError } from '@synod/runtime';
 import { isSystemError } from '../waiting';
 
 /**
- * Converts an error from handling a job's input or output into an error for the user. Even a bug fails only the job. If it crashed the
- * master, the next master would repeat the work and crash too.
+ * Converts an error from handling a job's input or output into an error for the user. Even a bug in the master fails only the job. Crashing
+ * would not help, because the next master would repeat the work and crash too.
  */
 export function jobError(log: Log, job: JobId, action: string, cause: unknown): SynodError {
   if (cause instanceof SynodError) return cause;

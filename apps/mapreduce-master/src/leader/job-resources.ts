@@ -24,7 +24,7 @@ export interface ResourcePorts extends Ports {
 export class JobResources {
   /** Error that currently blocks this job. Cleared when a retry succeeds. */
   obstacle: string | undefined;
-  /** Controller that is aborted when planning has finished or is delayed. This tells the submit call to stop waiting for the plan. */
+  /** Controller that is aborted when the job's planning finishes or is delayed. The abort ends the submit call's wait for the plan. */
   readonly underway = sharedController();
   private readonly hold: { release(): void } | undefined;
   private readonly planning = new AbortController();
@@ -96,7 +96,10 @@ export class JobResources {
     return { kind: 'released', job: id };
   }
 
-  /** Stops planning, opening the output, and renewing the snapshot. Leaves everything in place for the next leader. */
+  /**
+   * Stops this master's work on the job: planning, opening the output, and renewing the snapshot's lease. Deletes nothing, so that the next
+   * leader can resume the job.
+   */
   abandon(): void {
     this.planning.abort(new SynodError('failed-precondition', 'the planning was stopped'));
     this.hold?.release();

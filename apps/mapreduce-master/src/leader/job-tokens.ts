@@ -11,9 +11,9 @@ import { pause } from '../waiting';
 const CHECK_US = 2_000_000;
 
 /**
- * Secret tokens that give jobs their owners' permissions.
- * Invariant `token-ends-with-its-job`: tokens are granted and revoked through the same fenced writer as the journal. A token therefore
- * survives any outage, and a deposed leader cannot restore a revoked token.
+ * Secret tokens that let each job act with its owner's permissions.
+ * Invariant `token-ends-with-its-job`: tokens are granted and revoked through the journal's fenced writer, which rejects writes from a
+ * deposed leader. A deposed leader therefore cannot restore a revoked token. Like the journal, a token survives any outage.
  */
 export class JobTokens {
   private readonly watched = new Map<JobId, AcceptedJob>();
@@ -27,13 +27,16 @@ export class JobTokens {
     this.checkUntilTermEnds().catch(ports.fault);
   }
 
-  /** Queues the write of a job's token. The token is valid by the time the next journal entry is durable. */
+  /** Queues a write that stores a job's token. Once the next journal entry is durable, the token is guaranteed to be valid. */
   grant(job: JobId, { owner: user, token }: AcceptedJob): void {
     if (token !== undefined)
       this.term.writer?.write({ kind: 'put', key: jobTokenKey(token), value: jobTokenCodec.encode({ user, job }) });
   }
 
-  /** Adds a job's valid token to the periodic check that its owner still exists. */
+  /**
+   * Starts to check periodically that a job's token is still accepted, which requires that the job's owner still exists. The token must
+   * already be valid.
+   */
   watch(id: JobId, job: AcceptedJob): void {
     if (job.token !== undefined) this.watched.set(id, job);
   }

@@ -50,7 +50,10 @@ export class Leader {
   private readonly running = new Map<JobId, RunningJob>();
   /** Programs of the failed and cancelled jobs in the history. */
   private readonly retryable = new Map<JobId, Program>();
-  /** Wall time at which the monotonic clock was zero. Fixed for the term, so that a jump of the wall clock triggers no timeout. */
+  /**
+   * Wall-clock time at which the monotonic clock was zero. The value stays fixed during the leadership term, so that a jump of the wall
+   * clock cannot trigger a timeout.
+   */
   private readonly originMs: number;
   /** Position of the latest journal write for which no flush has started yet. */
   private unflushed: number | undefined;
@@ -155,8 +158,8 @@ export class Leader {
   }
 
   /**
-   * Waits briefly for a job's plan, and throws if the job's input in the store is empty. This cannot be checked earlier. Reading the store
-   * requires the job's token, which becomes valid only after the job is durable.
+   * Waits briefly for a job's plan, and throws if the job's input in the store is empty. The check cannot run before the job is accepted:
+   * reading the store requires the job's token, and the token is valid only once the job is durable.
    */
   private async refuseEmptyInput(id: JobId): Promise<void> {
     const running = this.running.get(id);
@@ -214,7 +217,7 @@ export class Leader {
     work.then((event) => this.step(event)).catch((error: unknown) => this.fail(error));
   }
 
-  /** Stops the process, unless the end of the term caused the error. */
+  /** Stops the process because of an error. Ignores a `SynodError` if this master's term has already ended. */
   private fail(error: unknown): void {
     if (!(this.term.ended.aborted && error instanceof SynodError)) this.parts.fault(error);
   }
@@ -227,7 +230,10 @@ export class Leader {
     if (write.kind === 'put' && this.isUrgent(write.entry)) this.flush();
   }
 
-  /** Reports whether an entry must be flushed at once, because a job waits for it. Other entries are flushed by the next tick. */
+  /**
+   * Reports whether a journal entry must be flushed immediately. This is the case if a job is waiting for the entry. All other entries are
+   * flushed at the next tick.
+   */
   private isUrgent(entry: JournalEntry<JobPayloads>): boolean {
     if (entry.kind === 'reduces-planned') return this.scheduler.plan(entry.job)?.earlyReduce !== true;
     // The last task of a phase is not delayed, because the entry that begins the next phase follows at once.

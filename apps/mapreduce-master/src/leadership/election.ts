@@ -66,7 +66,7 @@ export class Election {
     await pause(this.ports.timers, FAREWELL_US, answered.signal);
   }
 
-  /** Latest epoch in the local copy of the election's keys. */
+  /** Latest leadership epoch, according to this master's local copy of the election keys. */
   private get epoch(): number {
     return Number(this.mirror.get(jobKeys.epoch)?.version ?? 0n);
   }
@@ -85,7 +85,7 @@ export class Election {
     }
   }
 
-  /** Monitors the leader of an epoch. Returns true if this master should take over. */
+  /** Monitors the master that leads in `epoch`. Returns true if that master is gone and this master should take over. */
   private async leaderIsGone(epoch: number, changed: AbortSignal): Promise<boolean> {
     const entry = this.mirror.get(jobKeys.leader);
     const leader = entry && leaderCodec.decode(entry);

@@ -4,7 +4,7 @@ import { FileJournal } from '../journal/file-journal';
 import type { Journal } from '../journal/journal';
 import { sharedController } from '../waiting';
 
-/** Period in which one master leads. */
+/** Period during which one master is the leader. */
 export interface Term {
   /** Number of the term. Higher than the number of every earlier term. */
   readonly epoch: number;
@@ -13,10 +13,10 @@ export interface Term {
   readonly writer?: FencedWriter;
   /** Keys of the job tokens that earlier leaders have left; absent without a cluster. */
   readonly tokenKeys?: readonly Buffer[];
-  /** Signal that aborts when this master stops leading. The next term may begin before the signal aborts. */
+  /** Signal that aborts when this master stops leading. The signal can be late: another master may already have begun the next term. */
   readonly ended: AbortSignal;
   /**
-   * Checks that this term was still the latest one when the call began.
+   * Checks that no newer term had begun before this call.
    * @throws {SynodError} `unavailable`
    */
   confirm(): Promise<void>;
@@ -30,7 +30,9 @@ export interface Candidate {
   follow(address: string | undefined): void;
 }
 
-/** Makes a master without a cluster lead, with its journal in a local file. Each start begins a new term. */
+/**
+ * Makes a standalone master (one without a cluster) the leader. The journal is a local file. Each start of the master begins a new term.
+ */
 export async function leadAlone(
   candidate: Candidate,
   file: string,

@@ -16,7 +16,10 @@ const COMPLETION_BYTES = 500;
 /** Maximum input size of a tiny job, whose tasks finish faster than one write to the journal. */
 const TINY_JOB_BYTES = 64 * 1024;
 
-/** Reports whether planning is quick enough for the client to wait. Planning is quick unless a file must be read in full. */
+/**
+ * Reports whether a job can be planned quickly, while the submitting client waits. Planning is slow only if an input file must be read in
+ * full.
+ */
 export function isQuickToPlan(spec: JobSpec, input: InputFiles, slots: number): boolean {
   const splitBytes = splitBytesFor(spec, totalBytes(input), slots);
   return !input.files.some((file) => needsScan(file, spec.settings, splitBytes));
@@ -40,7 +43,7 @@ export function journalBytes({ input, partitions }: Plan): number {
   return input.splits.reduce((sum, split) => sum + JSON.stringify(split).length + COMPLETION_BYTES + partitions, 0);
 }
 
-/** Names a split in an error message. */
+/** Returns a description of an input split, for use in error messages. */
 export function describeSplit({ splits }: Plan['input'], index: number): string {
   const text = (bytes: unknown): string => (typeof bytes === 'string' ? bytesOf(bytes).toString() : '');
   const { files, store } = splits[index] ?? {};

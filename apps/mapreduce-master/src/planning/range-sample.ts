@@ -6,7 +6,7 @@ import { fileFormat, type JobSettings } from '@synod/engine';
 import { type InputFiles, totalBytes } from '../files/glob-walk';
 import type { Base64 } from '../job';
 
-/** Number of evenly spaced places at which the input is read. */
+/** Number of evenly spaced offsets at which the input is sampled. */
 const PROBES = 256;
 const PROBE_BYTES = 16 * 1024;
 const LINES_PER_PROBE = 16;

@@ -5,8 +5,8 @@ import type { InputRows, JobStore } from './job-store';
 import { closeOutput, openOutput } from './output-gate';
 
 /**
- * Returns the store of a cluster.
- * @param connect returns a new client that presents a job's token
+ * Returns a `JobStore` that uses a cluster's sharded store.
+ * @param connect returns a new client that authenticates with a job's token
  */
 export function clusterStore(client: SynodClient, connect: (token: string) => SynodClient): JobStore {
   async function asJob<T>(token: string | undefined, use: (client: SynodClient) => Promise<T>): Promise<T> {

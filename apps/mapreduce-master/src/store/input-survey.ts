@@ -7,8 +7,8 @@ import type { InputRows } from './job-store';
 /** Number of rows that a shard measures exactly. It estimates the size of its remaining rows. */
 const COUNTED_ROWS = 1_000;
 /**
- * Split size below which shards measure as many rows as possible exactly. Estimates omit recent writes, and are too coarse for such small
- * splits.
+ * Threshold for a small split. If splits are smaller than this, the shards measure as many rows as they can instead of estimating sizes.
+ * Estimates omit recent writes, and are too coarse for small splits.
  */
 const SMALL_SPLIT_BYTES = 1 << 20;
 /** Size to assume for each shard during an upgrade, when storage nodes may be unable to estimate sizes. */
@@ -59,7 +59,7 @@ export class InputSurvey {
     return sample;
   }
 
-  /** Returns one piece for each shard. */
+  /** Returns one key range for each shard, with the estimated size of the input in that shard. */
   private async wholeShards(limit: number): Promise<Piece[]> {
     const range = rangeOf({ prefix: this.rows.prefix });
     const waiting = Array.from({ length: this.routing.shardCount }, (_, shard) => ({
@@ -114,7 +114,7 @@ export class InputSurvey {
   }
 }
 
-/** Joins consecutive pieces into groups of about `splitBytes`. */
+/** Joins consecutive key ranges into groups of about `splitBytes` bytes. */
 function grouped(pieces: readonly Piece[], splitBytes: number): Piece[][] {
   const groups: Piece[][] = [[]];
   let [offset, index] = [0, 0];

@@ -10,11 +10,11 @@ export interface InputRows {
   readonly token: string | undefined;
 }
 
-/** Store operations that the master needs. The master repeats a call after a transient error and after a takeover. */
+/** Store operations that the master needs. The master may repeat any call, either after a transient error or after a leader change. */
 export interface JobStore {
   /** Returns the timestamp of a new snapshot. The snapshot contains all writes that were acknowledged before this call. */
   openSnapshot(): Promise<bigint>;
-  /** Protects a snapshot against garbage collection until `release`. */
+  /** Protects a snapshot from garbage collection until the caller calls `release` on the result. */
   hold(ts: bigint): { release(): void };
   /**
    * Divides rows into splits.
@@ -22,11 +22,13 @@ export interface JobStore {
    * @throws {SynodError} `not-found` if there are no rows
    */
   split(rows: InputRows, splitBytesFor: (inputBytes: number) => number): Promise<SizedSplit[]>;
-  /** Returns the beginnings of some values, for choosing range partitions. */
+  /**
+   * Samples the input values, and returns the first bytes of each. The master uses the sample to choose the boundaries of range partitions.
+   */
   sample(rows: InputRows): Promise<Buffer[]>;
   /** Allows the attempts of a job to write their results. @param confirm throws if another master has taken over */
   openOutput(id: JobId, job: AcceptedJob, confirm: () => Promise<void>): Promise<void>;
-  /** Makes all further writes of a job's attempts fail. */
+  /** Closes a job's output in the store. All later writes by the job's task attempts fail. */
   closeOutput(id: JobId, job: AcceptedJob): Promise<void>;
 }
 

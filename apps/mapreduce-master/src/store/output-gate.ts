@@ -6,9 +6,9 @@ import { SynodError } from '@synod/runtime';
 // Invariant `no-write-after-the-end`: each transaction of an attempt reads the job's row, and writes only if the row exists.
 
 /**
- * Opens a job's output in the store by creating the job's row. A deposed master cannot reopen an output that the new leader closes:
- * - If the output is closed before this transaction reads the row, `confirm` fails.
- * - Otherwise, this transaction either aborts with a conflict, or commits before the output is closed.
+ * Opens a job's output in the store by creating the job's row. A deposed master cannot reopen an output after the new leader has closed it:
+ * - If the new leader closes the output before this transaction reads the row, `confirm` throws.
+ * - Otherwise, this transaction either commits before the output is closed, or aborts with a conflict.
  * @param confirm throws if another master has taken over
  */
 export function openOutput(client: SynodClient, job: JobId, confirm: () => Promise<void>): Promise<void> {
@@ -36,8 +36,8 @@ function remove(client: SynodClient, rows: readonly { readonly key: Buffer }[]):
 }
 
 /**
- * Runs a transaction. A transaction can expire if the master pauses for a long time. That error is reported as transient, so that the
- * master retries.
+ * Runs a transaction. If the transaction expires, for example during a long pause of the master, throws `unavailable` instead of `expired`,
+ * so that the master retries.
  */
 async function transact<T>(client: SynodClient, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   try {

@@ -19,7 +19,7 @@ import { ScriptedWorker } from './scripted-worker';
 const SPEC = messageCodec('synod.mapreduce.v1.JobSpec');
 export const SECOND_US = 1_000_000;
 
-/** Returns a spec as the master receives it. */
+/** Encodes and decodes a job spec, which gives the form in which the master receives the spec. */
 const wireSpec = (spec: mapreduceV1.JobSpec) => SPEC.decode(SPEC.encode(spec));
 export const callerNamed = (commonName?: string) =>
   ({ commonName, peer: '127.0.0.1:1', signal: new AbortController().signal }) as CallContext;
@@ -109,15 +109,15 @@ export class MasterBench {
   }
 }
 
-/** One master of a bench. The master's name is also its address and the id of its data folder. */
+/** One master in the test fixture. The master's name also serves as its address and as the id of its data folder. */
 export class BenchMaster {
   readonly master: Master;
   readonly sessions: WorkerSessions;
   readonly election: Election;
   readonly service: Required<ReturnType<typeof clientService>>;
-  /** False to fail every call to the coordination store. */
+  /** Whether this master can reach the coordination store. If false, every call fails. */
   connected = true;
-  /** False to drop the events of watches, so that the master does not learn of a takeover. */
+  /** Whether watch events reach this master. Set it to false to keep the master from learning of a takeover. */
   watching = true;
 
   constructor(

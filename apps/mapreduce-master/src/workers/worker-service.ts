@@ -9,7 +9,7 @@ import type { WorkerSessions } from './worker-sessions';
 
 const PIECE_BYTES = 256 * 1024;
 
-/** Returns the gRPC service for workers and standbys, apart from the worker sessions. */
+/** Returns the gRPC service that workers and standby masters call. Worker sessions are handled separately. */
 export function masterService(
   master: Master,
   guard: Guard,
@@ -41,8 +41,8 @@ export function masterService(
 }
 
 /**
- * Accepts a worker session in a secure cluster. Closes the connection unless the caller has a worker's certificate and registers under the
- * certified node id. Otherwise, a caller could end another worker's session by using that worker's id.
+ * Accepts a worker session in a secure cluster. The caller must present a worker's certificate, and must register under the node id in that
+ * certificate. If not, the connection is closed. This check stops a caller from ending another worker's session by using that worker's id.
  */
 export function acceptCertifiedWorker(
   sessions: Pick<WorkerSessions, 'accept'>,

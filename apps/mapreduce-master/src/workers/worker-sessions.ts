@@ -15,14 +15,18 @@ export interface SessionPorts extends Ports {
   readonly refusesConnections: (address: string) => Promise<boolean>;
 }
 
-/** Stream of one worker. */
+/** State of the master's stream to one worker. */
 interface Session {
   readonly connection: Connection<MasterMessage>;
   /** Identity of the worker; absent until the worker registers. */
   worker?: { readonly id: WorkerId; readonly address: string };
-  /** Time since the last message. Counted in ticks, so a pause of the master does not count as silence of the worker. */
+  /**
+   * Time since the worker's last message. It is counted in timer ticks, so that a pause of the master does not make the worker look silent.
+   */
   silentMs: number;
-  /** Acknowledgements to send with the next message or tick. They are not urgent, because they only let the worker free memory. */
+  /**
+   * Acknowledgements to send to the worker with the next message or tick. They can wait, because the worker needs them only to free memory.
+   */
   readonly unsent: MasterMessage[];
   readonly logReaders: Map<number, (logs: readonly mapreduceV1.AttemptLog[]) => void>;
 }
@@ -55,7 +59,7 @@ export class WorkerSessions {
     };
   }
 
-  /** Asks all present and future workers to register with a new leader. */
+  /** Starts a leadership term. Asks each connected worker, and each worker that connects later, to register with the new leader. */
   open(epoch: number, step: (event: SchedulerEvent<JobPayloads>) => void): void {
     this.term = { epoch, step };
     for (const session of this.greeted) this.welcome(session);

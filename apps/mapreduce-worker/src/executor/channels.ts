@@ -1,13 +1,13 @@
 import type { ExecutorReport } from '@synod/engine';
 
 /**
- * File descriptor on which an executor sends each `ExecutorMessage` as a line of JSON. The writes block, so a message arrives even if user
- * code never returns to the event loop.
+ * File descriptor on which an executor sends each `ExecutorMessage` as a line of JSON. Writes are synchronous, so a message arrives even if
+ * user code never returns to the event loop.
  */
 export const MESSAGES_FD = 3;
-/** File descriptor on which the watchdog thread receives the name of a probe, and answers with a line of JSON. */
+/** File descriptor on which the executor's watchdog thread receives queries (probes) by name. Each answer is a line of JSON. */
 export const WATCHDOG_FD = 4;
-/** Name of the global function that answers the probe `source` on the executor's main thread. */
+/** Name of a global function on the executor's main thread. The function returns the source position at which user code is running. */
 export const SOURCE_FUNCTION = '__synodUserSource';
 
 /** Message that an executor sends when it cannot continue. */

@@ -7,8 +7,8 @@ import type { FetchedPiece, ShuffleClient } from '@synod/engine';
 /** Idle timeout for a reducer's fetch connection. It detects paused or unreachable workers. */
 const SILENCE_MS = 4_000;
 /**
- * Tick interval of the idle timeout. The timeout counts ticks instead of elapsed time, so it does not fire when the reducer itself is
- * blocked by a long spill.
+ * Interval of the timer that detects an idle connection. The idle timeout counts timer ticks instead of elapsed time. A long spill to disk
+ * that blocks the reducer itself therefore causes no timeout.
  */
 const TICK_MS = 500;
 

@@ -31,7 +31,10 @@ export class ProcessFamily {
   }
 }
 
-/** Returns field 22 of the file `stat`, or NaN if the process is gone. The name in field 2 may contain spaces. */
+/**
+ * Returns a process's start time (field 22 of `/proc/<pid>/stat`), or NaN if the process is gone. Fields are counted from the end of the
+ * command name (field 2), because the name may contain spaces.
+ */
 function startTimeOf(pid: number): number {
   const stat = readProc(pid, 'stat');
   return Number(stat.slice(stat.lastIndexOf(')')).split(' ')[20]);
@@ -45,7 +48,10 @@ function kill(pid: number): void {
   orElse(false, () => process.kill(pid, 'SIGKILL'));
 }
 
-/** Returns `fallback` if a system call fails. Any process may have ended, or may belong to another user. */
+/**
+ * Runs a system call on another process, and returns `fallback` if the call fails. Failures are expected, because the process may have
+ * exited or may belong to another user.
+ */
 function orElse<T>(fallback: T, call: () => T): T {
   try {
     return call();

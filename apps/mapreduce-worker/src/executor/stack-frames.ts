@@ -6,7 +6,7 @@ interface StackSettings {
 }
 
 const settings: StackSettings = Error;
-/** Formatter of Node.js, which applies source maps. User code may install another formatter. */
+/** Default stack trace formatter of Node.js, which applies source maps. It is saved here because user code may replace it. */
 const DEFAULT_FORMAT = settings.prepareStackTrace;
 
 /** Returns the frames of the current stack that belong to a bundle, innermost first. The frames show the original source files. */

@@ -1,6 +1,6 @@
 import type { AttemptId, JobId } from '@synod/mapreduce';
 
-/** Memory for console output. All logs of a job must fit into one message to the master. */
+/** Memory limits for console output. The limit per job ensures that all logs of a job fit into one message to the master. */
 export const LOG_LIMITS = { attemptBytes: 64 * 1024, jobBytes: 4 * 2 ** 20, totalBytes: 32 * 2 ** 20 };
 /** Minimum size of an attempt's log buffer. Because total memory is limited, this minimum also limits the number of logs. */
 const BUFFER_BYTES_MIN = 512;
@@ -13,8 +13,8 @@ interface JobLog {
 }
 
 /**
- * Console output of attempts, kept after their jobs end. At a size limit, the oldest output is dropped, because the newest explains a
- * failure.
+ * Console output of task attempts, kept even after their jobs finish. When a size limit is reached, the oldest output is dropped first,
+ * because the newest output is the most useful for diagnosing a failure.
  */
 export class TaskLogs {
   /** Jobs in the order of their latest output. */

@@ -24,7 +24,10 @@ interface LinkPorts {
   readonly directory: MasterDirectory;
 }
 
-/** Delay before reconnecting a broken stream. Must be short, because a master reassigns the worker's tasks after one second. */
+/**
+ * Delay before reconnecting a broken stream. The delay must be short, because the master reassigns a disconnected worker's tasks after one
+ * second.
+ */
 const REDIAL = { minUs: 50_000, jitterUs: 200_000 };
 /**
  * Maximum time for which a message waits to be batched with others. Sending each message separately would cost more than running a tiny
@@ -37,7 +40,7 @@ export const LINGER_US = 50_000;
  */
 const REFUSED_US = 5_000_000;
 
-/** Keeps a stream open to every master, so that a new leader reaches this worker without a search. */
+/** Keeps a stream open to every master, so that a newly elected leader is already connected to this worker. */
 export class MasterLinks {
   /** For each master's address, the function that closes the stream or cancels the next dial. */
   private readonly links = new Map<string, Cancel>();

@@ -3,7 +3,7 @@ import type { JobId } from '@synod/mapreduce';
 
 type ExecutorPaths = 'scratchPrefix' | 'placeFile';
 
-/** Instruction for an attempt, without the paths that depend on which executor runs it. */
+/** Instruction for running an attempt. It omits the file paths that are specific to the executor. */
 export type TaskOrder = Omit<MapOrder, ExecutorPaths> | Omit<ReduceOrder, ExecutorPaths>;
 
 /** Attempt that the worker hands to its pool of executors. */
@@ -20,7 +20,7 @@ export type AttemptEnd = Exclude<ExecutorReport, { kind: 'ready' | 'progress' }>
 
 export const STOPPED = { kind: 'stopped' } as const;
 
-/** Returns a failure that does not count against the job. */
+/** Returns an attempt failure that is blamed on the machine. Such a failure does not count against the job. */
 export function machineFault(cause: unknown): AttemptEnd {
   return {
     kind: 'failed',

@@ -26,7 +26,7 @@ export interface ProcessOptions {
   readonly consensus: readonly string[];
   /** File with the user name and password for the store. Required if the cluster has authentication enabled. */
   readonly credentialsFile?: string | undefined;
-  /** Certificates folder of a secure cluster. An executor reads only the certificate authority. */
+  /** Certificate folder of a secure cluster. An executor reads only the CA certificate from the folder. */
   readonly certsDir?: string | undefined;
   readonly heapMb: number;
 }
@@ -90,7 +90,10 @@ export class ExecutorProcess {
     this.child.send(order, () => undefined);
   }
 
-  /** Sends a probe to the executor's watchdog thread. If several calls wait for the same probe, only the latest call gets the answer. */
+  /**
+   * Sends a query (probe) to the executor's watchdog thread, and returns the answer. If the same query is still pending from an earlier
+   * call, the earlier call's promise never settles.
+   */
   probe<Name extends ProbeName>(name: Name): Promise<ProbeAnswers[Name]> {
     if (!this.probes.has(name)) this.pipe(WATCHDOG_FD).write(`${name}\n`);
     return new Promise((resolve) => this.probes.set(name, resolve));

@@ -1,14 +1,16 @@
 import type { JobLimits } from '@synod/engine';
 
-/** Limits from the worker's settings. A job may set other limits. */
+/** Default limits from the worker's settings. A job can override them. */
 export interface WorkerLimits {
   readonly heapMb: number;
   readonly noProgressMs: number;
 }
 
-/** Limits of one attempt. The engine itself limits the output. */
+/**
+ * Resource limits of one attempt. The limit on the output size is not included, because the MapReduce engine enforces that limit itself.
+ */
 export interface Limits extends Required<Omit<JobLimits, 'outputMb'>> {
-  /** Longest time without progress outside user code, for example on a disk that hangs. */
+  /** Maximum time for which an attempt may be stuck outside user code, for example while it waits for a hung disk. */
   readonly stallSeconds: number;
 }
 

@@ -34,15 +34,21 @@ const START_SECONDS_MAX = 60;
 const IDLE_CHECK_US = 200_000;
 
 /**
- * Executor that runs one attempt at a time under a `Supervisor`. The process is killed after a failed attempt, because user code may still
- * be running.
+ * Executor that runs one attempt at a time under a `Supervisor`. After a failed attempt, the executor's process is killed, because the
+ * attempt's user code may still be running.
  */
 export class SupervisedExecutor {
-  /** The only job that may use this executor. Another job could see this job's token, and any state that its user code has left behind. */
+  /**
+   * The only job that may use this executor. Executors are not shared, because a second job could see the first job's token and any state
+   * left by its user code.
+   */
   owner: JobId | undefined;
   private phase: 'starting' | 'ready' | 'dead' = 'starting';
   private running: Running | undefined;
-  /** Log of the latest attempt. Timers and child processes of user code may print after the attempt's end. */
+  /**
+   * Function that writes to the latest attempt's log. It stays set after the attempt finishes, because timers and child processes of user
+   * code may still print.
+   */
   private print: Assignment['print'] = () => undefined;
   private cancelIdleCheck: Cancel = () => undefined;
   private readonly process: ExecutorProcess;

@@ -10,7 +10,10 @@ export interface Probes {
   diskBytes(): Promise<number>;
   /** Returns the position of the running user code, or null if no user code is on the stack. */
   source(): Promise<string | null>;
-  /** Returns the record on which user code is running. The record is known only in careful mode. */
+  /**
+   * Returns the input record that user code is processing. The record is known only in careful mode, in which the executor first writes
+   * each record's location to a file.
+   */
   place(): Place | undefined;
 }
 
@@ -22,19 +25,22 @@ export interface Death {
   readonly stderr: string;
 }
 
-/** Interval between two checks of an attempt's limits. Shorter in careful mode, to locate the code that fills the heap. */
+/**
+ * Interval between two checks of an attempt's limits. The interval is shorter when an attempt is run to diagnose a failure (careful mode),
+ * which helps to locate the code that fills the heap.
+ */
 const CHECK_MS = { normal: 100, careful: 10 };
 const DISK_CHECK_MS = 500;
 /**
- * Maximum time that one periodic check adds to an attempt's measured running time. This cap prevents a timeout after a pause of the whole
- * machine.
+ * Maximum amount by which one periodic check may increase an attempt's measured running time. Without this cap, attempts would time out
+ * after a pause of the whole machine.
  */
 const STEP_MS_MAX = 500;
 /** Time to wait for the executor's main thread, which cannot answer during a system call. */
 const SOURCE_WAIT_MS = 1_000;
 /** Time to wait for the executor's watchdog thread, which user code cannot block. */
 const FROZEN_MS = 10_000;
-/** Signals that indicate a crash of the process itself. Other signals come from an operator or from the kernel. */
+/** Signals that mean that the executor process has crashed. Any other signal was sent by an operator or by the kernel. */
 const CRASH_SIGNALS = ['SIGABRT', 'SIGSEGV', 'SIGILL', 'SIGTRAP', 'SIGFPE'];
 
 /**

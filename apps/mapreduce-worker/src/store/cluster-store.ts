@@ -4,7 +4,10 @@ import { systemClock, SynodError, systemTimers } from '@synod/runtime';
 import { FencedSink } from './fenced-sink';
 import { splitPages } from './split-pages';
 
-/** Returns an executor's access to the store. Connects on first use, and again after a failed connection. */
+/**
+ * Returns the interface through which an executor uses the store. The interface connects on first use. If connecting fails, the next use
+ * tries again.
+ */
 export function clusterStore(connect: () => Promise<SynodClient>): StorePort {
   let client: SynodClient | undefined;
   const connected = async (): Promise<SynodClient> =>

@@ -6,11 +6,14 @@ import type { Clock, Entry } from '@synod/runtime';
 import { TaskFence } from './task-fence';
 
 /**
- * Size at which a batch is written. It is below the limit of a transaction, because the batch's last record may add results beyond this
- * size.
+ * Size at which a batch of results is written to the store. The size is below the transaction size limit, because the results of the last
+ * input record can take the batch past this size.
  */
 const BATCH = { pairs: 3_000, bytes: 1 << 20 } as const;
-/** Maximum age of a batch before it is written, even if it is empty. This limits the work that must be repeated after a crash. */
+/**
+ * Maximum time before a batch of results is written. Even an empty batch is written, because its checkpoint limits the work that must be
+ * repeated after a crash.
+ */
 const BATCH_US = 1_000_000;
 const CURSOR_BYTES_MAX = VALUE_BYTES_MAX / 2;
 

@@ -4,8 +4,8 @@ import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
 import { successor, SynodError, type Timers } from '@synod/runtime';
 
 /**
- * Target size of a page, just below the 1 MiB at which a shard cuts a page short. Asking for more would make the shard read rows and then
- * discard them.
+ * Target size of a scan page. It is just below 1 MiB, the size at which a shard truncates a page. With a larger target, the shard would
+ * read rows only to discard them.
  */
 const PAGE_BYTES = 1_000_000;
 const PAGE_ROWS = { first: 256, max: 4_000 } as const;
@@ -23,7 +23,10 @@ interface Page extends RowPage {
   readonly rest: Rest;
 }
 
-/** Yields the rows of a split, range after range. A shard reads the next page while the caller works on the current page. */
+/**
+ * Yields the rows of an input split in pages, one key range after another. Prefetches the next page while the caller processes the current
+ * page.
+ */
 export async function* splitPages(
   router: Pick<ShardRouter, 'request'>,
   timers: Timers,

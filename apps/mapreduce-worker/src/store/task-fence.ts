@@ -15,12 +15,15 @@ import { jobRowKey } from '@synod/messages';
 import { type Entry, type ErrorKind, SynodError } from '@synod/runtime';
 
 /**
- * Checkpoint as stored in a task's fence row, which names the only attempt that may write. Skipped records are stored in separate rows,
- * because the whole list may not fit into one value.
+ * Stored form of a checkpoint. It is kept in the task's fence row, the row that names the only attempt that may write. The list of skipped
+ * records is stored in separate rows, because it may not fit into one value.
  */
 type Saved = Omit<Checkpoint, 'skipped'> & { readonly skippedCount: number };
 
-/** Errors after which a transaction is retried. Failing the attempt would also be safe, but would run user code again. */
+/**
+ * Kinds of error after which a store transaction is retried. Failing the whole task attempt would also be safe, but the next attempt would
+ * have to run user code again.
+ */
 const TRANSIENT: readonly ErrorKind[] = ['outcome-unknown', 'expired', 'unavailable', 'overloaded', 'conflict'];
 const TRIES_MAX = 2;
 
@@ -30,7 +33,7 @@ const TRIES_MAX = 2;
  */
 export class TaskFence {
   private readonly attempt: AttemptName;
-  /** Fence row that this attempt wrote last. */
+  /** Last value that this attempt wrote to the task's fence row, which names the only attempt that may write. */
   private last: FenceRow<Saved> | undefined;
 
   constructor(
@@ -83,8 +86,8 @@ export class TaskFence {
   }
 
   /**
-   * Runs `work` in a transaction that has read the task's fence row. The transaction therefore cannot commit after a newer attempt has
-   * claimed the task, or after the job has ended.
+   * Runs `work` in a transaction that first reads the job's row and the task's fence row. Because of these reads, the transaction cannot
+   * commit after the job has ended, or after a newer attempt has claimed the task.
    */
   private async transact<T>(work: (transaction: Transaction, fence: Fence<Saved>) => T | Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {

@@ -12,7 +12,7 @@ const timers: Timers = { after: (_, run) => systemTimers.after(1_000, run) };
 let folder = '';
 let firstIncarnation = '';
 
-/** Opens a test node's storage, and pretends that peers can replace all its data. */
+/** Opens a test node's storage. Corrupt data is always quarantined, as if other nodes had copies of everything. */
 async function start() {
   const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log });
   let found: string | undefined;

@@ -19,7 +19,10 @@ export interface DiskWatchOptions {
   readonly ports: { readonly timers: Timers; readonly log: Log };
 }
 
-/** Watches the data folder of a running node. Records any damage and restarts the node, so that the next start replaces the data. */
+/**
+ * Watches the data folder of a running node for damage. Records any damage that it finds, and restarts the node. During startup, the node
+ * then replaces the damaged data.
+ */
 export class DiskWatch {
   private readonly repair: SelfRepair;
   private readonly scrubber: Scrubber;
@@ -45,7 +48,7 @@ export class DiskWatch {
     this.checkLater();
   }
 
-  /** Damage found in this run, if any. */
+  /** Corruption found since the node started, if any. */
   get corruption(): SynodError | undefined {
     return this.fatal ?? this.repair.corruption;
   }

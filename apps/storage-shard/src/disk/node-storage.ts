@@ -9,7 +9,10 @@ import { migrateStore } from './migration';
 
 /** Format of the data folder. Format 4 may contain the log records and rows of store version 3. */
 const FORMAT = 4;
-/** Format of the previous release. New folders start with this format, so that a node added during an upgrade can be rolled back. */
+/**
+ * Data folder format of the previous release. New folders start in this format, so that even a node that was added during an upgrade can be
+ * rolled back to the previous release.
+ */
 const PREVIOUS_FORMAT = 3;
 /** First format that keeps the store in LevelDB. Format 1 used LMDB. */
 const LEVEL_FORMAT = 2;
@@ -34,7 +37,7 @@ export class NodeStorage {
     private readonly options: NodeStorageOptions,
   ) {}
 
-  /** Opens and locks the data folder. Throws like `DataFolder.open`. */
+  /** Opens and locks the data folder. Throws the same errors as `DataFolder.open`. */
   static async open(options: NodeStorageOptions): Promise<NodeStorage> {
     const { folder, nodeId } = options;
     const data = await DataFolder.open({
@@ -72,8 +75,9 @@ export class NodeStorage {
   }
 
   /**
-   * Checks the log and opens the store. First migrates a folder that has an older format.
-   * @param recover called if corruption is found now, or was recorded by an earlier run; must empty the folder or reject
+   * Checks the log and opens the store. If the data folder has an older format, migrates the folder first.
+   * @param recover called if this call finds corruption, or if an earlier run recorded corruption. It must either empty the folder or
+   * throw.
    */
   async openStore(recover: (corruption: SynodError) => Promise<void>): Promise<LevelStore> {
     try {

@@ -45,7 +45,7 @@ export class DeadlineIndex {
     transaction.remove(this.entryKey(deadline, key));
   }
 
-  /** Raises `earliest` to the first deadline in the index. Calls must not overlap. */
+  /** Reads the first deadline in the index, and updates the cached lower bound `earliest` to that deadline. Calls must not overlap. */
   async findEarliest(store: PointStore): Promise<void> {
     let found = this.lowerBound;
     // Entries that are added during the read lower the bound themselves.

@@ -3,8 +3,9 @@ import type { StoreView } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 
 /**
- * Rejects writes with a time to live until the upgrade is finished, because the previous release cannot read them from the log.
- * @throws {SynodError} `unavailable`, which makes the client retry. This node may not know yet that the upgrade has finished.
+ * Rejects writes that have a time to live while an upgrade is in progress. The previous release cannot read such writes from the log.
+ * @throws {SynodError} `unavailable`. The client retries on this error, which helps if the upgrade has finished but this node does not know
+ * that yet.
  */
 export function checkTtlAllowed(request: StorageRequest, store: StoreView): void {
   if (request.kind !== 'mutate' || request.mutations.every(({ ttlMs }) => ttlMs === undefined) || store.upgraded)

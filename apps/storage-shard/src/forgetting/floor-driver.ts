@@ -23,13 +23,13 @@ interface DrivingNode {
 
 /**
  * Periodically raises the garbage-collection floor of every shard. Runs on the leader of `FLOOR_SHARD`.
- * All durable state is in the shards' logs. The driver only relays that state, so it is safe for two drivers to run at once.
+ * Two drivers can safely run at once, because a driver only passes state between the shards. All durable state is in the shards' logs.
  */
 export class FloorDriver implements BackgroundTask {
   private horizon: Timestamp = 0n;
   /**
-   * Oracle timestamp from the previous round. It serves as the current time when snapshot leases (holds) are checked for expiry. The lag of
-   * one round gives clients time to renew their leases after an outage.
+   * Oracle timestamp from the previous garbage-collection round. Snapshot leases (holds) expire against this time instead of the current
+   * time. After an outage, clients thus have one round in which to renew their leases.
    */
   private clockTs: Timestamp = 0n;
   /**

@@ -12,26 +12,26 @@ import { later, spanOf } from './timestamps';
 const LEASE_MIN_MS = 3_000;
 const LEASE_MAX_MS = 60_000;
 /**
- * Step to which the expiry times of snapshot leases (holds) are rounded up. Leases with equal expiry times are merged, so the number of
- * leases stays small even with many clients.
+ * Granularity of the expiry times of snapshot leases (holds). Expiry times are rounded up, and leases that expire together are merged. This
+ * keeps the number of leases small even with many clients.
  */
 const LEASE_STEP = spanOf(1_000);
 /** Maximum time for which a client can keep a snapshot readable beyond the retention time: one day. */
 const HOLD_MAX_MS = 86_400_000;
 /**
- * Second limit on how long a client can extend a snapshot's life, as a multiple of the retention time. Because the limit is relative, an
- * operator can release old snapshots by lowering the retention time.
+ * Maximum time for which a client can keep a snapshot readable beyond the retention time, as a multiple of the retention time. It applies
+ * in addition to `HOLD_MAX_MS`. With this relative limit, an operator can release old snapshots by lowering the retention time.
  */
 const HOLD_RETENTIONS_MAX = 600;
 /**
- * Maximum amount by which the timestamp in a transaction id may exceed the oracle's time. The margin is large, so that most checks can use
- * a cached oracle timestamp.
+ * Maximum amount by which the timestamp in a transaction id may be ahead of the oracle's time. The margin is large, so that most ids can be
+ * checked against a cached oracle timestamp, without a request to the oracle.
  */
 const ID_LEAD_MAX = spanOf(120_000);
 
 /**
- * Handles the garbage-collection requests `hold` and `raise-floor` on a shard's leader. No read barrier is needed, because a stale answer
- * is still safe: a snapshot hold is never removed before it expires, and the floor never decreases.
+ * Handles the garbage-collection requests `hold` and `raise-floor` on a shard's leader. These requests need no read barrier, because a
+ * stale answer is still safe. A snapshot lease (hold) is never removed before it expires, and the garbage-collection floor never decreases.
  */
 export class FloorRequests {
   /** Highest timestamp that this replica has heard from the oracle. */
@@ -108,8 +108,8 @@ export class FloorRequests {
   }
 
   /**
-   * Reports whether the shard has no writes and no transaction records above the garbage-collection horizon. The records need a separate
-   * check, because an abort writes a record without raising `highestTs`.
+   * Reports whether all of the shard's writes and transaction records are older than the garbage-collection horizon. Checking `highestTs`
+   * is not enough, because an abort writes a record without raising `highestTs`.
    */
   private async isIdle(): Promise<boolean> {
     const { limits, highestTs, rows } = this.state;

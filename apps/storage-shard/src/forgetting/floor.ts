@@ -15,8 +15,8 @@ export interface FloorState {
   readonly horizon: Timestamp;
   readonly cutoverTs: Timestamp | undefined;
   /**
-   * Leases (holds) that protect clients' snapshots from garbage collection. Only `FLOOR_SHARD` stores them. Redundant leases are dropped,
-   * so at most one remains for each expiry time.
+   * Leases (holds) that protect clients' snapshots from garbage collection. Only `FLOOR_SHARD` stores them. If several leases have the same
+   * expiry time, only the lease on the oldest snapshot is kept.
    */
   readonly holds: readonly Hold[];
 }
@@ -50,7 +50,8 @@ export function raised(state: FloorState, target: FloorTarget): FloorState {
 }
 
 /**
- * Returns a shard's settled timestamp. A transaction that began before this timestamp holds no locks at the shard, and cannot acquire any.
+ * Returns a shard's settled timestamp. Transactions that began before this timestamp hold no locks at the shard, and can no longer acquire
+ * locks there.
  */
 export function settledTs({ floor, cutoverTs }: FloorState, prepared: Iterable<{ readonly lock: Lock }>): Timestamp {
   return [...prepared].map(({ lock }) => beginTsOf(lock.txn) ?? cutoverTs ?? floor).reduce(earlier, floor);

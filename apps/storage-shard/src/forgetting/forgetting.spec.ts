@@ -39,7 +39,10 @@ beforeEach(() => {
   });
 });
 
-/** Advances the simulated time. After each second, the driver has ticked once and each shard leader has collected garbage. */
+/**
+ * Advances the simulated time in steps of one second. Each step ticks the garbage-collection driver, and then runs garbage collection on
+ * every shard leader.
+ */
 async function pass(seconds: number): Promise<void> {
   for (let second = 0; second < seconds; second++) {
     bench.clock += spanOf(1_000);

@@ -1,24 +1,24 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /**
- * Number of versions that the garbage collector may scan for each write. With the value 4, a scan starts when about a quarter of the stored
- * history is garbage.
+ * Number of versions that each write adds to the garbage collector's scan budget. With a value of 4, a scan starts when about a quarter of
+ * the stored versions are garbage.
  */
 const VISITS_PER_WRITE = 4;
 /**
- * Number of versions per second that are added to the garbage collector's scan budget. This ensures that even a shard with few writes is
- * eventually scanned.
+ * Rate, in versions per second, at which the garbage collector's scan budget grows over time. This growth ensures that even a shard with
+ * few writes is eventually scanned.
  */
 const VISITS_PER_SECOND = 200;
 /**
- * Maximum number of entries in `young`, the queue of write counts. While the queue is full, no entry is added. The next entry then includes
- * the uncounted writes.
+ * Maximum length of `young`, the queue of write counts. Writes that occur while the queue is full are counted in the next entry that is
+ * added.
  */
 const YOUNG_MAX = 4_096;
 
 /**
- * Decides when a shard probably has enough obsolete versions to justify a garbage scan. A write counts only once it is older than the
- * garbage-collection floor. Until then, the version that it replaced must stay readable.
+ * Decides when a shard probably has enough obsolete versions to justify a garbage scan, by counting writes. A write is counted only after
+ * the garbage-collection floor has passed it, because the overwritten version must stay readable until then.
  * Source: the threshold of PostgreSQL's autovacuum.
  */
 export class SearchSchedule {

@@ -17,11 +17,14 @@ const COMMAND_BYTES = 512 << 10;
 /** Garbage collector that runs on a shard's leader. Deletions go through the replicated log, so all replicas keep exactly the same rows. */
 export class ShardCollector {
   private schedule = new SearchSchedule();
-  /** Rows object for which `schedule` was created. Used to detect that an installed snapshot has replaced the rows. */
+  /**
+   * Rows object that the shard had when `schedule` was created. If the shard now has a different rows object, a snapshot has been
+   * installed.
+   */
   private scheduledRows: object | undefined;
   /**
-   * Last seen timestamp of the switch (cutover) to store version 3. The switch makes duplicate values obsolete, so even a shard without
-   * writes has garbage afterwards.
+   * Value of `cutoverTs` (the time of the switch to store version 3) at the last check. A change resets the schedule, because the switch
+   * turns duplicate values into garbage, even in a shard without writes.
    */
   private scheduledCutoverTs: Timestamp | undefined;
   private scheduledFloor: Timestamp = 0n;
@@ -43,8 +46,8 @@ export class ShardCollector {
   }
 
   /**
-   * Removes old sessions, records and versions. Calls must not overlap.
-   * @param urgent whether to search for old versions even after few writes
+   * Removes old sessions, transaction records and versions. Calls must not overlap.
+   * @param urgent whether to search for old versions even if there have been only a few writes
    * @throws {SynodError} if this replica loses its leadership
    */
   async collect(urgent: boolean): Promise<void> {

@@ -18,11 +18,11 @@ const RETRY_US = 100_000;
 type Pong = StorageResponse & { kind: 'pong' };
 
 /**
- * Stops a node from registering under the id of a running node (invariant `living-node-keeps-its-id`). Without this check, the cluster
- * would assume that the running node had lost its disk, and would discard its replicas.
+ * Prevents a node from registering under the id of another running node (invariant `living-node-keeps-its-id`). Without this check, the
+ * cluster would conclude that the running node had lost its disk, and would discard that node's replicas.
  */
 export class Admission {
-  /** Answer of this process to a ping. */
+  /** Response that this process sends to a ping. */
   readonly pong: Pong;
   private stopped = false;
 

@@ -3,7 +3,7 @@ import { prefixOf } from '../shard-groups';
 import { DIGEST_KIND } from '../state/commands';
 import { MoveBench } from '../testing/move-bench';
 
-/** Pause between two periodic checks. Leaves time for a move before the first check. */
+/** Interval of the periodic replica comparison. Long enough for a test to move a replica before the first comparison. */
 const PERIOD_SECONDS = 12;
 /** Last byte of the key of a stray row, which the test plants in one replica. The stray row sorts after all other rows of the shard. */
 const STRAY = 0xff;

@@ -8,9 +8,9 @@ import { DigestExchange, type PartDigests } from './digest-exchange';
 
 /** Default pause between two checks of all shards that a node leads. */
 export const CHECK_PERIOD_US = 600_000_000;
-/** Pause between two digests of the periodic check. Limits the check to 8 MiB or 8,000 rows per second. */
+/** Pause between two digests in the periodic replica comparison. The pause limits the comparison to 8 MiB or 8,000 rows per second. */
 const STEP_PAUSE_US = 250_000;
-/** Pause before a replica move compares the voters again, after a voter's digest was missing or different. */
+/** Delay before a replica move retries a comparison of the voters. A retry is needed if a voter's digest was missing or did not match. */
 const RETRY_US = 1_000_000;
 
 /** Progress of a comparison of a shard's voters. */
@@ -18,11 +18,11 @@ interface Pass {
   readonly shard: ShardId;
   /** First key of the next part to compare; undefined at the end of the shard. */
   readonly start: Buffer | undefined;
-  /** Whether all voters had identical rows in every part before `start`. */
+  /** Whether all voters had identical rows in every key range before `start`. */
   readonly equal: boolean;
   /** Log position of the newest snapshot that any voter had installed when the comparison began. */
   readonly snapshotThrough?: number;
-  /** Digests of the part that was compared last. Present only if they were all equal. */
+  /** Digests of the most recently compared key range. Present only if all these digests were equal. */
   readonly agreed?: PartDigests | undefined;
 }
 
@@ -30,18 +30,18 @@ interface Pass {
  * Task that compares the replicas of each shard that this node leads, one key range at a time (invariant `replicas-are-equal`). A replica
  * that differs from the majority is removed from its shard, and the planner then adds a new replica.
  *
- * A replica that has installed a snapshot may have copied corrupt data. It counts toward a majority only after a comparison of the whole
- * shard has found all voters equal (decision 0044).
+ * A replica that has installed a snapshot may have copied corrupt data from the sender. Such a replica does not count toward the majority
+ * until a comparison of the whole shard has found the same data on all voters (decision 0044).
  */
 export class DigestChecks implements BackgroundTask {
   /** Number of comparisons so far, by result. */
   readonly counts = { equal: 0, outvoted: 0, 'no-majority': 0 };
   readonly exchange: DigestExchange;
-  /** Value of `verifiedThrough` for each shard, according to this node's own comparisons. */
+  /** Log position of each shard's newest verified snapshot. Includes only the replica comparisons that this node has run itself. */
   private readonly verified = new Map<ShardId, number>();
   /**
-   * Shards whose replicas are being compared for a move. The periodic check skips these shards, so that it does not overwrite the move's
-   * digests.
+   * Shards whose replicas are being compared for a replica move. The periodic comparison skips these shards, because it would overwrite the
+   * digests that the move needs.
    */
   private readonly moving = new Set<ShardId>();
   private readonly pauses = new Set<Cancel>();
@@ -70,17 +70,17 @@ export class DigestChecks implements BackgroundTask {
   }
 
   /**
-   * Returns the log position of the newest verified snapshot, or 0. A snapshot becomes verified when a comparison of the whole shard, made
-   * after its installation, finds all voters equal.
+   * Returns the log position of a shard's newest verified snapshot, or 0 if there is none. An installed snapshot counts as verified once a
+   * later comparison of the whole shard has found the same data on all voters.
    */
   verifiedThrough(shard: ShardId): number {
     return Math.max(this.verified.get(shard) ?? 0, this.node.routing.reportOf(shard)?.verifiedThrough ?? 0);
   }
 
   /**
-   * Compares all rows of all voters at full speed. Repeats the comparison of each key range until the voters' digests match.
-   * @param leaving id of the replica that a move wants to remove
-   * @returns true after the last part; false as soon as `isWanted` returns false
+   * Compares all rows of all voters, without a rate limit. Retries each key range until the voters' digests match.
+   * @param leaving id of the replica that the replica move will remove
+   * @returns true once all key ranges have matched; false as soon as `isWanted` returns false
    */
   async proveEqual(shard: ShardId, leaving: number, isWanted: () => boolean): Promise<boolean> {
     this.moving.add(shard);
@@ -139,7 +139,8 @@ export class DigestChecks implements BackgroundTask {
   }
 
   /**
-   * Removes the replicas whose digests differ from the majority. Returns true if at least two voters answered and all digests are equal.
+   * Compares the voters' digests, and removes each replica that differs from the majority. Returns true if at least two voters answered and
+   * all digests are equal.
    */
   private async judge(shard: ShardId, { digests, voterCount }: PartDigests): Promise<boolean> {
     const { log, probes } = this.ports;
@@ -170,8 +171,9 @@ export class DigestChecks implements BackgroundTask {
   }
 
   /**
-   * Reports whether enough voters have sent equal digests to remove the voter `leaving` safely. All other voters must have answered. If
-   * `leaving` has not answered, at least two of the others must have data that does not come from an unverified snapshot.
+   * Reports whether the voter `leaving` can be removed safely, given matching digests. Every other voter must have sent a digest. If
+   * `leaving` sent none, at least two digests must come from trusted replicas. A replica is untrusted if its data comes from an unverified
+   * snapshot.
    */
   private canSpare(shard: ShardId, leaving: number, { digests, voterCount }: PartDigests): boolean {
     if (digests.length === voterCount) return true;

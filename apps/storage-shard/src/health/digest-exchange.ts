@@ -7,7 +7,7 @@ import type { ShardReplicas } from '../replicas/shard-replicas';
 import { digestCommand } from './digesting-machine';
 import { nodeAt } from './node-target';
 
-/** Limit on waiting for a follower to apply the digest command. A slower follower is left out of the comparison. */
+/** Time limit for a follower to apply the `digest` command. A follower that takes longer is left out of the replica comparison. */
 const ASK = { timeoutUs: 2_000_000, tryTimeoutUs: 2_000_000, idempotent: true };
 
 type DigestRequest = StorageRequest & { kind: 'digest' };

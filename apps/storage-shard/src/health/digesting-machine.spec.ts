@@ -6,7 +6,10 @@ import type { RowsDigest } from './row-digest';
 const DIGEST = digestCommand(Buffer.alloc(0));
 const LARGE = 'x'.repeat(1 << 20);
 
-/** Applies each list of commands in one store transaction. `a=1` writes a row and `a` removes the row. `finish` stores a counter. */
+/**
+ * Applies each list of commands in one store transaction, and returns the digest. The command `a=1` writes row `a`, and the command `a`
+ * removes it. The state machine's `finish` hook stores the number of applied commands.
+ */
 async function digestAfter(prefix: string, ...transactions: (string | Buffer)[][]): Promise<RowsDigest> {
   const store = new MemoryStore();
   const write = (transaction: PointTransaction, key = '', value?: string): void =>

@@ -14,13 +14,13 @@ export function digestCommand(start: Buffer): Buffer {
  * Wrapper that adds the `digest` command to a shard's state machine. A digest hashes the rows as of the command's log position (invariant
  * `digest-is-of-its-position`).
  *
- * Hashing can start only after the store transaction ends. Later commands in that transaction may overwrite rows, so this class saves the
- * old values.
+ * Several commands share one store transaction, and hashing can start only after the transaction ends. If a command after the `digest`
+ * command overwrites a row, this class saves the old value for the hash.
  */
 export class DigestingMachine implements StateMachine<ShardResult> {
   private prefix!: Buffer;
   private store!: PointStore;
-  /** Digest command in the current store transaction. */
+  /** Pending `digest` command. Its hashing starts when the current store transaction ends. */
   private pending: { instance: number; start: Buffer; earlier: EarlierValues } | undefined;
   private latest: { instance: number; digest: Promise<RowsDigest> } | undefined;
 
@@ -32,8 +32,8 @@ export class DigestingMachine implements StateMachine<ShardResult> {
   }
 
   /**
-   * Returns the key at which the next digest should start: the end of the latest digest, or else the start of the shard. Followers track
-   * this key too, so a new leader can continue the comparison.
+   * Returns the key at which the next digest should start: the key where the latest digest ended, or else the start of the shard. Followers
+   * track this key too, so a new leader can resume the replica comparison.
    */
   async nextStart(): Promise<Buffer> {
     const digest = await this.latest?.digest.catch(() => undefined);

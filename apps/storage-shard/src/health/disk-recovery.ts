@@ -79,8 +79,8 @@ async function waitForMajorities(
 }
 
 /**
- * Reports whether a shard has a working majority without this corrupt node. Checks this with a read-index request while this node's
- * replicas are stopped.
+ * Reports whether a shard has a working majority without this corrupt node. The local replicas are stopped, so a read-index request
+ * succeeds only if the other replicas form a majority.
  */
 function hasMajority(router: ShardRouter, shard: number): Promise<boolean> {
   return router.request(shard, { kind: 'read-index', shard }).then(

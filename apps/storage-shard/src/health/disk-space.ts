@@ -7,8 +7,8 @@ import type { StorageNodeOptions } from '../node-options';
 
 /**
  * Task that stops new writes when a disk is full (invariant `reserve-is-for-making-room`).
- * Followers cannot reject log entries, so the leaders must reject the writes. A node tells the leaders that its disk is full through a flag
- * in its registration.
+ * Followers cannot reject log entries, so the leaders must reject the writes. A node with a full disk therefore sets a flag in its
+ * registration, where the leaders see it.
  */
 export class DiskSpace implements BackgroundTask {
   private readonly reserve: DiskReserve | undefined;

@@ -7,7 +7,7 @@ import { keyBytes, keyText } from '../state/key-text';
  * kind of log command.
  */
 const DIGEST_BYTES = 2 << 20;
-/** Fixed cost of hashing a row, expressed in bytes. */
+/** Number of bytes that each row counts in addition to its value, to account for the fixed cost of hashing a row. */
 const ROW_BYTES = 1 << 10;
 
 /** Hash of consecutive rows of a shard. */
@@ -21,8 +21,8 @@ export interface RowsDigest {
 export type EarlierValues = Map<string, Buffer | undefined>;
 
 /**
- * Hashes a limited number of rows, beginning at `start`. Uses the value in `earlier` for a row that has changed. The hash ignores `prefix`,
- * which differs between replicas.
+ * Hashes a limited number of a shard's rows, beginning at `start`. If a row has been overwritten, hashes its old value from `earlier`. Keys
+ * are hashed without `prefix`, because the prefix differs between replicas.
  */
 export async function digestRows(
   snapshot: PointSnapshot,
@@ -47,7 +47,9 @@ export async function digestRows(
   return { hash: hash.value, next: undefined };
 }
 
-/** Yields the rows of a range in key order. For keys that have changed, uses the old values saved in `earlier`. */
+/**
+ * Yields the rows of a range in key order, as they were before the latest writes. `earlier` holds the old values of the overwritten rows.
+ */
 async function* earlierRows(
   snapshot: PointSnapshot,
   earlier: EarlierValues,

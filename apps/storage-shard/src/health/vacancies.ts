@@ -2,12 +2,17 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { ShardReplicas } from '../replicas/shard-replicas';
 
-/** Number of ticks (two seconds) before a shard without a leader is reported. A short gap is normal during every leadership transfer. */
+/**
+ * Number of ticks for which a shard may be leaderless before it is reported; equal to two seconds. A shard is briefly leaderless during
+ * every leadership transfer.
+ */
 const GRACE_TICKS = 4;
 
-/** Task that finds the shards that lack a leader for longer than an election takes. */
+/** Task that detects shards that have been leaderless for longer than a normal election. */
 export class Vacancies implements BackgroundTask {
-  /** Last tick at which each shard had a leader. A shard that has never had a leader has no entry, and gets no grace period. */
+  /**
+   * Last tick at which each shard had a leader. A shard that has never had a leader has no entry, and is reported as leaderless at once.
+   */
   private readonly ledAt = new Map<ShardId, number>();
   private ticks = 0;
 

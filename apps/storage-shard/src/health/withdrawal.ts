@@ -11,8 +11,8 @@ import type { ShardReplicas } from '../replicas/shard-replicas';
 type ShardGroup = ReconfigurableGroup<unknown>;
 
 /**
- * Task that takes corrupt replicas out of service, but only when their shard keeps a majority without them (invariant
- * `withdraws-when-spared`).
+ * Task that takes corrupt replicas out of service. A replica is taken out only if its shard still has a majority without that replica
+ * (invariant `withdraws-when-spared`).
  */
 export class Withdrawal implements BackgroundTask, Standing {
   private reason: string | undefined;
@@ -27,7 +27,9 @@ export class Withdrawal implements BackgroundTask, Standing {
     return this.reason;
   }
 
-  /** Whether every shard has a responsive majority without this node. Shards with a single voter are ignored. */
+  /**
+   * Whether each of this node's shards would still have a responsive majority without this node. Shards with a single voter are ignored.
+   */
   get canBeSpared(): boolean {
     return [...this.node.replicas.groups.values()].every((group) => {
       const { length } = votersOf(group);
@@ -35,14 +37,17 @@ export class Withdrawal implements BackgroundTask, Standing {
     });
   }
 
-  /** Position of this node in the restart order: the number of corrupt peers that restart first. */
+  /** Number of corrupt peers that must restart before this node does. Corrupt nodes restart in the order of their node ids. */
   get position(): number {
     const { replicas, nodeId } = this.node;
     const peers = [...replicas.groups.values()].flatMap((group) => this.responsiveOthers(group));
     return new Set(peers.filter((peer) => peer < nodeId && !this.node.routing.serves(peer))).size;
   }
 
-  /** Stops serving and leading, because the store is corrupt. The replicas keep voting, because votes depend only on the log. */
+  /**
+   * Makes this node stop serving requests and leading shards, because its store is corrupt. The node's replicas keep voting, because votes
+   * depend only on the log.
+   */
   begin(corruption: SynodError): void {
     if (this.reason !== undefined) return;
     this.reason = `the data folder of ${this.node.nodeId} is corrupt: ${corruption.message}`;
@@ -55,8 +60,8 @@ export class Withdrawal implements BackgroundTask, Standing {
   }
 
   /**
-   * Removes a replica from a shard that this node leads. If that replica is the leader itself, transfers the leadership instead.
-   * @throws {SynodError} `unavailable` if the replica is still a member; the caller must ask again
+   * Removes a replica from a shard that this node leads. The leader does not remove its own replica, but transfers leadership instead.
+   * @throws {SynodError} `unavailable` if the replica is still a member; the caller must retry
    */
   async expel({ shard, replicaId }: StorageRequest & { kind: 'expel' }): Promise<StorageResponse> {
     const group = this.node.replicas.groups.get(shard);
@@ -65,7 +70,10 @@ export class Withdrawal implements BackgroundTask, Standing {
     throw new SynodError('unavailable', `${this.node.nodeId} cannot remove replica ${replicaId} of shard ${shard} now`);
   }
 
-  /** Removes another replica, unless the shard needs the replica for a majority. Reports whether the replica is gone. */
+  /**
+   * Removes another node's replica from a shard, unless the shard would lose its majority. Returns true if the replica is no longer a
+   * member.
+   */
   private async remove(group: ShardGroup, replicaId: number): Promise<boolean> {
     if (!group.configuration.members.some((member) => member.replicaId === replicaId)) return true;
     // Unlike a move, this removal skips the demotion. A crash can make the other voters forget the removal, so they must be a majority

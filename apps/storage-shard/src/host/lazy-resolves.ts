@@ -24,7 +24,10 @@ export class LazyResolves {
     private readonly delayUs: number,
   ) {}
 
-  /** Logs the outcome of a transaction at the next `flush`, or after the maximum delay. Returns when the locks are released. */
+  /**
+   * Writes a transaction's outcome to the log at the next `flush`, or after the maximum delay at the latest. Resolves when the
+   * transaction's locks are released.
+   */
   async resolve(txn: TxnHandle, outcome: Decision): Promise<ShardResult> {
     const pending = { txn, outcome };
     this.pending.add(pending);
@@ -44,7 +47,9 @@ export class LazyResolves {
     );
   }
 
-  /** Proposes the delayed transaction outcomes now, so that they can share a log entry with the caller's commands. */
+  /**
+   * Proposes all delayed transaction outcomes immediately, so that they can share a log entry with the commands that the caller proposes.
+   */
   flush(): void {
     if (this.cancelTimer === undefined) return;
     this.cancelTimer();

@@ -49,16 +49,16 @@ export class Leadership {
   }
 
   /**
-   * Checks that this replica has led without interruption since `term`.
-   * @throws {SynodError} `not-leader` after an interruption, even if this replica leads again
+   * Checks that this replica has been the leader without interruption since `term`.
+   * @throws {SynodError} `not-leader` if the replica lost leadership in the meantime, even if it has been elected again
    */
   assertStill(term: Term): void {
     if (!this.leading || this.term !== term) throw this.notLeader();
   }
 
   /**
-   * Waits for a read barrier: confirms leadership and applies all previously chosen commands. The caller must then read the store without
-   * another `await`.
+   * Waits for a read barrier: confirms that this replica is still the leader, and waits until all previously chosen commands are applied.
+   * The caller must read the store immediately afterwards, with no `await` in between.
    * @throws {SynodError} `not-leader`, `overloaded`
    */
   async barrier(): Promise<void> {

@@ -8,7 +8,10 @@ export interface ShardHostOptions {
   readonly resolveDelayUs: number;
   /** Age at which a lock is suspected to be abandoned. A request blocked by such a lock looks up the outcome of the owning transaction. */
   readonly askAfterUs: number;
-  /** Age threshold for the periodic lock sweep. The sweep looks up the transaction outcome for each older lock. */
+  /**
+   * Minimum age of the locks that the periodic sweep examines. For each such lock, the sweep looks up the outcome of the owning
+   * transaction.
+   */
   readonly sweepAfterUs: number;
   /** Lock age at which the transaction's coordinator is presumed dead. Must exceed the duration of a normal commit. */
   readonly expireAfterUs: number;

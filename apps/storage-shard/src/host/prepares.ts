@@ -78,8 +78,8 @@ export class ShardPrepares {
   }
 
   /**
-   * Aborts a failed one-phase commit to release its locks, because the sender may never request the abort. Has no effect if the attempt has
-   * in fact committed.
+   * Aborts a failed one-phase commit to release its locks. The shard does this itself, because the sender of the commit may never request
+   * an abort. Has no effect if the attempt did commit.
    */
   private async abort({ attempt: { txn, attempt } }: Prepare): Promise<void> {
     try {
@@ -132,8 +132,8 @@ export class ShardPrepares {
   }
 
   /**
-   * Writes the locks of a transaction attempt to the log. The commit timestamp is chosen only after this shard has voted. This step
-   * therefore needs no timestamp, and need not block reads with a latch.
+   * Writes the locks of a transaction attempt to the log. This step needs no timestamp, because the commit timestamp is chosen only after
+   * this shard has voted. For the same reason, the step does not have to block concurrent reads.
    */
   private async lock(work: Work<Value>): Promise<PrepareOutcome> {
     const result = await new Promise<ShardResult>((resolve, reject) => {

@@ -5,8 +5,8 @@ import type { ShardRowsReader } from '../state/shard-rows';
 const PAGE_ROWS = 1_000;
 
 /**
- * Reports whether a range still has the rows that a transaction saw (invariant `no-phantoms`). An insert or update leaves a row that is
- * newer than the scan, and a deletion lowers the number of rows. The transaction must hold the range's lock during the check.
+ * Reports whether a key range is unchanged since a transaction scanned it (invariant `no-phantoms`). Detects inserts and updates by their
+ * newer timestamps, and deletions by a lower row count. The transaction must hold the range's lock during the check.
  */
 export async function isUnchanged(
   rows: ShardRowsReader,

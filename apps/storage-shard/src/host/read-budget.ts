@@ -2,7 +2,10 @@ import { SynodError, type Timers } from '@synod/runtime';
 
 /** Size of the values that a node may read in one event-loop turn, in bytes. */
 const TURN_BYTES_MAX = 64 << 20;
-/** Number of bytes that may be read before the timer that resets the read budget is started. This avoids a timer for every small read. */
+/**
+ * Threshold for resetting the read budget. The reset timer starts only after this many bytes have been read, so that small reads do not
+ * each need a timer.
+ */
 const CARRY_BYTES_MAX = 1 << 20;
 /** Maximum number of concurrent surveys (size estimates of key ranges) on a node. Each survey keeps up to 10,000 keys in memory. */
 const SURVEYS_MAX = 32;

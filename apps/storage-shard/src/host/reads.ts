@@ -21,8 +21,8 @@ import type { Sequencer } from './sequencer';
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 
 /**
- * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: a read waits for every write that requested its timestamp
- * before the read arrived. A read never waits for later writes, so writers cannot starve readers.
+ * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: if a write requested its timestamp before a read arrived, the
+ * read waits for that write. A read never waits for later writes, so writers cannot starve readers.
  */
 export class ShardReads {
   constructor(
@@ -82,9 +82,10 @@ export class ShardReads {
    * Returns up to `limit` key-value pairs from the start of a range. An empty `end` means no upper bound. If the response sets `more`,
    * resume the scan after the last returned key.
    *
-   * The internal rows of MapReduce jobs are left out, unless `start` is the key of such a row and the scan is not packed.
+   * The internal rows of MapReduce jobs are normally left out. Only an unpacked scan that starts at the key of such a row returns them.
    *
-   * A packed scan may return an empty page. Otherwise, skipping many deleted or newer keys could take longer than any request timeout.
+   * A packed scan may return an empty page even though more rows follow. This avoids a request timeout when the scan has to skip many keys
+   * that are deleted or newer than the snapshot.
    */
   async scan({ start, end, limit, readTs, packed }: Request<'scan'>): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
@@ -133,7 +134,7 @@ export class ShardReads {
   }
 
   /**
-   * Waits until this replica has applied every write that a read must see, even writes by other leaders.
+   * Waits until this replica has applied every write that a read must see, including writes accepted by other leaders.
    * @param overlaps reports whether the read touches any key in the in-flight write batch
    */
   private async catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean): Promise<void> {

@@ -20,12 +20,12 @@ interface ReadIndex {
 /**
  * Serves bounded-staleness reads on any replica (invariant `age-within-the-bound`). From time to time, the replica requests a read index
  * from the leader. Staleness is measured from the time of that request.
- * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.4. Differs from the thesis: later reads reuse a read index.
+ * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.4. Unlike in the thesis, later reads reuse the same read index.
  */
 export class ReplicaReads {
   /** Counts of key reads: those that this replica answered itself, and those that it redirected to the leader. */
   readonly counts = { answered: 0, redirected: 0 };
-  /** Local time up to which this replica is current: it has applied every write that finished earlier. */
+  /** Local time as of which this replica is up to date. The replica has applied every write that finished before this time. */
   private currentAtUs = -Infinity;
   /** Next read index that this replica must catch up to; `requested` while waiting for the leader to send it. */
   private next: ReadIndex | 'requested' | undefined;

@@ -23,7 +23,10 @@ export interface UnstampedWrite {
 /** In-memory lock that blocks reads of a batch's keys until the batch finishes. */
 export interface Latch {
   readonly keys: ReadonlySet<Key>;
-  /** Promise that resolves when the batch is applied or fails, or when this replica stops leading (invariant `latch-until-applied`). */
+  /**
+   * Promise that resolves when the write batch has been applied, the batch has failed, or this replica has lost leadership (invariant
+   * `latch-until-applied`).
+   */
   readonly released: Promise<void>;
 }
 

@@ -39,8 +39,8 @@ import { Sequencer } from './sequencer';
 import type { WriteFlow } from './write-flow';
 
 /**
- * Margin within which a commit timestamp is trusted: one second above the shard's highest timestamp. Higher commit timestamps are checked
- * with the oracle.
+ * Margin (one second) by which a commit timestamp may exceed the shard's highest timestamp and still be trusted. A commit timestamp beyond
+ * this margin is checked against the oracle.
  */
 const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
 
@@ -217,8 +217,8 @@ export class ShardHost {
   }
 
   /**
-   * Starts recovery for transactions that have been in doubt too long, and starts deleting expired keys. Without this recovery, a dead
-   * coordinator's locks would remain until they block another request.
+   * Starts two background tasks: the deletion of expired keys, and the recovery of transactions that have been in doubt too long. Without
+   * this recovery, the locks of a dead coordinator would be released only when they block another request.
    */
   sweep(): void {
     if (this.leads) void this.expiry.sweep();
@@ -231,8 +231,8 @@ export class ShardHost {
   }
 
   /**
-   * Throws if this replica was removed from its shard. The replica's data may have been partly erased while a read waited for the disk
-   * (invariant `no-read-after-removal`).
+   * Throws if this replica has been removed from its shard (invariant `no-read-after-removal`). Removal erases the replica's data, so a
+   * read that was waiting for the disk at the time may have seen incomplete data.
    */
   private checkNotRetired(): void {
     if (this.retired) throw new SynodError('not-leader', `shard ${this.parts.shard} has left this node; try again`);
@@ -298,8 +298,8 @@ export class ShardHost {
   }
 
   /**
-   * Rejects a commit timestamp that the oracle has not reached yet. A shard's timestamps must increase, so such a commit would block all
-   * writes until the oracle caught up.
+   * Rejects a commit timestamp that is ahead of the timestamp oracle. A shard's timestamps must increase, so a commit in the future would
+   * block all writes until the oracle caught up.
    */
   private async checkIssued(commitTs: Timestamp): Promise<void> {
     const now = await this.parts.timestamps.next(1);

@@ -10,7 +10,7 @@ const WINDOW_BYTES = 2 << 20;
 
 /** Interface through which writers wait for the node's disk to catch up. */
 export interface DiskBacklog {
-  /** Returns a promise if writers must wait for the disk; otherwise undefined. The promise never rejects. */
+  /** Returns a promise to wait for if the disk is congested, and undefined if writes may proceed. The promise never rejects. */
   congestion(): Promise<void> | undefined;
 }
 
@@ -47,8 +47,8 @@ export class WriteFlow {
   }
 
   /**
-   * Queues a batch until the limit on in-flight bytes and the disk allow it to start. Batches start in call order.
-   * @param run proposes the batch and resolves when the batch has ended; must not reject
+   * Queues a write batch. The batch waits while too many bytes are in flight, or while the disk is congested. Batches start in call order.
+   * @param run proposes the batch and resolves when the batch has finished; must not reject
    */
   schedule(bytes: number, run: () => Promise<void>): void {
     const end = (): void => {

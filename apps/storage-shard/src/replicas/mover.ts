@@ -15,8 +15,8 @@ type Group = ReconfigurableGroup<unknown>;
 /** Interval between two checks of a learner's progress. */
 const POLL_US = 100_000;
 /**
- * Minimum time before a newly elected leader transfers leadership to the planner's preferred node. Without the delay, leadership could go
- * straight back to a node that is shutting down.
+ * Minimum time that a new leader waits before it transfers leadership to the planner's preferred node. The preferred node may have just
+ * given up leadership in order to shut down, and must not get it straight back.
  */
 const TENURE_MIN_US = 2_000_000;
 /** Pause after a failed leadership transfer. Each failure blocks the shard's writes for up to an election timeout. */
@@ -103,8 +103,8 @@ export class Mover implements BackgroundTask {
   }
 
   /**
-   * Checks that all voters have equal data, and then changes the shard's members. Gives up if the leader, the members or the planned move
-   * change, or if a voter is lost.
+   * Checks that all voters have equal data, and then changes the shard's members. Gives up if a voter is lost during the check, or if the
+   * leader, the member list or the planned move changes.
    */
   private async changeIfEqual(shard: ShardId, group: Group, leaving: number, next: GroupConfiguration): Promise<void> {
     const isWanted = (): boolean =>
@@ -117,7 +117,7 @@ export class Mover implements BackgroundTask {
     if (!this.stopped) this.pollLater();
   }
 
-  /** Returns the other voters that the planner considers lost or replaced. */
+  /** Returns the voters, other than this replica, that the planner considers lost or replaced. */
   private lostVoters(group: Group): GroupMember[] {
     return (group.configuration.members as readonly ShardMember[]).filter((member) => {
       const record = this.routing.store.node(member.nodeId);

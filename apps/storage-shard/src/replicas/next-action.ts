@@ -6,21 +6,22 @@ import type { MoveStep } from '@synod/metadata';
 export type MoveAction =
   | { readonly kind: 'change'; readonly next: GroupConfiguration }
   /**
-   * A voter leaves. Invariant `right-copy-survives`: all voters are compared first, because the leaving voter may have the only correct
-   * copy.
+   * A membership change that demotes a voter to learner. The data of all voters is compared first, because the departing voter may have
+   * the only correct copy (invariant `right-copy-survives`).
    */
   | { readonly kind: 'change-if-equal'; readonly next: GroupConfiguration; readonly leaving: number }
-  /** The move removes the leader's own replica. The leader must transfer leadership, and the new leader continues the move. */
+  /** The leader must transfer leadership, because the move removes the leader's own replica. The new leader then continues the move. */
   | { readonly kind: 'hand-over' }
-  /** The replica move must wait until a member has connected or caught up. */
+  /** No action is possible yet. The replica move must wait for a member to connect or to catch up. */
   | { readonly kind: 'wait' };
 
 /**
  * Returns the action for one step of a replica move.
  *
- * Invariant `demoted-before-erased`: a voter is demoted to learner before it is removed. After a crash, the other members may fall back to
- * an older configuration in which that replica is still a voter. A demoted replica can then still vote, but an erased replica cannot.
- * @param lost voters that are not expected back
+ * Invariant `demoted-before-erased`: a voter is demoted to learner before it is removed and erased. The reason is that a crash can make the
+ * other members revert to an older configuration, in which they need that replica's vote. A learner still has its data and can resume
+ * voting, whereas an erased replica cannot.
+ * @param lost voters that are not expected to return
  */
 export function nextAction(
   view: LeaderView,

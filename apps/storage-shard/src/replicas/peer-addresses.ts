@@ -18,7 +18,7 @@ export class PeerAddresses implements BackgroundTask {
     this.cancel = this.routing.onChange(() => this.update());
   }
 
-  /** Stops dialing the nodes that are down and share no shard with this node. */
+  /** Stops reconnecting to a node if the node is down and has no shard in common with this node. */
   tick(): void {
     for (const nodeId of this.known) {
       if (this.replicas.replication.isResponsive(nodeId) || this.routing.find('storage-shard', nodeId) !== undefined)

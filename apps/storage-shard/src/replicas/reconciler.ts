@@ -8,8 +8,8 @@ import { groupOf } from '../shard-groups';
 import type { ShardReplicas } from './shard-replicas';
 
 /**
- * Task that starts and erases this node's replicas to match the member lists that the shards publish. Acting on an outdated list is safe:
- * every list was chosen by Paxos, and a removed replica id never becomes a member again.
+ * Task that creates and erases this node's replicas, so that they match the member lists that the shards publish. Acting on an outdated
+ * list is safe, because every list was chosen by Paxos and a removed replica id never becomes a member again.
  */
 export class Reconciler implements BackgroundTask {
   private readonly joining = new Set<ShardId>();

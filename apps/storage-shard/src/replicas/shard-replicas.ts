@@ -39,8 +39,8 @@ export class ShardReplicas {
   readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
   readonly hosts = new Map<ShardId, ShardHost>();
   /**
-   * Versions of the peer protocol that this node sends and accepts. Version 3 changed the format of commands and rows. A node with version
-   * 4 can read store version 2, and a node with version 5 can read store version 3.
+   * Versions of the peer protocol that this node sends and accepts. Protocol version 3 changed the format of commands and rows. Protocol
+   * version 4 signals support for store version 2, and protocol version 5 signals support for store version 3.
    */
   private readonly release = { speaks: 5, understands: 3 };
   /** Read counts of replicas that have left this node. They are kept so that the node's totals never decrease. */

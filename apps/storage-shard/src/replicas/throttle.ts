@@ -4,11 +4,11 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { StorageNodeOptions } from '../node-options';
 
-/** Maximum interval at which a waiting transfer checks for changed settings. */
+/** Maximum time for which a throttled snapshot transfer sleeps before it checks whether the settings have changed. */
 const RECHECK_US = 250_000;
 /**
- * Allowed burst size, expressed as a time of copying at the full rate. Without bursts, a transfer could not make up for its network round
- * trips, and would stay below the rate.
+ * Allowed burst size, expressed as the time needed to copy the burst at the full rate. Bursts let a snapshot transfer make up for the time
+ * that it loses to network round trips. Without them, the transfer would never reach the allowed rate.
  */
 const BURST_US = 100_000;
 
@@ -17,7 +17,7 @@ const BURST_US = 100_000;
  * may need those voters for a quorum.
  */
 export class Throttle implements BackgroundTask {
-  /** Bytes received ahead of the allowed rate. */
+  /** Number of bytes received in excess of the rate limit. */
   private excessBytes = 0;
   private leakedAtUs = 0;
   private stopped = false;

@@ -37,7 +37,7 @@ export type ShardCommand =
       readonly kind: 'mutate';
       readonly batch: MutationBatch;
       readonly firstTs: Timestamp;
-      /** Expiry threshold for idle sessions. The leader puts it into the log, so that replicas need no clock. */
+      /** Timestamp below which idle sessions expire. The leader writes this timestamp into the log, so that replicas need no clock. */
       readonly sessionFloor: Timestamp;
     }
   /** Deletes those of `keys` that have expired by the timestamp `ts`. */
@@ -70,7 +70,7 @@ const KIND = {
   collect: 14,
   expire: 15,
 } as const satisfies Record<ShardCommand['kind'], number>;
-/** Tag of a `mutate` command from a user. The command stores the owner of the session after the mutations. */
+/** Tag of a `mutate` command from a user. In the encoded command, the session's owner follows the mutations. */
 const OWNED_MUTATE_KIND = 11;
 /** Tag of a `raise-floor` command whose last field is the cutover timestamp (the time of the switch to store version 3). */
 const CUTOVER_KIND = 24;
@@ -89,8 +89,8 @@ const TTL_KIND = 5;
 const MUTATIONS_OFFSET = 1 + 3 * 8 + 4;
 
 /**
- * Reports whether release 0.1 wrote this command. That release could log commands out of timestamp order, so replay must accept them in any
- * order.
+ * Reports whether release 0.1 wrote this command. That release could log commands out of timestamp order, so log replay must accept its
+ * commands in any order.
  */
 export function isUnordered(command: Uint8Array): boolean {
   return (command[0] ?? 0) <= UNORDERED_KIND.resolve;

@@ -7,8 +7,8 @@ import type { Value } from './row-codec';
 import type { ShardRowsWriter } from './shard-rows';
 
 /**
- * Maximum number of bytes that a mutation batch may read. This also bounds its writes, because each append reads and rewrites a whole
- * value.
+ * Maximum number of bytes that a mutation batch may read. The limit also bounds the bytes that appends write, because an append reads the
+ * whole value before it rewrites the value.
  */
 const READ_BYTES_MAX = 4 << 20;
 const INTEGER = /^(0|-?[1-9]\d*)$/;

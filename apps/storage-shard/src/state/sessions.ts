@@ -8,7 +8,7 @@ import type { Timestamp } from '@synod/two-phase-commit';
  */
 export interface SessionName {
   readonly id: Timestamp;
-  /** Hash of the user's name; undefined for a node, and in a cluster without users. */
+  /** Hash of the owning user's name. Undefined if the owner is a node, or if the cluster has no users. */
   readonly owner: bigint | undefined;
 }
 
@@ -40,7 +40,7 @@ const COLLECTED_MAX = 16;
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.3.
  */
 export class Sessions {
-  /** Sessions by `keyOf`, least recently used first. */
+  /** Client sessions, least recently used first. `keyOf` computes the map's keys. */
   private readonly sessions = new Map<bigint, Session>();
   private readonly bytesByOwner = new Map<bigint, number>();
   private bytes = 0;
@@ -90,7 +90,7 @@ export class Sessions {
   }
 
   /**
-   * Marks sessions older than `floor` as expired, and removes a limited number of them.
+   * Expires the sessions that were last used before `floor`, and removes up to `countMax` of them.
    * @returns the removed sessions
    */
   collect(floor: Timestamp, countMax = COLLECTED_MAX): SessionName[] {

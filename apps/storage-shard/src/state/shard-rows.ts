@@ -306,7 +306,10 @@ export class ShardRowsReader extends ShardRows {
     return (await readRange(this.store, this.keys.all(ROWS.sessions))).map(({ value }) => decodeSession(value));
   }
 
-  /** Rejects a snapshot from a node with data folder format 1. That format stores values in an old layout, where reads would not find them. */
+  /**
+   * Rejects a snapshot that comes from a node with data folder format 1. Reads would not find the snapshot's values, because that format
+   * uses an old row layout.
+   */
   async checkFormat(): Promise<void> {
     const former = await readRange(this.store, { ...this.keys.all(ROWS.formerVersions), limit: 1 });
     if (former.length === 0) return;

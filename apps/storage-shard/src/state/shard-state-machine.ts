@@ -182,9 +182,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   /**
-   * Advances the highest applied timestamp to the command's timestamp. A stale command must not throw, because that would crash every
-   * replica on each log replay.
-   * @returns false if the command's timestamp is too low
+   * Advances the highest applied timestamp to the command's timestamp.
+   * @returns false if the command's timestamp is too low. Throwing instead would crash every replica on each log replay.
    */
   private advanceTo(command: ShardCommand): boolean {
     switch (command.kind) {

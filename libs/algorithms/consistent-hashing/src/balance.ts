@@ -14,8 +14,8 @@ export interface Transfer<Node> {
 
 export interface Transfers<Node> {
   /**
-   * Starts a search for a chain of transfers. Returns a function that lists the possible load transfers from a given node.
-   * Within one search, that function may skip target nodes that it has already listed.
+   * Starts a search for a chain of load transfers. Returns a function that lists the possible transfers from a given node.
+   * The returned function may omit target nodes that it listed in an earlier call.
    */
   search(): (from: Node) => Iterable<Transfer<Node>>;
   apply(transfer: Transfer<Node>): void;

@@ -5,7 +5,7 @@ import { Ring, type RingNode, tokenOfShard } from './ring';
 
 /** Node that is part of a plan. */
 export interface PlanNode extends RingNode {
-  /** Whether the node is closed to new replicas for now. Placement uses a closed node only as a last resort. */
+  /** Whether the node should get no new replicas for now. The planner places a replica on such a node only as a last resort. */
   readonly closed?: boolean;
 }
 
@@ -18,7 +18,7 @@ interface Holder extends LoadBounds {
   /** Nodes of the same zone, this node included. */
   readonly zone: readonly Holder[];
   readonly shards: Set<number>;
-  /** Shards that the plan adds to this node. Their data is not copied yet, so the plan can still reassign them at no cost. */
+  /** Shards newly assigned to this node. Their data is not copied yet, so reassigning them costs nothing. */
   readonly planned: Set<number>;
   load: number;
 }
@@ -125,8 +125,8 @@ export class Draft {
   }
 
   /**
-   * Yields the ways to reassign a node's planned replicas to other nodes.
-   * @param unlisted zones to search for target nodes; the method removes a zone from this set once the zone has no further targets
+   * Yields the possible transfers of a node's planned replicas to other nodes.
+   * @param unlisted zones to search for target nodes; this method removes each zone that it has exhausted
    */
   private *plannedTransfers(from: Holder, unlisted: Set<readonly Holder[]>): Generator<Transfer<Holder>> {
     for (const shard of from.planned) {

@@ -44,7 +44,7 @@ export function zonesOf<Node extends RingNode>(nodes: readonly Node[]): Node[][]
   return [...zones.values()];
 }
 
-/** Returns how many replicas of a shard one zone may hold. Chooses the lowest limit at which all replicas can be placed. */
+/** Returns the maximum number of a shard's replicas per zone. This is the lowest limit that still leaves room for all replicas. */
 export function replicasPerZone(zones: readonly (readonly unknown[])[], replicas: number): number {
   let limit = 1;
   while (limit < replicas && zones.reduce((room, zone) => room + Math.min(limit, zone.length), 0) < replicas) limit++;

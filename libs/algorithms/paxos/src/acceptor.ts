@@ -78,8 +78,8 @@ export class Acceptor {
   }
 
   /**
-   * Votes for a value. Once the vote is durable, the acceptor sends `accepted` to the leader and to its own replica. Until then, the vote
-   * must not be counted, and this replica must not deliver the value.
+   * Votes for a value. Once the vote is durable, the acceptor sends `accepted` to the leader and to its own replica. Before the vote is
+   * durable, it must not count towards a quorum, and this replica must not deliver the value.
    */
   vote(to: ReplicaId, ballot: Ballot, instance: Instance, value: Value, chosenThrough: Instance): void {
     this.record({ kind: 'voted', instance, ballot, value });
@@ -109,7 +109,7 @@ export class Acceptor {
     if (record.kind === 'voted') this.synced(record.ballot, record.instance);
   }
 
-  /** Returns the acceptor's promise as a log record. The host appends this record again before it truncates the log. */
+  /** Returns the acceptor's promise as a log record. The host re-appends this record so that the promise survives log truncation. */
   hardState(): AcceptorRecord[] {
     return compareBallots(this.promised_, NO_BALLOT) > 0 ? [{ kind: 'promised', ballot: this.promised_ }] : [];
   }

@@ -30,7 +30,7 @@ export class CatchUp {
     private readonly outbox: Outbox,
   ) {}
 
-  /** Records that a peer has all chosen values up to `through`, so that they can be fetched from it. */
+  /** Remembers that a peer has all chosen values up to `through`, so that this replica can fetch them from that peer. */
   noteChosen(through: Instance, holder: ReplicaId): void {
     if (through >= this.highestChosen) this.reporter = holder;
     if (through <= this.highestChosen) return;
@@ -69,8 +69,8 @@ export class CatchUp {
   }
 
   /**
-   * Returns the next peer to ask for chosen values, in round-robin order. The rotation includes the peer that reported the highest chosen
-   * instance, even if that peer is not a known member. This replica's member list may be completely out of date.
+   * Returns the next peer to ask for chosen values, in round-robin order. The rotation covers the known members and the peer that reported
+   * the highest chosen instance. That peer may be missing from this replica's member list, because the list can be out of date.
    */
   private peerAfter(peer: ReplicaId): ReplicaId | undefined {
     const { reporter } = this;

@@ -8,7 +8,8 @@ const NO_COMMANDS: readonly never[] = Object.freeze([]);
 
 /**
  * Prepares a chosen log entry for delivery. Drops the entry's commands if a deposed leader proposed them (invariant
- * `deposed-values-change-nothing`). That is the case if the entry's fencing ballot, the ballot that first proposed it, is below `term`.
+ * `deposed-values-change-nothing`). The proposer counts as deposed if the ballot that first proposed the entry (its fencing ballot) is
+ * below `term`.
  * @param term highest fencing ballot of all earlier entries
  */
 export function deliveryOf({ instance, value }: ChosenEntry, term: Ballot): Delivery {

@@ -37,7 +37,7 @@ export type Input =
   | { readonly kind: 'tick' }
   /** Hint that the group may have lost its leader. The leader's node is unreachable, or no longer claims leadership. */
   | { readonly kind: 'leader-lost' }
-  /** Reports that a peer claims to be the leader of this group. This claim may be out of date. */
+  /** Notice that a peer claims to be the leader of this group. The claim may be out of date. */
   | { readonly kind: 'leader-reported'; readonly ballot: Ballot; readonly chosenThrough: Instance }
   /** Notice that the store has applied and flushed all entries up to `flushedThrough`. The replica may now drop old instances from memory. */
   | { readonly kind: 'truncate'; readonly flushedThrough: Instance }
@@ -65,7 +65,7 @@ export interface Delivery extends ChosenEntry {
 
 /** Result of a client's request: a proposal, a read or a leadership transfer. */
 export type Settled =
-  /** The proposal was chosen at `instance`. The host receives the chosen value no later than this result. */
+  /** The proposal was chosen at `instance`. The chosen value is delivered to the host before or together with this result. */
   | { readonly token: number; readonly outcome: 'chosen'; readonly instance: Instance }
   /**
    * The host may answer the read once it has applied every entry up to `instance`.
@@ -81,11 +81,11 @@ export type Settled =
     }
   /** The request was rejected and will never take effect. */
   | { readonly token: number; readonly outcome: 'not-leader' | 'overloaded' }
-  /** The configuration change was rejected without effect. It was invalid, or would have blocked other proposals for too long. */
+  /** The configuration change was rejected and has no effect. It was invalid, or would have blocked other proposals for too long. */
   | { readonly token: number; readonly outcome: 'conflict' }
   /**
-   * The leadership transfer succeeded: the target has started an election, and this replica has stepped down. A transfer to this replica
-   * itself succeeds as a no-op.
+   * The leadership transfer succeeded: the target has started an election, and this replica has stepped down. If the target is the leader
+   * itself, the transfer succeeds without doing anything.
    */
   | { readonly token: number; readonly outcome: 'transferred' }
   /** The leadership transfer timed out or elected the wrong member. */

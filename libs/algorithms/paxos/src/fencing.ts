@@ -7,8 +7,8 @@ const TAG = [0x00, 0x66, 0x6e, 0x63];
 const BALLOT_BYTES = TAG.length + 8;
 
 /**
- * Prefixes client commands with their fencing ballot: the ballot of their first proposal. A later leader keeps this prefix when it proposes
- * the value again.
+ * Prefixes client commands with their fencing ballot, which is the ballot in which they are first proposed. A later leader keeps this
+ * prefix when it re-proposes the commands.
  */
 export function withFencingBallot(commands: Value, { round, replica }: Ballot): Value {
   const prefix = new Uint8Array(BALLOT_BYTES);
@@ -28,8 +28,8 @@ export function fencingBallotOf([prefix]: Value): Ballot | undefined {
 }
 
 /**
- * Reports whether a log value is from a deposed leader and must be ignored (decision 0014). This is the case if its fencing ballot, the
- * ballot that first proposed it, is below `term`.
+ * Reports whether a log value is from a deposed leader and must be ignored (decision 0014). A value's fencing ballot is the ballot that
+ * first proposed it. The value is ignored if that ballot is below `term`.
  * @param term highest fencing ballot of all earlier entries
  */
 export function isFenced(value: Value, term: Ballot): boolean {
@@ -37,7 +37,9 @@ export function isFenced(value: Value, term: Ballot): boolean {
   return ballot !== undefined && compareBallots(ballot, term) < 0;
 }
 
-/** Writes a big-endian integer. A `DataView` would be slow here, because V8 must first move the small array out of its heap. */
+/**
+ * Writes a big-endian integer. Avoids `DataView`, because creating one forces V8 to move a small array's bytes off the heap, which is slow.
+ */
 function writeUint32(bytes: Uint8Array, at: number, value: number): void {
   for (let index = 0; index < 4; index++) bytes[at + index] = value >>> (24 - 8 * index);
 }

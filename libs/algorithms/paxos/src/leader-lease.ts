@@ -71,7 +71,7 @@ export class LeaderLease {
     return endUs !== undefined && endUs - nowUs < this.terms.termUs / 2;
   }
 
-  /** Records that the leader has requested a lease in the read-index round `round`. */
+  /** Registers the leader's lease request for the read-index round `round`. */
   request(round: number, nowUs: number): void {
     const { current: members, version } = this.membership;
     this.requested = { round, sentAtUs: nowUs, members, version, grants: NO_ANSWERS };

@@ -24,8 +24,8 @@ export class LeadershipTransfer {
   ) {}
 
   /**
-   * Asks the target member to take over as leader, at most once per retransmission interval. The target must have the whole log, and the
-   * leader must have no pending proposals and no leases.
+   * Asks the target member to take over as leader, at most once per retransmission interval. Call this only when the target has the whole
+   * log, and the leader has no pending proposals and holds no leases.
    * @param round the leader's latest read-index round; `undefined` if leases are disabled
    */
   requestTakeOver(round: number | undefined): void {

@@ -43,8 +43,8 @@ interface Proposal {
 
 const LARGE_VALUE_BYTES = 128 << 10;
 /**
- * Factor by which the retransmission timeout is longer for large values. With the default limits, the longer timeout still allows one
- * retransmission before the election timeout.
+ * Multiplier for the retransmission timeout of large values. With the default limits, one retransmission still fits within the election
+ * timeout.
  */
 const LARGE_VALUE_PATIENCE = 3;
 
@@ -77,8 +77,7 @@ export class Leadership {
   /** Last chosen instance that this leader has announced to all members. -1 before the first announcement. */
   private announcedThrough: Instance = -1;
   /**
-   * Last instance whose announcement is urgent. The leader announces instances up to this one as soon as they are chosen, even if it
-   * normally delays announcements to save messages.
+   * Last instance that the leader must announce as soon as it is chosen. Announcements of later instances may be delayed to save messages.
    */
   private urgentThrough: Instance;
   private readonly progress = new Map<ReplicaId, Instance>();
@@ -89,8 +88,8 @@ export class Leadership {
   /** Instance of the configuration change that is proposed but not yet delivered. */
   private changeAt: Instance | undefined;
   /**
-   * Newest configuration version under which this leader may propose without repeating phase 1.
-   * It starts as the version at the election, and advances only when this leader itself proposes a change.
+   * Highest configuration version for which this leader's phase 1 is valid.
+   * It starts as the version under which the leader was elected, and increases only when this leader itself proposes a change.
    */
   private preparedVersion: number;
   private readonly floor: Instance;
@@ -120,8 +119,8 @@ export class Leadership {
   }
 
   /**
-   * Whether this leader has finished recovery and may serve clients. Recovery delivers all values found in phase 1, followed by a no-op
-   * (invariant `serves-after-recovery`).
+   * Whether this leader has finished recovery and may serve clients (invariant `serves-after-recovery`). Recovery is finished once the
+   * leader has delivered all values found in phase 1 and its own initial no-op.
    */
   get recovered(): boolean {
     return this.parts.learner.chosenThrough >= this.firstOwnInstance;
@@ -133,8 +132,8 @@ export class Leadership {
   }
 
   /**
-   * Whether this leader's phase 1 is still valid, so that it may propose values. Becomes false when the leader discovers a membership
-   * change by an earlier leader. Phase 1 must then run again (decision 0010).
+   * Whether this leader's phase 1 is still valid. The leader may propose values only while this is true. It becomes false when the leader
+   * discovers a membership change made by an earlier leader, and phase 1 must then run again (decision 0010).
    */
   get isPrepared(): boolean {
     return this.parts.membership.version <= this.preparedVersion;
@@ -384,7 +383,7 @@ export class Leadership {
     return waits;
   }
 
-  /** Rejects a voter removal that has blocked other proposals for too long. */
+  /** Rejects a pending request to remove a voter if the request has blocked other proposals for too long. */
   private rejectStalledRemoval(): void {
     const { requests, limits, outbox } = this.parts;
     const first = this.recovered && this.proposals.size === 0 ? requests.firstProposal : undefined;
@@ -452,7 +451,7 @@ export class Leadership {
     }
   }
 
-  /** Returns the members that may be behind this leader. */
+  /** Returns the members that have not confirmed delivering all instances that this leader has delivered. */
   private laggingMembers(): ReplicaId[] {
     const { learner, membership } = this.parts;
     return membership.current.others.filter((id) => (this.progress.get(id) ?? -1) < learner.chosenThrough);

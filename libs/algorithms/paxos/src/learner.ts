@@ -75,7 +75,7 @@ export class Learner {
   }
 
   /**
-   * Learns chosen values from a peer. Ignores values after a gap; a later request fetches them again.
+   * Stores chosen values received from a peer. Values after a gap in the log are ignored, and a later catch-up request fetches them again.
    * @param through last instance whose value may be learned
    * @returns true if any value was new
    */
@@ -97,8 +97,8 @@ export class Learner {
   }
 
   /**
-   * Marks the values up to instance `through` as durable. Called when the replica receives the `chosen-reply` that it sends to itself after
-   * a disk sync.
+   * Marks the values up to instance `through` as durable. After a disk sync, the replica sends itself a `chosen-reply` message, which
+   * triggers this call.
    */
   synced(through: Instance): void {
     this.loggedThrough = Math.max(this.loggedThrough, through);
@@ -210,7 +210,7 @@ export class Learner {
    * Finishes recovery after log replay. Reloads the values that the store has applied and that are still in the log.
    *
    * Each value comes from a `learned` record or from this replica's latest vote (invariant `applied-is-logged`). The latest vote is safe to
-   * use, because higher ballots always carry the chosen value (P2c in Lamport, "Paxos Made Simple").
+   * use: once a value is chosen, every higher ballot proposes the same value (P2c in Lamport, "Paxos Made Simple").
    * @param term fencing ballot saved in the store with `appliedThrough`
    */
   restored(appliedThrough: Instance, snapshotThrough: Instance, term: Ballot): void {
@@ -238,8 +238,8 @@ export class Learner {
   /**
    * Returns the chosen value of an instance, or `undefined` if this replica does not know the value.
    *
-   * A leader announces chosen instances without their values. The replica therefore takes the value from its own vote in that leader's
-   * ballot. A vote in another ballot may hold a different value.
+   * A leader announces which instances are chosen, but does not send their values. The replica therefore takes the value from its own vote.
+   * The vote must be in the announcing leader's ballot, because a vote in another ballot may hold a different value.
    */
   private announcedValue(instance: Instance): Value | undefined {
     if (instance > this.announced.through) return undefined;

@@ -10,7 +10,7 @@ import type { ReplicaOptions } from './options';
  * Source: Lamport, "Paxos Made Simple", §3: commands in the log change the configuration.
  *
  * A configuration change is a barrier: it waits until all earlier instances are delivered, and it blocks later ones (α = 1 in the paper).
- * Each instance's configuration therefore follows from the preceding log (invariant `configuration-follows-the-log`).
+ * The configuration of an instance therefore depends only on the earlier log entries (invariant `configuration-follows-the-log`).
  */
 export class Membership {
   private members: Members;

@@ -98,8 +98,8 @@ export type Message =
    */
   | { readonly kind: 'confirmed'; readonly ballot: Ballot; readonly round: number; readonly leaseGranted?: true }
   /**
-   * Leadership transfer request (TimeoutNow in Raft). The receiver campaigns immediately, without a pre-vote. `round` is the sender's
-   * latest read-index round; the sender gives up the leader leases that it obtained up to that round.
+   * Leadership transfer request (TimeoutNow in Raft). The receiver starts an election immediately, without a pre-vote.
+   * The sender releases all leader leases that it obtained up to `round`, its latest read-index round.
    */
   | { readonly kind: 'take-over'; readonly ballot: Ballot; readonly round?: number }
   /** Requests the chosen values from `firstInstance` on. */

@@ -40,7 +40,7 @@ export class PackedValue implements Iterable<Uint8Array> {
   }
 }
 
-/** Returns the value for a list of commands. Copies a long list into one buffer. */
+/** Builds a Paxos value from a list of commands. If the list is long, its commands are copied into a single buffer. */
 export function packed(commands: readonly Uint8Array[]): readonly Uint8Array[] | PackedValue {
   if (commands.length < PACKED_COMMANDS_MIN) return commands;
   const bytes = Buffer.allocUnsafe(commands.reduce((sum, { length }) => sum + length, 0));
@@ -54,7 +54,7 @@ export function packed(commands: readonly Uint8Array[]): readonly Uint8Array[] |
 }
 
 /**
- * Returns the value for commands that already share a buffer. Copies nothing.
+ * Builds a Paxos value from commands that already share a buffer, without copying them.
  * @param bounds start and end offset of each command in `bytes`
  */
 export function valueWithin(bytes: Uint8Array, bounds: readonly number[]): readonly Uint8Array[] | PackedValue {

@@ -14,7 +14,7 @@ export interface PhaseOneResult {
    * instances.
    */
   readonly floor: Instance;
-  /** Member that has all the chosen values reported in phase 1 (up to instance `floor`). The new leader can fetch them from this member. */
+  /** Member that has all chosen values up to instance `floor`, according to its phase 1 promise. The new leader can fetch them from it. */
   readonly floorHolder: ReplicaId;
   /** Values that the new leader must re-propose: the highest-ballot vote for each instance (P2c). */
   readonly carried: ReadonlyMap<Instance, Value>;

@@ -24,21 +24,23 @@ interface Round {
 }
 
 /**
- * Linearizable reads without a log entry. Before the leader answers reads, a majority confirms that it has promised no higher ballot.
+ * Serves linearizable reads without a log entry. The leader answers a read only after a majority confirms that it is still the leader,
+ * meaning that none of those members has promised a higher ballot.
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", §6.4 (Raft's ReadIndex).
  *
  * Only one confirmation round runs at a time. Reads that arrive during a round share the next round. If leases are enabled, a round also
  * requests a lease. While the lease is valid, reads need no round.
  *
- * To save messages, a leader in `thrifty` mode first asks only the fastest majority of the previous round. It asks the other members at the
- * next tick. A round for `quorum-read` inputs asks the fastest majority first in every mode, unless the round requests a lease.
+ * To save messages, some rounds start by asking only the majority that answered fastest in the previous round. The other members are asked
+ * at the next tick. This applies in `thrifty` mode, and to rounds with only `quorum-read` inputs. It never applies to a round that requests
+ * a lease.
  */
 export class ReadIndex {
   private rounds = 0;
   private round: Round | undefined;
   /** Whether reads have arrived since the current round was sent. These reads must wait for the next round. */
   private readsMissedRound = false;
-  /** Previous read-index round, which shows the members that answer fastest. Undefined if that round was still open at a timer tick. */
+  /** Last completed read-index round, used to find the members that answer fastest. Undefined if a tick occurred during that round. */
   private lastConfirmed: Round | undefined;
 
   constructor(

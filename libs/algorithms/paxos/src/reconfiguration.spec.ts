@@ -4,8 +4,8 @@ import { Group } from './testing/group';
 import { formatValue } from './testing/format';
 
 /**
- * Simulates a campaign by the removed member r1. Neither r1 nor r2 knows about the removal, and together they are a quorum of the initial
- * configuration.
+ * Simulates a campaign by r1 after its removal from the group. Neither r1 nor r2 knows about the removal, and the two form a quorum of the
+ * initial configuration.
  */
 function returnOfAStaleMember(): { readonly atTheLeader: Value | undefined; readonly atTheStale: Value | undefined } {
   const group = new Group(3).elect(3);

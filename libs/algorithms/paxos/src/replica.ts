@@ -214,8 +214,8 @@ export class Replica {
   }
 
   /**
-   * Whether this replica is the leader and is ready for reads and proposals. A new leader is ready after delivering the values recovered in
-   * phase 1, followed by its own no-op.
+   * Whether this replica is the leader and is ready for reads and proposals. A new leader becomes ready once it has delivered the values
+   * recovered in phase 1 and its own initial no-op.
    */
   get leads(): boolean {
     return this.current.kind === 'leading' && this.current.recovered;
@@ -241,8 +241,8 @@ export class Replica {
   }
 
   /**
-   * Reports whether to accept a message from this sender. Messages from removed replicas are ignored. The exception is a leadership
-   * transfer, which a leader sends after it has removed itself.
+   * Reports whether to accept a message from this sender. Messages from removed replicas are ignored, except for leadership transfer
+   * requests: a leader that removes itself from the group still has to name a successor.
    */
   private acceptsMessage(from: ReplicaId, message: Message): boolean {
     if (this.membership.acceptsFrom(from)) return true;
@@ -521,8 +521,8 @@ export class Replica {
   }
 
   /**
-   * Re-evaluates this replica's role after a configuration change. Steps down if this replica may no longer lead. Runs phase 1 again if the
-   * promises that it collected are not enough for the new configuration.
+   * Re-evaluates this replica's role after a configuration change. Steps down if this replica is no longer eligible to lead. Repeats phase
+   * 1 if the promises collected so far do not cover the new configuration.
    */
   private configurationChanged(): void {
     const { current, membership } = this;

@@ -7,7 +7,7 @@ export type Vote =
   | { readonly kind: 'yes'; readonly prepTs: Timestamp }
   /** No vote. If `final` is true, the shard holds no locks for this attempt and will never vote yes on it. */
   | { readonly kind: 'no'; readonly reason: string; readonly final: boolean }
-  /** The transaction is decided, and this shard has the decision. Either this one-phase commit or an earlier request made the decision. */
+  /** The shard holds the transaction's decision. The decision was made either by this request (a one-phase commit) or by an earlier one. */
   | { readonly kind: 'decided'; readonly record: Decision }
   /** The participant did not answer. It may still have prepared or even committed the transaction. */
   | { readonly kind: 'unreachable'; readonly reason: string };
@@ -74,7 +74,7 @@ interface Cause {
   readonly reason: string;
 }
 
-/** Reason that the client receives if recovery has aborted the transaction. */
+/** Abort reason sent to the client when the recovery protocol has aborted its transaction. */
 const ABORTED_BY_RECOVERY: Cause = {
   conflict: true,
   reason: 'recovery aborted the transaction, because its coordinator seemed to have failed',
@@ -96,7 +96,7 @@ export class Coordinator {
 
   /**
    * Creates the coordinator for one commit attempt.
-   * @param retriesMax maximum number of retries per phase; when they run out, recovery completes the transaction
+   * @param retriesMax maximum number of retries per phase. After that, the coordinator leaves the transaction to the recovery protocol.
    */
   constructor(
     private readonly work: CommitAttempt,

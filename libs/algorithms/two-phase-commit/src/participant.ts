@@ -70,8 +70,8 @@ export function validate<V>(view: ShardView, work: Work<V>): PrepareOutcome | un
 }
 
 /**
- * Refuses a transaction that began before the garbage-collection floor (invariant `old-and-unknown-is-rejected`). The refusal does not
- * prove an abort: the shard may have committed the attempt and later deleted the commit record.
+ * Rejects a transaction that began before the garbage-collection floor (invariant `old-and-unknown-is-rejected`). A rejection does not mean
+ * that the attempt aborted: the shard may have committed it and later garbage-collected the commit record.
  */
 function tooOld({ floor, undatedTs }: ShardView, { txn, priority }: TxnAttempt): PrepareOutcome | undefined {
   return priority < floor || beganBefore(txn, floor, undatedTs) ? refused({ kind: 'too-old' }) : undefined;
@@ -155,9 +155,9 @@ export function prepare<V>(view: ShardView, work: Work<V>, prepTs: Timestamp): T
 }
 
 /**
- * Commits a transaction at its anchor shard. All other participants must have voted yes. One log entry validates the anchor's reads, writes
- * its versions and sets the decision record. A repeated request finds the record and gets the same commit timestamp.
- * @param commitTs timestamp from the oracle; before requesting it, the leader must latch the written keys so that reads of them wait
+ * Commits a transaction at its anchor shard. All other participants must have voted yes. A single log entry validates the reads on this
+ * shard, applies the writes and stores the decision record. A duplicate request finds that record and returns the same commit timestamp.
+ * @param commitTs timestamp from the oracle. Before requesting it, the leader must latch the written keys to block concurrent reads.
  */
 export function commitOnePhase<V>(view: ShardView, work: Work<V>, commitTs: Timestamp): Transition<PrepareOutcome, V> {
   const found = validate(view, work);

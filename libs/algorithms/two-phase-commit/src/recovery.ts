@@ -15,7 +15,7 @@ export type RecoveryStep =
 
 /**
  * Chooses how to handle another transaction's write intent. If that transaction is decided, the intent is committed or discarded.
- * Otherwise the caller waits until the transaction's deadline, and then proposes an abort. A concurrent commit may still win.
+ * Otherwise the caller waits until the transaction's deadline, and then proposes an abort. The abort fails if the transaction commits first.
  */
 export function recover(found: TxnAttempt, record: DecisionRecord, expired: boolean): RecoveryStep {
   if (record.state !== 'none' && outcomeOf(found.attempt, record) !== 'undecided')

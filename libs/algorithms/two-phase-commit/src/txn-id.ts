@@ -20,7 +20,7 @@ export function beginTsOf({ id }: TxnHandle): Timestamp | undefined {
 
 /**
  * Reports whether a transaction began before `ts`.
- * @param undatedTs assumed begin timestamp for an id without a timestamp; if undefined, the result for such an id is always false
+ * @param undatedTs begin timestamp to assume if the transaction id contains none. Without this fallback, such an id yields false.
  */
 export function beganBefore(txn: TxnHandle, ts: Timestamp, undatedTs: Timestamp | undefined): boolean {
   return (beginTsOf(txn) ?? undatedTs ?? ts) < ts;

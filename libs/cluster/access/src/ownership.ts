@@ -10,9 +10,11 @@ import type { User } from './principal';
 const UNIQUE_DIGITS = 24;
 
 /**
- * Binds a transaction id to its owner, so that any node can check ownership without stored state. The id's last 32 bits become a hash of
- * its other bits and the owner's name. The hash needs no secret key, because an attacker controls neither input: the attacker's user name
- * and the victim's transaction id are both fixed.
+ * Binds a transaction id to its owner, so that any node can check ownership without stored state. Replaces the id's last 32 bits with a
+ * hash of the other bits and the owner's name.
+ *
+ * The hash needs no secret key. To claim another user's transaction, an attacker would need the same hash for a different name. The
+ * attacker cannot search for such a collision, because both the transaction id and the attacker's user name are fixed.
  * @param id 32 hex digits
  * @param owner name of the user; undefined in a cluster without users
  */

@@ -6,14 +6,14 @@ import { nameOf, type Principal, type User } from './principal';
 import { type KeyUse, Rights } from './rights';
 
 /**
- * Access rights of one admitted request. The handler must check the request's keys against the permit before any lookup. Only users are
- * restricted; an admitted node may access all keys.
+ * Access rights of one admitted request. The handler must check the request's keys against these rights before it looks up any data. Only
+ * users are restricted; an admitted node may access all keys.
  */
 export class Permit {
   /** Permit that allows everything. Used for all requests in a cluster without users. */
   static readonly OPEN = new Permit({ kind: 'anyone' }, () => undefined);
 
-  /** The calling user; undefined for a node, and in a cluster without users. */
+  /** User who made the request; undefined if the caller is a node or the cluster has no users. */
   readonly user: User | undefined;
 
   constructor(
@@ -24,8 +24,7 @@ export class Permit {
   }
 
   /**
-   * Checks that the user may use a key. The rows that store a job's progress are special: only that job may write them, whatever roles a
-   * user has.
+   * Checks that the user may access a key. Only a job itself may write the rows that store its progress; no role grants that right.
    * @throws {SynodError} `permission-denied`
    */
   checkKey(use: KeyUse, key: Uint8Array): void {

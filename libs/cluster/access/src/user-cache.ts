@@ -36,7 +36,7 @@ interface Entry {
  * Invariant `rights-are-recent`: the cache never returns rights that are older than `RIGHTS_AGE_US_MAX`.
  */
 export class UserCache {
-  /** Entries in the order of their last renewal. */
+  /** Cache entries, from least to most recently refreshed. */
   private readonly entries = new Map<string, Entry>();
   private readonly lookups = new Map<string, Promise<User | undefined>>();
   /** Pending lookups of uncached credentials. Maps each credential to the host that sent it. */

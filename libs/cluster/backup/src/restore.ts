@@ -14,9 +14,9 @@ export interface Restored {
   written: number;
   /** Number of keys that an earlier, interrupted run has already restored. Counts only the backup parts that the run completed. */
   earlier: number;
-  /** Keys that were left out because their deadline had passed. */
+  /** Number of keys that were not restored because they had expired. */
   expired: number;
-  /** Keys that another client wrote during the restore. They keep that client's value. */
+  /** Number of keys that another client wrote during the restore. The restore does not overwrite these keys. */
   conflicting: number;
 }
 

@@ -69,8 +69,8 @@ export class DirectClient {
   }
 
   /**
-   * Rejects a write with a TTL until the cluster upgrade is finalized. A node of the previous release would ignore the TTL and keep the key
-   * forever.
+   * Throws unless the cluster upgrade is finalized. Writes with a TTL need this check, because a node of the previous release would ignore
+   * the TTL and keep the key forever.
    */
   private async checkUpgraded(): Promise<void> {
     await this.routing.ready();

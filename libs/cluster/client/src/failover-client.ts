@@ -2,7 +2,10 @@ import { type ErrorResponse, mayResend, type RequestProtocol, RequestStream, Syn
 import { Backoff } from './backoff';
 import type { ClientPorts } from './ports';
 
-/** Logical destination of a request: a shard, the timestamp oracle or the transaction coordinators. It may map to several nodes. */
+/**
+ * Logical destination of a request: a shard, the timestamp oracle or the transaction coordinators. One destination may map to several
+ * nodes.
+ */
 export interface Target {
   /** Name of the destination in error messages, such as `shard 17`. */
   readonly name: string;
@@ -48,7 +51,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   constructor(
     private readonly ports: ClientPorts,
     private readonly protocol: RequestProtocol<Req, Res>,
-    /** Returns the id of the cluster that this client's requests are meant for. No other cluster may run them. */
+    /** Returns the id of the cluster that this client belongs to. Nodes of other clusters must not execute the client's requests. */
     private readonly clusterId?: () => string | undefined,
   ) {}
 
@@ -108,8 +111,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
 
   /**
    * Logs in again after a node has rejected a token. Reports whether there is a new token to try.
-   * @param lost error of an earlier attempt whose outcome is unknown. If the login service is unavailable, this error is thrown instead of
-   * the login error.
+   * @param lost error to throw if the login service is unavailable; set if an earlier attempt of the request has an unknown outcome
    */
   private async renewToken(rejected: string | undefined, lost: SynodError | undefined): Promise<boolean> {
     try {

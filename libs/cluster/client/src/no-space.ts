@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 
-/** Returns the error for a write to a shard that has a replica on a full disk. */
+/** Returns the `no-space` error, which rejects a write because one of the shard's replicas is on a full disk. */
 export function noSpace(shard: ShardId, nodeId: string): SynodError {
   return new SynodError(
     'no-space',

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /**
- * Returns the timestamp for a snapshot: `asked` if it is given, otherwise a new timestamp.
+ * Returns the timestamp for a snapshot: the requested timestamp (`asked`) if there is one, otherwise a new timestamp.
  * @throws {SynodError} `invalid-argument` if `asked` is in the future, because later writes could still change that snapshot
  */
 export async function readTimestamp(

@@ -18,7 +18,10 @@ interface RecentGet {
 }
 
 const CACHE_BYTES_DEFAULT = 16 << 20;
-/** Lower bound on the speed of the local clock, in microseconds per real millisecond. Time synchronization may slow a clock by 10 %. */
+/**
+ * Minimum number of microseconds by which the local clock advances in one real millisecond. The value allows for time synchronization,
+ * which may slow a clock by 10 %.
+ */
 const SLOW_CLOCK_US_PER_MS = 900;
 
 /** Reads values with bounded staleness, from a cache or from any replica. Invariant `age-within-the-bound`. */

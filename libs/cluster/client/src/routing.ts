@@ -94,7 +94,7 @@ export class Routing {
   }
 
   /**
-   * Returns a request target that covers all nodes of a service.
+   * Returns a `Target` that can route a request to any node of a service.
    * @param salt random number that selects the first node to try
    */
   service(service: Service, salt: number): Target {

@@ -63,8 +63,7 @@ export class ShardBatcher<Op, Result> {
   /**
    * Queues an operation for its shard's next batch.
    * @param size total size of the key and values, in bytes
-   * @param timeoutUs time limit while the operation is queued. After a batch is sent, the latest deadline in the batch applies to all its
-   * operations.
+   * @param timeoutUs time limit for the operation. Once a batch is sent, all its operations share the latest of their deadlines.
    */
   run(key: Buffer, operation: Op, size: number, timeoutUs: number): Promise<Result> {
     const { routing } = this;

@@ -15,7 +15,7 @@ export interface ShardRequestOptions {
 const DEFAULT_TIMEOUT_US = 5_000_000;
 /** Time limit for the answer of one node. After this time, the client tries another node. */
 const TRY_TIMEOUT_US = 2_000_000;
-/** Extra timeout per byte of a write. Large writes take longer on a slow disk, and an early retry would only add load. */
+/** Time added to a write's timeout for each byte. Large writes take longer on a slow disk, and an early retry would only add load. */
 const TRY_US_PER_BYTE = 10;
 
 /** Sends requests to the leaders of shards. */

@@ -15,7 +15,7 @@ export interface SnapshotHold {
 
 interface OpenHold extends SnapshotHold {
   lost: boolean;
-  /** Whether this snapshot was already in use at the previous periodic check. */
+  /** Whether this snapshot has been open since the previous periodic check, or longer. */
   lasting: boolean;
 }
 

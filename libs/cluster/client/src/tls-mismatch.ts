@@ -4,7 +4,7 @@ import { parseAddress, type TlsFiles } from '@synod/rpc';
 
 /** Handshake timeout of the test connection that diagnoses TLS settings. */
 const PROBE_MS = 2_000;
-/** Error codes of OpenSSL for an answer that is not TLS. */
+/** Error codes that OpenSSL reports when the server does not speak TLS. */
 const NOT_TLS = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
 const SETTING = 'the certificate folder (--certs-dir, SYNOD_CERTS_DIR)';
 

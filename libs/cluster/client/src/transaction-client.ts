@@ -57,8 +57,8 @@ interface Lineage {
   /** Conflict priority of the transaction; the lower value wins. It is the first attempt's read timestamp, and retries keep it. */
   readonly priority: Timestamp;
   /**
-   * Anchor shard, which stores the transaction's decision record. It is fixed by the first attempt that writes (invariant
-   * `one-record-per-transaction`).
+   * Anchor shard, which stores the transaction's decision record. The first attempt with writes chooses the shard, and later attempts keep
+   * it (invariant `one-record-per-transaction`).
    */
   anchor: number | undefined;
   /** Number of commits whose answer was lost. */
@@ -198,7 +198,7 @@ export class TransactionClient {
     return this.paced(() => this.parts.timestamps.next());
   }
 
-  /** Sends a request. A busy client delays the request to send it together with others. */
+  /** Sends a request. If many transactions are running, delays the request and sends it in a batch with others. */
   private paced<T>(send: () => Promise<T>, cost?: Cost): Promise<T> {
     return this.running >= BUSY_TRANSACTIONS ? this.waves.join(send, cost) : send();
   }

@@ -29,8 +29,8 @@ export interface Transaction {
   /** Returns the values of several keys, in the order of the keys. */
   getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]>;
   /**
-   * Returns one page of a range, including this transaction's own writes. Those writes do not count towards the limit. In a transaction
-   * that writes, all keys of the range must have the same hash tag.
+   * Returns one page of a range, including this transaction's own writes. These writes do not count towards the page's row limit. A
+   * read-write transaction may only scan ranges whose keys all have the same hash tag.
    */
   scan(options: RangeOptions): Promise<TransactionPage>;
   /** Buffers a write in memory. The write takes effect when the transaction commits. */
@@ -100,8 +100,8 @@ export class BufferedTransaction implements Transaction {
   }
 
   /**
-   * Returns the reads and writes so far. The writes are in key order.
-   * @throws {SynodError} `invalid-argument` if the transaction writes and has scanned beyond one hash tag
+   * Returns the transaction's reads and writes so far. The writes are in key order.
+   * @throws {SynodError} `invalid-argument` if a read-write transaction has scanned a range that spans several hash tags
    */
   footprint(): Footprint {
     const writes = [...this.buffered.values()].sort(byKey);

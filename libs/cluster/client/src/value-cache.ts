@@ -32,7 +32,7 @@ export class ValueCache {
 
   constructor(private readonly bytesMax: number) {}
 
-  /** Returns a cached value if the value was current at `sinceUs` or later. */
+  /** Returns a key's cached value, but only if the value is known to have been up to date at time `sinceUs` or later. */
   get(key: Buffer, sinceUs: number): VersionedValue | undefined {
     const entry = this.entries.get(key.toString('latin1'));
     if (entry === undefined || entry.currentAtUs < sinceUs) {
@@ -61,8 +61,8 @@ export class ValueCache {
   }
 
   /**
-   * Evicts entries until `bytes` more bytes fit and 1 % of the cache is still free. The extra room makes evictions rare. This matters
-   * because each eviction run is slow: a new Map iterator must first skip all deleted entries.
+   * Evicts entries until the cache has room for `bytes` more bytes, plus 1 % of its capacity. The extra room lets this slow method run less
+   * often. The method is slow because a new Map iterator must first skip all deleted entries.
    */
   private makeRoom(bytes: number): void {
     for (const name of this.entries.keys()) {

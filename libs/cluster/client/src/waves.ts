@@ -6,8 +6,8 @@ import type { Timers } from '@synod/runtime';
  */
 const WAVE_US_MAX = 50_000;
 /**
- * Maximum number of waves (request batches) for which a costly request is delayed. Two waves give new transactions time to reach the commit
- * step, so that their commits are sent together.
+ * Maximum number of request batches (waves) that may be sent while a costly request, such as a commit, waits. A delay of two batches lets
+ * newer transactions reach their commit too, so the commits are sent together.
  */
 const SKIPS_MAX = 2;
 

@@ -149,8 +149,8 @@ export class EtcdCoordination implements Coordination {
   }
 
   /**
-   * Calls a blocking gRPC method, such as `Lock`. After a disconnect, the client repeats the call on another member. `method` must
-   * therefore be safe to repeat, and keep the caller's position in its queue.
+   * Calls a blocking gRPC method, such as `Lock`. After a disconnect, the client repeats the call on another member. The method must
+   * therefore be idempotent: for example, a repeated `Lock` call keeps the caller's position in the lock queue.
    * @param options.timeoutMs timeout; unlimited by default
    */
   wait<Request extends MessageShape, Response extends MessageShape>(

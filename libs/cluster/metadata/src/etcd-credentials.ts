@@ -18,7 +18,7 @@ export function readCredentials(file: string): FileCredentials {
   return { file, user, password: rest.join(':') };
 }
 
-/** Returns a zod schema that reads the credentials from a given file. */
+/** Returns a zod schema for an optional setting that names a credentials file. Parsing the setting reads the file. */
 export function credentialsSetting() {
   return z
     .string({ error: 'a file is wanted' })

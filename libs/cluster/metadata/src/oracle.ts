@@ -30,7 +30,7 @@ export const ORACLE_DEFAULTS: OracleOptions = { windowMs: 3_000, waitingMax: 16_
 /** Minimum pause between attempts to become the active timestamp oracle. */
 const RETAKE_MIN_US = 100_000;
 const RETAKE_SPREAD_US = 200_000;
-/** Warning threshold for clock skew. The oracle logs a warning if its timestamps are further ahead of the wall clock than this. */
+/** Warning threshold for clock skew. The oracle logs a warning if its timestamps run ahead of the wall clock by more than this amount. */
 const SKEW_WARN_MS = 5_000;
 
 interface Request {
@@ -48,7 +48,7 @@ interface OracleTerm {
   bound: bigint;
   /** Revision of the oracle's record in the coordination store. */
   modRevision: bigint;
-  /** Exclusive lower bound for new timestamps. Invariant `timestamps-strictly-increase`. */
+  /** Last timestamp issued or skipped. Every new timestamp must be higher (invariant `timestamps-strictly-increase`). */
   last: bigint;
 }
 
@@ -179,7 +179,7 @@ export class TimestampOracle {
   }
 
   /**
-   * Tries to reserve more timestamps by raising the bound in the coordination store.
+   * Tries to reserve more timestamps by raising the oracle's upper bound in the coordination store.
    * @returns the oracle's stored record
    */
   private async extend(term: OracleTerm, count: number): Promise<OracleRecord> {

@@ -25,7 +25,7 @@ export interface PlannerOptions extends RebalancerEvents {
   readonly cluster: ClusterRecord;
   /** Number of storage nodes to wait for before the shards are created. */
   readonly foundingNodes: number;
-  /** Replication factor of each shard. If fewer storage nodes have registered, each shard starts with a single replica. */
+  /** Desired number of replicas per shard. If there are fewer storage nodes than this number, each shard starts with a single replica. */
   readonly replicas: number;
   /** Time to wait for the remaining storage nodes after the first node has registered. */
   readonly graceUs: number;
@@ -44,11 +44,11 @@ export type PlannerStatus =
 const RETRY_US = 500_000;
 
 /**
- * Creates the shards of a new cluster, and assigns them to storage nodes. Afterwards it runs the `Rebalancer`. The planner runs on the
- * leader of the consensus service.
+ * Creates the shards of a new cluster, assigns them to storage nodes, and then runs the `Rebalancer`. The planner runs on the leader of the
+ * consensus service.
  * Invariant `founding-is-written-once`: one transaction writes the cluster record and all placements. The transaction fails if one of these
  * entries already exists.
- * Invariant `data-is-never-founded-over`: the planner creates no shards if any storage node already stores some.
+ * Invariant `data-is-never-founded-over`: the planner creates no shards if any storage node already stores shards.
  */
 export class Planner {
   private readonly view: PlacementView;

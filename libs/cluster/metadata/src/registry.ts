@@ -128,7 +128,7 @@ export class Registration {
 /** List of the running nodes of one service, or of all services. The list is a local copy and may be outdated. */
 export class NodeDirectory {
   private readonly mirror: RangeMirror;
-  /** Invalid entries that were already logged. */
+  /** Invalid registry entries for which a message has already been logged. */
   private readonly reported = new WeakSet<CoordinationEntry>();
 
   constructor(

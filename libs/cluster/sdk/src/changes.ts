@@ -3,10 +3,7 @@ import type { Coordination as Store, CoordinationEvent } from '@synod/metadata';
 import type { CoordinationChange } from './api/coordination';
 import { keyOf } from './coordination-key';
 
-/**
- * Maximum size of the buffer for unread changes, in bytes. When the buffer is full, further changes stay in the cluster until the caller
- * catches up.
- */
+/** Maximum size of the buffer for unread changes, in bytes. When the buffer is full, the watch pauses until the consumer catches up. */
 const WAITING_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Async iterable of the changes in a key range. Watches the coordination store, and pauses the watch when the consumer falls behind. */
@@ -48,8 +45,8 @@ export class Changes implements AsyncIterable<CoordinationChange> {
   }
 
   /**
-   * Whether the caller has aborted the watch. This is a getter, because TypeScript would wrongly assume that the result of an inline check
-   * stays the same after an `await`.
+   * Whether the caller has aborted the watch. A getter avoids TypeScript's type narrowing, which wrongly assumes that `signal.aborted`
+   * cannot change during an `await`.
    */
   private get isAborted(): boolean {
     return this.signal?.aborted === true;

@@ -36,8 +36,8 @@ export function identityOf(options: ConnectOptions, environment: NodeJS.ProcessE
 }
 
 /**
- * Returns the login from the options; undefined if no login option is present. Throws if the options are present but empty. Otherwise, an
- * unset secret would silently connect the client as root.
+ * Returns the login from the options; undefined if they contain no `user`, `password` or `token` property. Throws if such a property exists
+ * but neither a user nor a token has a value. This check keeps an unset secret from silently connecting the client as root.
  */
 function loginIn(options: ConnectOptions): Login | undefined {
   const login = { ...options, ...options.credentials };
@@ -62,7 +62,7 @@ function certsDirOf({ certsDir, endpoints }: ConnectOptions, environment: NodeJS
   return isSecure(folder) ? path.join(folder, 'certs') : undefined;
 }
 
-/** Reports whether `synod up` has recorded a secure cluster in a data folder. A missing or unreadable record counts as no cluster. */
+/** Reports whether a data folder of `synod up` belongs to a secure cluster. Returns false if `cluster.json` is missing or unreadable. */
 function isSecure(folder: string): boolean {
   try {
     return 'security' in (JSON.parse(readFileSync(path.join(folder, 'cluster.json'), 'utf8')) as object);

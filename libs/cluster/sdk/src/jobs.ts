@@ -89,8 +89,8 @@ export class ClusterJobs implements Jobs {
 }
 
 /**
- * Runs a call like `bounded`, but also cancels the call on timeout or abort. Otherwise, an abandoned call could still start a job seconds
- * later.
+ * Runs a call with the timeout and abort signal of `options`, as `bounded` does. Also cancels the call on timeout or abort, so that an
+ * abandoned call cannot start a job seconds later.
  */
 function stoppable<T>(
   options: CallOptions,

@@ -9,10 +9,10 @@ import { keyCount, slotAt, slotCount, Value } from './table';
 
 /** Sort items, one for each key. An item's rank is the key's partition, and its payload is the key's list of values. */
 let keys = changetype<Region>(0);
-/** Sort items, one for each value of the current key. An item's payload is the number of times that the value occurs. */
+/** Sort items, one for each value of the current key. Each item's payload is the value's repeat count. */
 let values = changetype<Region>(0);
 let scratch = changetype<Region>(0);
-/** Offsets of the next items to write. */
+/** Offsets of the next key and the next value to write, in `keys` and `values`. */
 let nextKey: usize = 0;
 let nextValue: usize = 0;
 
@@ -23,7 +23,10 @@ export function orderByKey(): void {
   for (let at = keys.start; at < keys.start + keys.size; at += ITEM_BYTES) itemAt(at).rank = 0;
 }
 
-/** Assigns the keys to partitions: by range if `input` contains a block whose keys are the boundaries, or by hash if `input` is empty. */
+/**
+ * Assigns the keys to partitions. If the `input` buffer is empty, partitions by hash. Otherwise partitions by range, using the keys of the
+ * block in `input` as the boundaries.
+ */
 export function orderByPartition(count: u32): void {
   const boundaries = Region.create();
   const reader = BlockReader.create();
@@ -69,7 +72,7 @@ function listKeys(): void {
   }
 }
 
-/** Prefetches a batch of keys and their slots, if `offset` is the start of a batch. */
+/** Prefetches the next batch of keys and their hash-table slots. Does nothing unless `offset` is the start of a batch. */
 function prefetchKeys(offset: usize): void {
   const batchBytes: usize = PREFETCH_COUNT * ITEM_BYTES;
   if (offset % batchBytes != 0) return;

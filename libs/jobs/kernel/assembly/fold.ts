@@ -45,9 +45,9 @@ let shared: usize = 0;
 let sharedSize: usize = 0;
 let sharedHash: u64 = 0;
 
-/** Sort items for the keys that bypass the hash table. They all share the value list `once` as their payload. */
+/** Sort items for the keys that bypass the hash table. The payload of each item points to the shared value list `once`. */
 export let looseKeys = changetype<Region>(0);
-/** List of values for a key that occurs once, with an empty value. */
+/** Value list with a single empty value. All keys that bypass the hash table share this list. */
 const once = changetype<Value>(memory.data(offsetof<Value>()));
 
 export function startTable(newFold: Fold, seed: u32): void {
@@ -67,7 +67,7 @@ export function foldsNumbers(): bool {
   return fold >= Fold.Sum;
 }
 
-/** Adds the block of pairs in `input`. */
+/** Adds all pairs of the block in the `input` buffer to the hash table. */
 export function addBlock(): void {
   let keyHash: u64 = 0;
   reader.open(input);
@@ -81,7 +81,7 @@ export function addBlock(): void {
   foldQueue();
 }
 
-/** Makes the bytes in `input` the value for `addKey`. */
+/** Copies the `input` buffer as the value that later calls of `addKey` pair with their keys. */
 export function useValue(): void {
   if (equal(shared, sharedSize, input.start, input.size)) return;
   shared = allocateCopy(input.start, input.size);
@@ -89,14 +89,14 @@ export function useValue(): void {
   sharedHash = hashBytes(shared, sharedSize);
 }
 
-/** Adds a key with the shared value. The caller must call `foldQueue` after the last key. */
+/** Queues a key for the hash table, paired with the value set by `useValue`. The caller must call `foldQueue` after the last key. */
 export function addKey(key: usize, size: usize): void {
   const keyHash = hashKey(key, size);
   record(keyHash, sharedHash, 1);
   enqueue(keyHash, key, size, shared, sharedSize, 1);
 }
 
-/** Adds a key with an empty value. The caller must call `foldQueue` after the last line. */
+/** Adds a line of text as a key with an empty value. The caller must call `foldQueue` after the last line. */
 export function addLine(line: usize, size: usize): void {
   if (!bypassesTable(size)) return addKey(line, size);
   record(hashKey(line, size), sharedHash, 1);
@@ -124,7 +124,10 @@ export function addedDigest(): u64 {
   return digest;
 }
 
-/** Returns whether a key bypasses the hash table. Long lines in a sort seldom repeat, so a lookup is not worth its cache miss. */
+/**
+ * Reports whether a key bypasses the hash table. Long keys do so in a sort job: they seldom repeat, so a lookup would rarely find a
+ * duplicate and would still cost a cache miss.
+ */
 function bypassesTable(keySize: usize): bool {
   return fold == Fold.Sort && keySize > SHORT_KEY_BYTES_MAX;
 }
@@ -151,7 +154,10 @@ function record(keyHash: u64, valueHash: u64, repeats: u32): void {
   digest += mix(keyHash + rotl<u64>(valueHash, 23)) * repeats;
 }
 
-/** Returns whether a pair has the same value as the key's newest entry, and that entry's repeat count can grow without overflow. */
+/**
+ * Reports whether a pair can be merged into the newest entry of its key's value list. The two values must be equal, and the sum of their
+ * repeat counts must not overflow.
+ */
 function repeatsNewest(values: Value, pair: QueuedPair): bool {
   return equal(values.start, values.size, pair.value, pair.valueSize) && values.repeats <= u32.MAX_VALUE - pair.repeats;
 }
@@ -175,8 +181,9 @@ function foldNumber(values: Value, number: f64): void {
 }
 
 /**
- * Adds a number exactly to a sum that is stored as a list of floating-point terms. The rounding error of each addition goes to the next
- * term, so the exact total does not depend on the order of the pairs. Safe integers need one term, and amounts of money need two or three.
+ * Adds a number to a sum without losing precision. The sum is a list of floating-point terms, and the rounding error of each addition is
+ * carried to the next term. The total is exact, so it does not depend on the order of the additions. A sum of safe integers needs one term,
+ * and a sum of money amounts needs two or three.
  * Source: Knuth, TAOCP vol. 2, §4.2.2, theorem B ("two-sum").
  */
 function addExactly(term: Value, number: f64): void {

@@ -21,7 +21,7 @@ let pair = changetype<BlockReader>(0);
 let key = changetype<Region>(0);
 let value = changetype<Region>(0);
 let pairsOfKey: u64 = 0;
-/** Number of lines that remain to be written for the current pair. */
+/** Number of output lines still to write for the current pair. Each repeat of a pair gets its own line. */
 let linesDue: u32 = 0;
 let lines: u32 = 0;
 let keys: u32 = 0;
@@ -37,12 +37,12 @@ export function startLines(newLayout: Layout): void {
   linesDue = 0;
 }
 
-/** Makes the block in `input` the source for `formatLines`. */
+/** Starts reading the block in the `input` buffer. Later calls of `formatLines` format its pairs. */
 export function openBlock(): void {
   pair.open(input);
 }
 
-/** Writes the next piece of text to `output`. Returns false if the block is used up. */
+/** Writes the next piece of text to `output`. Returns false once all pairs of the input block are formatted. */
 export function formatLines(): bool {
   startPiece();
   while (output.size < 2 * BLOCK_BYTES) {

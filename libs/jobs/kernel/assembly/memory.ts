@@ -1,12 +1,15 @@
 // A bump allocator. Nothing is freed until `resetMemory` frees everything.
 import { growMemory } from './host';
 
-/** Readable bytes after every allocation. SIMD code may load a whole vector at the last byte of a string. */
+/**
+ * Number of padding bytes that are safe to read after every allocation. SIMD code needs them, because a vector load may start at the last
+ * byte of a string.
+ */
 export const SLACK: usize = 64;
 
 let top: usize = 0;
 let limit: usize = 0;
-/** Unused part of the memory that was last passed to `recycle`. */
+/** Start and size of the space that is still free in the most recently recycled allocation. */
 let spare: usize = 0;
 let spareSize: usize = 0;
 

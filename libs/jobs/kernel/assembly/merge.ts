@@ -21,7 +21,7 @@ class Run {
   }
 }
 
-/** Min-heap of the unfinished runs. The first run has the smallest pair. */
+/** Min-heap of the sorted runs that still have pairs, ordered by each run's current pair. */
 let heap: usize = 0;
 let runCount: u32 = 0;
 

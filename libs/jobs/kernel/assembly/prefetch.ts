@@ -3,7 +3,10 @@ export const PREFETCH_COUNT: u32 = 64;
 
 const sink = memory.data(1);
 
-/** Loads an address into the processor's cache. WebAssembly has no prefetch instruction, and compilers remove a load whose result is unused. */
+/**
+ * Loads the memory at an address into the processor's cache. WebAssembly has no prefetch instruction, so this function reads one byte. It
+ * also stores the byte, because compilers remove a read whose result is unused.
+ */
 export function prefetch(address: usize): void {
   store<u8>(sink, load<u8>(address));
 }

@@ -11,7 +11,7 @@ const MANY_ITEMS: u32 = 256;
 /** Maximum number of rounds in which tied items are ranked by further bytes. The last round compares whole strings. */
 const ROUNDS_MAX: u32 = 12;
 
-/** Treatment of items with equal ranks. */
+/** Tie-breaking rule for sort items whose ranks (short sort keys) are equal. */
 const enum Ties {
   Keep,
   CompareStrings,
@@ -24,7 +24,7 @@ export class Item {
   rank: u32;
   start: usize;
   size: usize;
-  /** Data of the caller. */
+  /** Caller-defined data that stays with the item while it is sorted. */
   payload: u32;
 }
 
@@ -66,7 +66,7 @@ function sortTied(start: usize, end: usize, scratch: Region, round: u32): void {
   }
 }
 
-/** Prefetches the strings of the tied items in the next batch. Returns the end of the batch. */
+/** Prefetches the strings that the next batch of sort items will need for tie-breaking. Returns the end address of the batch. */
 function prefetchTies(start: usize, end: usize): usize {
   end = min(end, start + PREFETCH_COUNT * ITEM_BYTES);
   for (let at = start + ITEM_BYTES; at < end; at += ITEM_BYTES) {
@@ -80,8 +80,8 @@ function prefetchTies(start: usize, end: usize): usize {
 }
 
 /**
- * Returns the number of boundaries that are less than or equal to a key. The boundaries must be sorted, and their ranks must be computed
- * from their first bytes.
+ * Returns the number of partition boundaries that are less than or equal to a key. The boundaries must be sorted, and each must have its
+ * rank (short sort key) set by `rankFrom` at offset 0.
  */
 export function countUpTo(key: Item, boundaries: Region): u32 {
   rankFrom(key, 0);
@@ -128,7 +128,7 @@ function distribute(source: usize, target: usize, size: usize, places: usize, di
   }
 }
 
-/** Returns the destination of the next item with the given digit, and advances that destination by one item. */
+/** Returns the next free address in a digit's radix-sort bucket, and advances the bucket by one item. */
 function takePlace(places: usize, digit: u32): usize {
   const place = load<usize>(places + 4 * digit);
   store<usize>(places + 4 * digit, place + ITEM_BYTES);
@@ -142,7 +142,10 @@ function isSorted(start: usize, end: usize): bool {
   return true;
 }
 
-/** Sets the rank of each string from the four bytes after the prefix that all strings share, such as a date or a folder. */
+/**
+ * Sets each string's rank (short sort key) from four of its bytes. Skips the prefix that all the strings share, such as a date or a folder
+ * name.
+ */
 function rankByPrefix(start: usize, end: usize): void {
   let skipped = itemAt(start).size;
   for (let at = start; at < end && skipped > 0; at += ITEM_BYTES) {
@@ -151,7 +154,7 @@ function rankByPrefix(start: usize, end: usize): void {
   for (let at = start; at < end; at += ITEM_BYTES) rankFrom(itemAt(at), skipped);
 }
 
-/** Sets the rank of a string from its four bytes at an offset. */
+/** Sets a string's rank (short sort key) from the four bytes at `offset`. */
 export function rankFrom(item: Item, offset: usize): void {
   item.rank = bswap<u32>(i32x4.extract_lane(loadPrefix(item.start + offset, item.size - offset), 0));
 }

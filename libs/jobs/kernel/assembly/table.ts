@@ -13,11 +13,11 @@ const LONG_KEY: u8 = 0xff;
 export class Value {
   start: usize;
   size: usize;
-  /** Number of times that the value occurs. 0 marks the empty list of a new key. */
+  /** Number of times that the value occurs. 0 means that the key is new and has no value yet. */
   repeats: u32;
   next: Value | null;
 
-  /** Numeric value, stored in the memory of `start` and `size`. */
+  /** Numeric value. It occupies the same bytes as the fields `start` and `size`, as in a C union. */
   @inline get number(): f64 {
     return load<f64>(changetype<usize>(this));
   }
@@ -28,8 +28,8 @@ export class Value {
 }
 
 /**
- * Slot of the hash table: 16 bytes for the key, then the first `Value`. A short key is stored in these 16 bytes, overlaying the three
- * fields that describe a long key. Counting a word therefore takes one SIMD comparison, and touches one cache line.
+ * Slot of the hash table: 16 bytes for the key, followed by the key's first `Value`. For a long key, the 16 bytes hold its address, size
+ * and hash. A short key is stored inline instead, so counting a short word takes one SIMD comparison and touches one cache line.
  */
 @unmanaged
 export class Slot {
@@ -37,7 +37,7 @@ export class Slot {
   longSize: usize;
   longHash: u32;
 
-  /** Last byte of the key's vector: `FREE`, `LONG_KEY`, or the size of a short key plus one. */
+  /** Tag in the last of the slot's 16 key bytes: `FREE`, `LONG_KEY`, or the size of a short key plus one. */
   @inline get tag(): u8 {
     return load<u8>(changetype<usize>(this), 15);
   }

@@ -54,7 +54,7 @@ function addWords(rule: Rule): void {
   foldQueue();
 }
 
-/** Writes newlines after the text, so that the last word needs no special case. Returns the end of the text. */
+/** Pads the input text with newlines, so that the last word needs no special case. Returns the end address of the unpadded text. */
 function padInput(): usize {
   memory.fill(input.start + input.size, NEWLINE, SLACK);
   return input.start + input.size;
@@ -84,7 +84,10 @@ const COLON: u8 = 0x3a;
 const SEMICOLON: u8 = 0x3b;
 const UNDERSCORE: u8 = 0x5f;
 
-/** Adds the words of a token. Source: Unicode Standard Annex 29, §4.1.1, rules WB5 to WB13b. */
+/**
+ * Splits a whitespace-delimited token into words, and adds them as keys. A token that needs `Intl.Segmenter` goes to `output` instead.
+ * Source: Unicode Standard Annex 29, §4.1.1, rules WB5 to WB13b.
+ */
 function segment(start: usize, end: usize): void {
   if (needsSegmenter(start, end)) {
     output.append(start, end - start);

@@ -17,7 +17,7 @@ export const SAME_KEY = -1;
 
 /** Limit on the size of a block. Only a single record with a huge output can reach the limit. */
 const BLOCK_BYTES_MAX = 512 * 1024 * 1024;
-/** Limit on the magnitude of a number. The sum of 2^53 such numbers is still finite. */
+/** Maximum magnitude of a numeric value. It is low enough that a sum of 2^53 values cannot overflow to infinity. */
 const NUMBER_MAX = 1e290;
 /** Largest length for which a plain loop copies faster than a call into Node's native code. */
 const LOOP_LENGTH_MAX = 48;

@@ -8,7 +8,7 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 export class Groups {
   /** Current key. The bytes stay valid after the cursor has moved on. */
   key = NO_BYTES;
-  /** Numbers of keys and pairs that the cursor has reached. With `sum`, `min` and `max`, each key counts as one pair. */
+  /** Numbers of keys and pairs that the cursor has read so far. With `sum`, `min` and `max`, each key counts as one pair. */
   keys = 0;
   pairs = 0;
   /** Error from reading a block. Every later read throws the error again, so a reduce function cannot hide it with `catch`. */
@@ -18,7 +18,10 @@ export class Groups {
   private block = NO_BYTES;
   /** Offset of the first unread pair in the block. */
   private at = 0;
-  /** Whether the first unread pair belongs to the current key although its header does not say `SAME_KEY`. */
+  /**
+   * True if the next pair belongs to the current key but has no `SAME_KEY` marker. This applies to a key's first pair, and to the first
+   * pair of a block that continues the key.
+   */
   private continues = false;
   private valueStart = 0;
   private repeats = 0;

@@ -39,9 +39,11 @@ declare const WebAssembly: {
 };
 
 const PAGE_BYTES = 64 * 1024;
-/** Limit on the memory of an instance. Every address then fits into a signed 32-bit integer. */
+/** Maximum memory of one WebAssembly instance. The limit ensures that every address fits into a signed 32-bit integer. */
 const MEMORY_BYTES_MAX = 2 ** 31;
-/** Limit on the memory that a pool keeps for later tasks. WebAssembly memory cannot shrink. */
+/**
+ * Maximum memory that a pool keeps in idle kernel instances for later tasks. The limit is needed because WebAssembly memory never shrinks.
+ */
 const IDLE_BYTES_MAX = 384 * 1024 * 1024;
 
 /** Error thrown when pairs exceed the kernel's memory limit. The same error would occur on every machine. */

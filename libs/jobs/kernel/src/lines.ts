@@ -13,11 +13,11 @@ export type Layout = (typeof LAYOUTS)[number];
 
 /** Piece of output text. A piece may end inside a line. */
 export interface Lines {
-  /** Text that is valid until the next piece is requested. */
+  /** Bytes of the text. They are valid only until the next piece of text is requested. */
   readonly bytes: Buffer;
-  /** Number of lines that end in the piece. */
+  /** Number of line endings in this piece of text. */
   readonly lines: number;
-  /** Numbers of keys and pairs that were read for the piece. */
+  /** Numbers of keys and pairs that were consumed to produce this piece of text. */
   readonly keys: number;
   readonly pairs: number;
 }

@@ -5,14 +5,18 @@ const CACHED_TOKENS_MAX = 200_000;
 const CACHED_LENGTH_MAX = 32;
 /** Number of characters to segment at once. In Node 20, the time of `Intl.Segmenter` grows with the square of the length. */
 const WINDOW_LENGTH = 1024;
-/** Number of characters at the end of each chunk of text in which word boundaries may still depend on the text that follows. */
+/**
+ * Number of characters of lookahead. A word boundary this close to the end of a text window is not final, because the text after the window
+ * may change it.
+ */
 const LOOKAHEAD_LENGTH = 128;
 
 const cache = new Map<string, string>();
 let segmenter: Intl.Segmenter | undefined;
 
 /**
- * Finds the words in tokens that the kernel's rules for ASCII do not cover. Invalid UTF-8 separates words.
+ * Splits tokens into words with `Intl.Segmenter`. Used for the tokens that the WebAssembly kernel's ASCII rules cannot split. Invalid UTF-8
+ * acts as a word separator.
  * @param tokens text without whitespace, except for a newline after each token
  * @returns the words, separated by spaces
  */

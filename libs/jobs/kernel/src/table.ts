@@ -5,15 +5,17 @@ import { segmentTokens } from './segmenter';
 const FOLDS = ['list', 'distinct', 'count', 'sort', 'sum', 'min', 'max'] as const;
 
 /**
- * Way in which a table combines the values of each key. `list` keeps all values, and `distinct` keeps each value once. `sort` gives the
- * same sorted result as `count`, but does not merge duplicates of long keys, which is faster if few keys repeat.
+ * Method by which a table combines the values of each key. `list` keeps all values, and `distinct` keeps each value once. `sort` gives the
+ * same sorted result as `count`, but skips merging duplicates of long keys. It is therefore faster if few keys repeat.
  */
 export type Fold = (typeof FOLDS)[number];
 
 /** Number of hash partitions, or the ascending boundaries of range partitions. A boundary is the first key of the next partition. */
 export type Partitioning = number | readonly Uint8Array[];
 
-/** Definition of a word: a word-like segment of `Intl.Segmenter`, or any bytes between ASCII whitespace. */
+/**
+ * Rule for splitting text into words. `unicode` uses the word-like segments of `Intl.Segmenter`. `whitespace` splits at ASCII whitespace.
+ */
 export type WordRule = 'unicode' | 'whitespace';
 
 const NO_BYTES = new Uint8Array(0);
@@ -78,8 +80,8 @@ export class Table {
   }
 
   /**
-   * Returns a function that gives the blocks of a partition. The caller must read all partitions in ascending order. The pairs of a key
-   * are adjacent, except with the fold `sort`. Each block is valid until the next is requested.
+   * Partitions the table, and returns a function that yields the blocks of one partition. The caller must read all partitions in ascending
+   * order. Pairs with the same key are adjacent, unless the table's fold is `sort`. Each block is valid until the next is requested.
    */
   partitioned(partitioning: Partitioning): (partition: number) => Iterable<Buffer> {
     const { kernel } = this;

@@ -11,7 +11,7 @@ export interface CertificateFiles {
 
 /**
  * Writes a certificate and its key. Only the file's owner may read the key. Each file is replaced atomically, because running nodes watch
- * the files. While only one of the two files is new, they do not match, so a node keeps using its previous certificate.
+ * the files. Between the two replacements, the certificate and the key do not match, so a node keeps using its previous certificate.
  */
 export function writeCertificate(files: CertificateFiles, { cert, key }: KeyedCertificate): void {
   const drafts = { cert: writeDraft(files.cert, cert, 0o644), key: writeDraft(files.key, key, 0o600) };

@@ -18,7 +18,7 @@ export interface MethodDefinition<Request extends MessageShape, Response extends
 
 export type ServiceName = keyof ServiceTypes;
 
-/** Definitions of all methods of a service, by the name of the method. */
+/** Definitions of all methods of a service, keyed by method name. */
 export type ServiceDefinition<Name extends ServiceName> = {
   readonly [Method in keyof ServiceTypes[Name]]: ServiceTypes[Name][Method] extends MethodShape
     ? MethodDefinition<ServiceTypes[Name][Method]['request'], ServiceTypes[Name][Method]['response']>

@@ -7,13 +7,16 @@ import type { Footprint } from './transaction';
 interface VoteRequest extends Footprint {
   readonly shard: ShardId;
   readonly attempt: TxnAttempt;
-  /** True if the attempt holds no locks at other shards while this request runs. The request may then wait for older transactions. */
+  /**
+   * True if the transaction attempt holds no locks at other shards during this request. If true, the request may wait for older
+   * transactions.
+   */
   readonly alone: boolean;
 }
 
 /**
- * Shard that stores all snapshot leases ("holds"), which protect snapshots from garbage collection. No other shard garbage-collects beyond
- * this shard's floor (its oldest readable timestamp).
+ * Shard that stores all snapshot leases, which protect snapshots from garbage collection. This shard's oldest readable timestamp (its
+ * floor) limits garbage collection on all other shards.
  */
 export const FLOOR_SHARD: ShardId = 0;
 
@@ -29,9 +32,9 @@ export interface FloorTarget {
   /** Recent timestamp from the oracle. The shard uses it as the current time to expire snapshot leases and idle sessions. */
   readonly clockTs: Timestamp;
   /**
-   * Time at which the cluster switched to store version 3; undefined before the switch. A shard keeps the first `cutoverTs` in its log, and
-   * from then on stores each value only once. If a transaction's id contains no timestamp, this time is used as the transaction's begin
-   * time.
+   * Time at which the cluster switched to store version 3; undefined before the switch. A shard logs the first `cutoverTs` that it
+   * receives, and afterwards stores each value only once. This time also serves as the begin time of transactions whose ids contain no
+   * timestamp.
    */
   readonly cutoverTs?: Timestamp | undefined;
 }
@@ -40,8 +43,8 @@ export interface FloorTarget {
 export interface FloorReport {
   readonly floor: Timestamp;
   /**
-   * Timestamp below which transactions are settled. A transaction that began earlier has no locks at this shard, and can no longer acquire
-   * any.
+   * Timestamp below which all transactions are finished at this shard. A transaction that began earlier holds no locks here, and cannot
+   * acquire new locks.
    */
   readonly settledTs: Timestamp;
   /** Whether the shard's last write and all its transaction records are older than the garbage-collection horizon. */
@@ -65,7 +68,7 @@ export type StorageRequest =
     }
   /** Asks the leader for a read index: the log position that a replica must apply to be up to date. */
   | { readonly kind: 'read-index'; readonly shard: ShardId }
-  /** Asks a replica for the state hash that it computed at the given log instance. */
+  /** Asks a replica for the hash of its state at the given log position (`instance`). */
   | { readonly kind: 'digest'; readonly shard: ShardId; readonly replicaId: number; readonly instance: number }
   /** Asks the leader to remove a replica whose state hash differs from that of the majority. */
   | { readonly kind: 'expel'; readonly shard: ShardId; readonly replicaId: number }
@@ -74,11 +77,10 @@ export type StorageRequest =
   /** Protects the snapshot at `readTs` from garbage collection for a limited time. `shard` must be `FLOOR_SHARD`. */
   | { readonly kind: 'hold'; readonly shard: ShardId; readonly readTs: Timestamp }
   /**
-   * Advances a shard's garbage-collection limits, `floor` and `horizon`. Protected snapshots and transaction locks restrict how far they
-   * advance.
+   * Advances a shard's garbage-collection limits, `floor` and `horizon`. Snapshot leases and transaction locks can hold these limits back.
    */
   | ({ readonly kind: 'raise-floor'; readonly shard: ShardId } & FloorTarget)
-  /** Asks which user is calling. */
+  /** Asks a storage node for the identity of the calling user. */
   | { readonly kind: 'identify'; readonly shard: ShardId }
   /** Runs a batch of mutations. With `wait`, the shard first waits for transactions that have locked the keys. */
   | ({ readonly kind: 'mutate'; readonly shard: ShardId; readonly wait: boolean } & MutationBatch)
@@ -99,8 +101,8 @@ export type StorageRequest =
       readonly packed?: true;
     }
   /**
-   * Splits the key range `[start, end)` into sub-ranges of about `pieceBytes` each. Reads at most `limit` rows, and estimates the size of
-   * the other rows.
+   * Splits the key range `[start, end)` into sub-ranges of about `pieceBytes` bytes each. The shard reads at most `limit` rows, and
+   * estimates the size of the rest.
    */
   | {
       readonly kind: 'survey';
@@ -112,7 +114,10 @@ export type StorageRequest =
     }
   /** Phase 1 of two-phase commit at one shard: validates the reads, takes the locks and logs the writes. */
   | ({ readonly kind: 'prepare' } & VoteRequest)
-  /** Commits a transaction at its anchor shard, at a timestamp above `afterTs`. All other participants must have voted yes. */
+  /**
+   * Commits a transaction at its anchor shard, which stores the decision record. The commit timestamp is above `afterTs`. All other
+   * participants must have voted yes.
+   */
   | ({ readonly kind: 'commit-one-phase'; readonly afterTs: Timestamp } & VoteRequest)
   /**
    * Asks the anchor shard, which stores the decision record, to record an abort unless the attempt is already decided. The response

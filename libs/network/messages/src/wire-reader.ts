@@ -3,8 +3,8 @@ export const VARINT = 0;
 export const DELIMITED = 2;
 
 /**
- * Reader for hand-written protobuf decoders. The decoder asks for the fields 1 to 15 in ascending order. The reader stops at any unexpected
- * field, so the decoder must check `isAtEnd` afterwards. Methods throw a `RangeError` if the message is cut off.
+ * Reader for hand-written protobuf decoders. Supports field numbers 1 to 15, which must be read in ascending order. The reader does not
+ * skip unexpected fields, so a decoder must finish by checking `isAtEnd`. Methods throw a `RangeError` if the message is truncated.
  */
 export class WireReader {
   private at: number;

@@ -9,9 +9,9 @@ const VARINT_BYTES_MAX = 10;
 type Int64 = number | string | protobuf.Long;
 
 /**
- * Replacement for the `Writer` of protobufjs, which allocates several objects for each field. This class writes the same bytes directly into
- * a reused buffer. The encoders that protobufjs generates call one method for each field type. Only the types in protos/ have a method;
- * a test fails if a method is missing.
+ * Replacement for the `Writer` of protobufjs, which allocates several objects for each field. This class writes the same bytes directly
+ * into a reused buffer. Generated encoders call one writer method per field type. This class implements only the field types used in
+ * protos/, and a test checks that none is missing.
  */
 export class WireWriter {
   private buffer = Buffer.alloc(0);

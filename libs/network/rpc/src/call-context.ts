@@ -32,7 +32,7 @@ export class CallContext {
     return this.call.certified.commonName;
   }
 
-  /** Node named in the client's verified certificate; undefined for a user and without a certificate. */
+  /** Node named in the client's verified certificate; undefined if the client is a user or has no certificate. */
   get node(): CertifiedNode | undefined {
     return this.call.certified.node;
   }

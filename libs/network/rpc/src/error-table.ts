@@ -49,7 +49,9 @@ export interface FailedStatus {
   readonly bug: boolean;
 }
 
-/** Returns the status for an error. For a bug, the client receives only the trace id: no stack trace and no internal text. */
+/**
+ * Returns the gRPC status for an error. If the error is a bug, the status contains the trace id, but no stack trace or internal details.
+ */
 export function failedStatus(error: unknown, traceId: string): FailedStatus {
   if (error instanceof StatusError) return { code: error.code, details: error.details, metadata: {}, bug: false };
   if (!(error instanceof SynodError)) {
@@ -82,7 +84,7 @@ export function failureOf(error: unknown, { idempotent }: CallKind): RequestFail
   return { code, details, kind: kindOfStatus(code, details, idempotent) };
 }
 
-/** Error messages by which grpc-js indicates that a call was definitely not sent. */
+/** Pattern of the grpc-js error messages which prove that a call was never sent. */
 const NEVER_SENT = /^(No connection established|Name resolution failed|Failed to connect|The channel has been closed)/;
 
 export interface CallKind {

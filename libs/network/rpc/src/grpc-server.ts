@@ -46,7 +46,7 @@ export interface GrpcServerOptions {
   readonly tracing?: Tracing;
   /** Answers HTTP requests that are not gRPC calls, on the same ports. If this function is missing, the server rejects such requests. */
   readonly pages?: PageHandler;
-  /** Access restrictions for HTTP requests that are not gRPC calls. By default, there are none. */
+  /** Access restrictions for non-gRPC HTTP requests. Unrestricted by default. */
   readonly access?: HttpAccess;
   /** HTTP/2 implementation; defaults to the built-in one. With `grpc-js`, non-gRPC endpoints support only HTTP/1.1. */
   readonly engine?: GrpcEngine;
@@ -58,7 +58,7 @@ export interface ServiceOptions {
    * example for a lock.
    */
   readonly deadlineMsMax?: number;
-  /** Maximum size of a request message. By default, the limit of the server applies. */
+  /** Maximum size of a request message. Defaults to the server-wide limit. */
   readonly messageBytesMax?: number;
   /** Custom error factory for malformed requests. Used by APIs that prescribe the error, such as etcd's. */
   readonly undecodable?: Undecodable;

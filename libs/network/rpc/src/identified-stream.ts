@@ -2,18 +2,19 @@ import { SynodError } from '@synod/runtime';
 import type { IncomingCall, MessageSink } from './incoming-call';
 
 /**
- * Time limit for authenticating the caller of a stream. The server sends nothing during authentication. The limit must therefore be shorter
- * than the time after which a client gives up on a silent server.
+ * Time limit for authenticating the caller of a stream. Must be shorter than the client's timeout for an unresponsive server, because the
+ * server sends nothing during authentication.
  */
 const IDENTIFY_MS_MAX = 750;
 /** Minimum size that each buffered message counts for, in bytes. Without a minimum, the buffer could hold any number of empty messages. */
 const HELD_MESSAGE_BYTES_MIN = 1_024;
-/** Pattern for the gRPC status text of a rejected stream. The server has handled none of that stream's messages. */
+/** Pattern of the gRPC status text with which a server rejects a stream before handling any of its messages. */
 const REJECTION = /^stream rejected as (unauthenticated|unavailable|overloaded): (.*)$/s;
 
 /**
- * Delivers the messages of a call after its caller is identified. Until then, buffers up to `heldBytesMax` bytes without decoding them.
- * @throws {SynodError} if the identification fails; no message reaches `sink` in this case
+ * Authenticates the caller, and then delivers the call's messages to `sink`. During authentication, buffers up to `heldBytesMax` bytes
+ * without decoding them.
+ * @throws {SynodError} if authentication fails; no message reaches `sink` in this case
  */
 export async function receiveIdentified(
   call: IncomingCall,
@@ -32,7 +33,7 @@ export async function receiveIdentified(
 }
 
 /**
- * Recovers the error that the server's `receiveIdentified` threw, by parsing the stream's gRPC status text. Returns undefined if the stream
+ * Parses a stream's gRPC status text back into the error that `receiveIdentified` threw on the server. Returns undefined if the stream
  * ended for another reason.
  */
 export function rejectionIn(details: string): SynodError | undefined {

@@ -2,7 +2,10 @@
 export interface RpcLimits {
   /** Maximum size of a message, in bytes. */
   readonly messageBytesMax: number;
-  /** Maximum size of all partly received messages on one connection of a secure cluster. A call that exceeds the limit fails. */
+  /**
+   * Maximum total size of the partly received messages on one connection. Applies only in a secure cluster. A call that exceeds the limit
+   * fails.
+   */
   readonly partialBytesMax: number;
   /** Maximum number of calls in progress. Long-lived streams do not count. Further calls fail with RESOURCE_EXHAUSTED. */
   readonly inflightMax: number;

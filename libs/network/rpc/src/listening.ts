@@ -7,8 +7,8 @@ const CONNECT_MS = 1_000;
 const OTHERS_MS = 50;
 
 /**
- * Returns the addresses that accept a connection. Returns immediately if all connections are refused, as happens when no cluster is
- * running.
+ * Returns those addresses that accept a connection. If every address refuses the connection, for example because no cluster is running, the
+ * function returns immediately.
  */
 export async function listening(addresses: readonly string[]): Promise<string[]> {
   const open = new Set<string>();

@@ -4,8 +4,8 @@ import { StatusError } from './error-table';
 /** Size of a gRPC message header: a 1-byte compression flag and a 4-byte length. */
 const MESSAGE_HEADER_BYTES = 5;
 /**
- * Maximum number of bytes that a reader with the `trusting` option allocates for a message before its data arrives. Enough for one page of
- * a scan.
+ * Maximum number of bytes to preallocate for a message whose data has not arrived yet. Applies only to readers with the `trusting` option.
+ * Large enough for one page of a scan.
  */
 const ADVANCE_BYTES_MAX = 2 << 20;
 

@@ -15,7 +15,10 @@ export interface Route {
 export interface ServerEngine {
   /** Adds a method. @param path `/package.Service/Method` */
   addRoute(path: string, route: Route): void;
-  /** Serves a new connection. Its TLS handshake is complete. @param secure whether the port belongs to a secure cluster */
+  /**
+   * Serves a new connection, after any TLS handshake has finished.
+   * @param secure whether the port belongs to a secure cluster
+   */
   serve(socket: Socket, secure: boolean): void;
   /** Asks all clients to disconnect. Each connection closes after its last call. */
   close(): void;

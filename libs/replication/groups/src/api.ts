@@ -87,8 +87,8 @@ export type ProposeResult<R> =
 /** Outcome of a read barrier (the read-index protocol). */
 export type BarrierResult =
   /**
-   * The replica has applied every command that was chosen before the read barrier began. A read from the store is now linearizable,
-   * provided that the caller makes it before its next `await`.
+   * The replica has applied every command that was chosen before the read barrier began. A read from the store is now linearizable. The
+   * caller must read before its next `await`.
    */
   | { readonly kind: 'ready'; readonly applied: Instance }
   | { readonly kind: 'not-leader'; readonly leader: NodeId | undefined }
@@ -97,8 +97,8 @@ export type BarrierResult =
 /** Outcome of a leadership transfer. */
 export type TransferResult =
   /**
-   * This replica has stepped down for a leadership transfer. The target is campaigning with a higher ballot, and will serve requests after
-   * Paxos phase 1.
+   * This replica has stepped down, and the target of the leadership transfer is campaigning with a higher ballot. The target will serve
+   * requests once it completes Paxos phase 1.
    */
   | { readonly kind: 'transferred' }
   | { readonly kind: 'not-leader'; readonly leader: NodeId | undefined }

@@ -16,7 +16,7 @@ const SILENT_DELAY_SHARE = 3 / 10;
 
 /** State of the failure detector for the leader of one group. */
 interface LeaderWatch {
-  /** Ballot of the last leader that announced itself for this group. */
+  /** Ballot of the last leader that reported leading this group. */
   listed: Ballot | undefined;
   /** Monotonic time at which the leader stopped claiming leadership of this group, in microseconds. */
   unlistedSinceUs: number | undefined;
@@ -87,7 +87,7 @@ export class FailureDetector {
     this.ledGroups.delete(nodeId);
   }
 
-  /** Reports whether this node has the given version of the list of groups that a peer leads. */
+  /** Reports whether this node's copy of a peer's list of led groups has the given version. */
   hasLedGroups(nodeId: NodeId, version: number): boolean {
     return this.ledGroups.get(nodeId)?.version === version;
   }
@@ -114,7 +114,7 @@ export class FailureDetector {
     return true;
   }
 
-  /** Reports whether the presumed leader has stepped down, judging by the list of groups that its node claims to lead. */
+  /** Reports whether the presumed leader has stepped down. Decides from the list of led groups that the leader's node last reported. */
   private hasStoppedLeading(group: HostedGroup<unknown>, watch: LeaderWatch, leader: NodeId, now: number): boolean {
     const believed = group.replica.leaderBallot;
     if (believed === undefined) return false;

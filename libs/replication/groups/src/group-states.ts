@@ -22,7 +22,7 @@ export interface GroupState {
   /** Last instance covered by an installed snapshot; 0 if there was none. The log may lack entries up to this instance. */
   readonly snapshotThrough: Instance;
   readonly slot: Slot;
-  /** Highest fencing ballot of all applied log entries. An entry's fencing ballot is the ballot that first proposed it. */
+  /** Highest fencing ballot of all applied log entries. An entry's fencing ballot is the ballot in which the entry was first proposed. */
   readonly term: Ballot;
 }
 

@@ -55,7 +55,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   private readonly transfers = new Map<number, Resolve<TransferResult>>();
   /** Results of the commands applied in this event-loop turn, by instance. Deleted once the callers have received them. */
   private results = new Map<number, R[]>();
-  /** Last instance whose effects are durable in the store. */
+  /** Last Paxos instance whose effects are durable in the store. */
   flushedThrough = 0;
   /**
    * Whether this replica ignores new log entries during a snapshot transfer. The snapshot's sender keeps these entries for the replica to

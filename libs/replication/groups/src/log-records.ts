@@ -30,8 +30,8 @@ export type GroupRecord =
   /** Tombstone of a replica that was removed from its group. The replica must never run again on this node. */
   | { readonly kind: 'destroyed'; readonly replicaId: ReplicaId }
   /**
-   * Tombstone of a removed replica. Unlike `destroyed`, it also invalidates the replica's earlier log records.
-   * When the log is truncated, this tombstone is copied forward as a `destroyed` record.
+   * Tombstone of a removed replica. Unlike a `destroyed` record, it also invalidates the replica's earlier log records. Log truncation
+   * replaces this record with a `destroyed` record.
    */
   | { readonly kind: 'erased'; readonly replicaId: ReplicaId }
   /** Configuration with which this node's replica joined a running group. */

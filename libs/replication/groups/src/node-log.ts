@@ -24,7 +24,7 @@ export interface LoggedRecord {
 export interface LoggedGroup {
   readonly bootstrap: GroupBootstrap;
   readonly replica: Pick<Replica, 'hardState' | 'recordsAbove' | 'truncatedThrough'>;
-  /** Last instance whose effects are durable in the store. */
+  /** Last Paxos instance whose effects are durable in the store. */
   readonly flushedThrough: Instance;
 }
 

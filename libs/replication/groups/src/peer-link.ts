@@ -93,7 +93,7 @@ export class PeerLinks {
   private readonly processChecks = new Map<NodeId, Cancel>();
   /** Last reason for rejecting each node. A repeated rejection for the same reason is not logged again. */
   private readonly rejections = new Map<NodeId, string>();
-  /** Traffic counters of each peer: one for the latest connection, and one for all earlier connections together. */
+  /** Traffic counters for each peer. `latest` covers the latest connection, and `earlier` is the total of all earlier connections. */
   private readonly traffics = new Map<NodeId, { readonly earlier: Traffic; readonly latest: Traffic }>();
   private stopped = false;
 

@@ -38,7 +38,8 @@ export class SnapshotInstalls {
   /** Groups that are installing a snapshot. */
   private readonly active = new Map<HostedGroup<unknown>, SnapshotFetch | undefined>();
   /**
-   * Number of rejected catch-up requests since each group last advanced in its log. Tracked only for groups that have installed a snapshot.
+   * Number of catch-up requests that peers have rejected since the group last applied a log entry. Tracked only for groups that have
+   * installed a snapshot.
    */
   private readonly refusals = new WeakMap<HostedGroup<unknown>, { at: number; count: number }>();
   private readonly clearing = new Map<GroupId, Promise<void>>();

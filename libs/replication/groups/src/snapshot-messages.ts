@@ -18,7 +18,10 @@ export interface SnapshotDescriptor {
   readonly snapshotId: string;
   /** Last log instance whose effects the snapshot includes. */
   readonly appliedThrough: Instance;
-  /** Highest fencing ballot of the log entries that the snapshot covers. An entry's fencing ballot is the ballot that first proposed it. */
+  /**
+   * Highest fencing ballot of the log entries that the snapshot covers. An entry's fencing ballot is the ballot in which the entry was
+   * first proposed.
+   */
   readonly term: Ballot;
   /** Members of the group at the log instance `appliedThrough`. */
   readonly configuration: GroupConfiguration;

@@ -24,7 +24,7 @@ export class ChangeList {
   private blockUsedBytes = 0;
   /** Total size of the buffers for keys and values, in bytes. */
   blockBytes = 0;
-  /** Number of changes. Lowering the number drops the newest changes. */
+  /** Number of changes in the list. Assigning a lower number drops the newest changes. */
   length = 0;
 
   /**

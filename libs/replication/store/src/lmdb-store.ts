@@ -68,7 +68,7 @@ export class LmdbStore implements Store {
     return this.base.checkPages(from);
   }
 
-  /** Checks all pages, and awaits `pause` between the steps. Throws like `checkPages`. */
+  /** Checks all pages of the store file, and awaits `pause` between steps. Throws the same errors as `checkPages`. */
   async scrub(pause: () => Promise<void>): Promise<void> {
     for (let next = this.checkPages(undefined); next !== undefined; next = this.checkPages(next)) await pause();
   }

@@ -20,12 +20,12 @@ const FNV_PRIME = 0x0100_0193;
  */
 export class Memtable {
   private readonly changes = new ChangeList();
-  /** Hash of each change's key; undefined if a newer change has replaced the change. */
+  /** Key hash of each change. Undefined for a change that a newer change to the same key has replaced. */
   private readonly hashes: (number | undefined)[] = [];
   /** Hash table with linear probing, at most half full. A used slot contains the index of a key's latest change. */
   private slots = new Int32Array(FIRST_SLOTS).fill(EMPTY);
   private keyCount = 0;
-  /** Keys of the first `sortedCount` changes. */
+  /** Sorted keys of the first `sortedCount` changes in the memtable. */
   private sorted = new SortedKeys();
   private sortedCount = 0;
   private wasSearched = false;

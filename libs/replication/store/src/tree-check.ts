@@ -50,7 +50,8 @@ export class TreeCheck {
 
   /**
    * Checks the tree incrementally, yielding after each leaf.
-   * @param from key at which to resume @yields the first key of the next leaf; undefined after the last leaf
+   * @param from key at which to resume
+   * @yields the first key of the next leaf; undefined after the last leaf
    * @throws {SynodError} `corrupt`, with file and offset
    */
   *steps(from: Buffer | undefined): Generator<Buffer | undefined, void, void> {

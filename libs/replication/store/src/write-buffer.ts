@@ -79,8 +79,8 @@ export class WriteBuffer {
   }
 
   /**
-   * Returns the memtables for a snapshot, newest first. Later transactions do not change them. The engine may already contain some of
-   * their changes. The overlap is harmless, because reads use the memtables first.
+   * Returns the memtables for a snapshot, newest first. Later transactions do not modify these memtables. Some of their changes may also be
+   * in the storage engine already. The overlap is harmless, because reads check the memtables first.
    */
   freeze(): Memtable[] {
     this.checkUsable();
@@ -123,7 +123,7 @@ export class WriteBuffer {
     return this.written;
   }
 
-  /** Writes `table` and some newer memtables. Does nothing if `table` was already written. */
+  /** Writes `table` to the storage engine, batched with newer memtables up to a size limit. Does nothing if `table` was already written. */
   private async write(table: Memtable): Promise<void> {
     if (this.sealed.at(-1) !== table) return;
     let bytes = 0;

@@ -20,7 +20,7 @@ export interface WalOptions {
   readonly folder: string;
   /** Maximum size of a segment, in bytes. A larger batch gets a segment of its own. */
   readonly segmentBytes?: number;
-  /** Release name to record in the log, at most 32 characters. An incompatible release shows it in its error message. */
+  /** Release name to record in the log, at most 32 characters. Another release that cannot read the log shows this name in its error. */
   readonly release?: string;
   /** Record kinds that this release can read. `open` fails if the log contains any other kind. If absent, all kinds are accepted. */
   readonly knownKinds?: readonly number[];

@@ -6,7 +6,7 @@ import { type KeyRange, type Store, type StoreReader } from '../store';
 export interface StoreBench<S = Store> {
   /** Store without any keys. */
   readonly store: S;
-  /** Simulates a power cut and returns the store to use from then on. Only simulated stores can lose unflushed transactions in this test. */
+  /** Simulates a power cut and returns the store to use afterwards. Only a simulated store actually loses its unflushed transactions. */
   readonly powerCut: () => Promise<S>;
 }
 

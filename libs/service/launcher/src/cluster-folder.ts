@@ -21,14 +21,14 @@ const clusterFile = z.object({
   security: z.object({ jobFolders: z.array(z.string()) }).optional(),
 });
 
-/** Returns the path of the certificates of the cluster in `folder`. */
+/** Returns the path of the certificate directory for the cluster in `folder`. */
 export function certsDirOf(folder: string): string {
   return path.resolve(folder, 'certs');
 }
 
 /**
- * Returns the plan of the cluster in `folder`. The first start creates the plan with `first()` and saves it in `cluster.json`. If several
- * processes start at the same moment, one of them creates the file and the other processes read it.
+ * Returns the plan of the cluster in `folder`. If there is no plan yet, calls `first()` to create one and saves it in `cluster.json`. If
+ * several processes race, one of them creates the file and the others read it.
  * @throws {SynodError} `failed-precondition` if this release cannot read the file
  */
 export async function loadOrCreatePlan(folder: string, first: () => Promise<ClusterPlan>): Promise<ClusterPlan> {

@@ -38,7 +38,10 @@ export interface ProcessPlan {
 /** Plan of a whole cluster on one machine. */
 export interface ClusterPlan {
   readonly processes: readonly ProcessPlan[];
-  /** Folders below which jobs may use files if the cluster is not secure. Not saved. By default, the masters choose the folders. */
+  /**
+   * Folders that jobs may access when secure mode is off. This field is not saved with the plan. If it is absent, the MapReduce masters use
+   * their own default.
+   */
   readonly jobFolders?: readonly string[] | undefined;
   /** Settings of secure mode, from `securePlan`. Absent for a cluster without TLS and users. */
   readonly security?: {

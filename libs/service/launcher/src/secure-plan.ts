@@ -31,7 +31,7 @@ export async function securePlan(
   return { ...plan, security: { certsDir, jobFolders: jobFolders.map((each) => path.resolve(each)) } };
 }
 
-/** Returns the plan with one more process. In a secure cluster, also creates the certificate of the process. */
+/** Returns a copy of the cluster plan with `process` added. In a secure cluster, also creates the certificate of the new process. */
 export async function withProcess(plan: ClusterPlan, process: ProcessPlan): Promise<ClusterPlan> {
   const grown = { ...plan, processes: [...plan.processes, process] };
   if (plan.security !== undefined) await new CertsFolder(plan.security.certsDir).ensure(holdersOf(grown));

@@ -36,7 +36,7 @@ export interface SupervisorOptions {
   readonly folder: string;
   /** Folder that contains the program of each service as `<service>/main.js`. */
   readonly programs: string;
-  /** Whether to restart processes that end by themselves. */
+  /** Whether to restart processes that exit on their own. */
   readonly restart: boolean;
   readonly environment?: Readonly<Record<string, string>>;
   readonly report: (event: SupervisorEvent) => void;
@@ -183,7 +183,7 @@ export class Supervisor {
     await this.start(ids);
   }
 
-  /** Stops all processes within 5 s. Sends SIGTERM first, and then SIGKILL to the processes that have not ended in time. */
+  /** Stops all processes within 5 s. Sends SIGTERM first, and then SIGKILL to the processes that have not exited in time. */
   async stop(): Promise<void> {
     this.stopping = true;
     await Promise.all([...this.supervised.values()].map((supervised) => this.end(supervised, 'SIGTERM')));

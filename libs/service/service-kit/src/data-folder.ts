@@ -27,7 +27,7 @@ export interface Version {
   readonly settingAside?: string;
 }
 
-/** Node that wants to open a data folder. */
+/** Identity and supported data formats of the node that opens a data folder. */
 interface Owner extends Pick<Version, 'service' | 'nodeId' | 'format'> {
   /** Oldest format that the node can migrate from. By default, only the current format is accepted. */
   readonly oldestFormat?: number;
@@ -37,7 +37,7 @@ interface Owner extends Pick<Version, 'service' | 'nodeId' | 'format'> {
 
 const FILE = 'VERSION';
 const LOCK = 'LOCK';
-/** Subfolder for the certificates that the service generates for itself. They stay in place when the data folder is quarantined. */
+/** Subfolder for the certificates that the service generates for itself. Quarantining the data folder does not move these certificates. */
 export const FIXTURES = 'fixtures';
 const QUARANTINE = /^harmed-\d+$/;
 /** Maximum number of quarantine folders in a data folder. Quarantine folders are never deleted automatically. */
@@ -72,8 +72,9 @@ export async function isDataFolder(folder: string): Promise<boolean> {
 }
 
 /**
- * Data folder of a node, locked by this process. Invariant `old-disk-or-new-one`: after a crash, the folder either keeps all its data and
- * its incarnation id, or is empty and has a new incarnation id.
+ * Data folder of a node, locked by this process.
+ * Invariant `old-disk-or-new-one`: a crash leaves the folder in one of two states. Either it has all its data and its old incarnation id,
+ * or it is empty and has a new incarnation id.
  */
 export class DataFolder {
   private constructor(
@@ -209,7 +210,7 @@ export class DataFolder {
     await writeVersion(this.folder, this.current);
   }
 
-  /** Records detected corruption in the VERSION file, so the node sees it at the next startup. */
+  /** Writes a description of the corruption to the VERSION file, so that the node sees it at the next startup. */
   async recordCorruption(harm: string): Promise<void> {
     this.current = { ...this.current, harm };
     await writeVersion(this.folder, this.current);
@@ -272,8 +273,8 @@ export class DataFolder {
 }
 
 /**
- * Quarantines the files of a folder that is a symbolic link. The linked folder may be on another disk, so the files move into a new
- * subfolder inside the linked folder. The main quarantine folder gets a symbolic link to that subfolder.
+ * Quarantines the files in a symlinked folder. The link's target may be on another disk, so the files are moved into a new subfolder of the
+ * target. The main quarantine folder gets a symbolic link to that subfolder.
  */
 async function quarantineLinked(link: string, quarantine: string): Promise<void> {
   const folder = await readlink(link);

@@ -1,6 +1,6 @@
 import winston from 'winston';
 
-/** Format of log lines. `json` is Synod's own format. The others are those of etcd. */
+/** Format of log lines. `json` is Synod's own format; `zap` and `capnslog` are etcd's formats. */
 export type LogFormat = 'json' | 'zap' | 'capnslog';
 
 /** One-letter codes for log levels in the `capnslog` format. */

@@ -31,8 +31,8 @@ export class RestartRequested extends SynodError {
 const STOP_MS = 4_000;
 
 /**
- * Runs a service from start to stop. The service stops after SIGTERM, after SIGINT, or when its parent process has ended. An error is
- * printed as one line on stderr. The exit code is 2 for wrong settings, 0 for a node that its cluster has removed, and 1 for any other failure.
+ * Runs a service until it receives SIGTERM or SIGINT, or until its parent process exits. Prints any error as one line on stderr.
+ * The exit code is 0 after a normal stop or after the node's removal from its cluster, 2 for invalid settings, and 1 for other failures.
  * @param start starts the service, and rejects if the start fails; the service can call `end` to stop itself
  */
 export async function runService(start: (context: ServiceContext) => Promise<Running>): Promise<void> {

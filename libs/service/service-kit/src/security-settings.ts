@@ -46,9 +46,9 @@ export function conflictWithCertsDir(setting: string): UsageError {
 }
 
 /**
- * Checks listeners without TLS. Returns a warning for each address that other machines can reach.
+ * Checks the addresses on which a service listens without TLS. Returns a warning for each address that other machines can reach.
  * @param addresses listen addresses, keyed by flag name (such as `--listen`)
- * @throws {UsageError} if there is such an address and `insecureListen` is false
+ * @throws {UsageError} if other machines can reach an address and `insecureListen` is false
  */
 export function checkPlaintext(
   addresses: Readonly<Record<string, string | undefined>>,

@@ -2,7 +2,7 @@ import type { z } from 'zod';
 
 /** Alternative name for a setting, accepted for compatibility with another program such as etcd. */
 export interface Alias {
-  /** Name in camelCase, such as `listenClientUrls`. The name of the flag is derived from it: `--listen-client-urls`. */
+  /** Name of the setting in camelCase. It determines the flag name: `listenClientUrls` becomes `--listen-client-urls`. */
   readonly name: string;
   /** Prefix of environment variables, such as `ETCD_`. */
   readonly variablePrefix: string;

@@ -15,7 +15,7 @@ export function addressSetting(description: string): z.ZodType<string> {
     .describe(description);
 }
 
-/** Returns a setting for one or more addresses, separated by commas. */
+/** Returns the schema for a setting that holds one or more comma-separated addresses. */
 export function addressesSetting(description: string): z.ZodType<string[]> {
   return z
     .union([z.string(), z.array(z.string())], { error: 'addresses are wanted, host:port,host:port,…' })
@@ -53,7 +53,7 @@ const SWITCH_WORDS = new Map([
   ...['false', 'f', '0'].map((word) => [word, false] as const),
 ]);
 
-/** Returns a setting that is either on or off. A flag without a value turns the setting on. */
+/** Returns the schema for a boolean setting. A flag without a value turns the setting on. */
 export function switchSetting(description: string, { default: fallback = false } = {}): z.ZodType<boolean> {
   const word = z.string().transform((text, context): boolean => {
     const value = SWITCH_WORDS.get(text.toLowerCase());
@@ -74,8 +74,8 @@ export function fileSetting(description: string): z.ZodType<string | undefined> 
 }
 
 /**
- * Returns a schema for unsupported settings. Only values that turn the setting off are valid.
- * @param reason error message for other values
+ * Returns the schema for a setting that Synod does not support. The schema accepts only values that turn the setting off.
+ * @param reason error message for any other value
  */
 export function unsupportedSetting(reason: string): z.ZodType<undefined> {
   return z

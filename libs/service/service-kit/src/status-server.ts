@@ -93,8 +93,8 @@ function secureServer(tls: TlsMaterial, listener: RequestListener): Server {
 }
 
 /**
- * Reports whether a caller may read the metrics of a secure cluster. MapReduce workers may not, because a user's job could steal a worker's
- * private key.
+ * Reports whether a caller may read the metrics of a secure cluster. MapReduce workers are denied, because they run user code that could
+ * steal the worker's private key.
  */
 function mayReadMetrics({ commonName, node }: PageRequest['peer']): boolean {
   return node === undefined ? commonName !== undefined : node.role !== 'mapreduce-worker';

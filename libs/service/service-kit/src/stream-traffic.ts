@@ -33,7 +33,7 @@ export class StreamTraffic {
     }
   }
 
-  /** Returns a function that counts one batch. */
+  /** Returns a function that adds one batch of messages to the traffic totals of the given direction. */
   recorder(direction: 'sent' | 'received'): (method: string, messages: number, bytes: number) => void {
     const methods = this.totals[direction];
     return (method, messages, bytes) => {

@@ -7,12 +7,12 @@ const PORTS = { first: 10_000, end: 32_000 };
 const BLOCK = 2_000;
 /** Default offset from a service's client port to its HTTP port. */
 const HTTP_OFFSET = 1_000;
-/** Positions of the values for `synod up --port-base` within a test's block of ports: `count` values, `step` ports apart. */
+/** Layout of the `synod up --port-base` values in a test's port block: `count` values, `step` ports apart, starting at offset `at`. */
 const BASES = { at: 0, step: 30, count: 3 };
 const REACH = 540;
 /** Delay before a finished test file's port block can be reused. */
 const HELD_MS = 10_000;
-/** Range within a test's block of ports from which single ports are allocated. */
+/** Offsets of the ports that are allocated one at a time, relative to the start of a test's port block. */
 const SINGLE = { at: 600, end: 600 + 380 };
 
 /** Block of ports reserved for one test file. To mark the block as reserved, the `guard` server listens on its last port. */
@@ -68,7 +68,7 @@ class Block {
 /** Function that maps a base port to all the ports of a service. */
 export type PortsFrom = (base: number) => readonly number[];
 
-/** Port blocks reserved by this process. New ports are allocated from the last one. */
+/** Port blocks reserved by this process. New ports come from the last block in the list. */
 const blocks: Promise<Block>[] = [];
 
 // Jest accepts `afterAll` only before the first test begins. Outside Jest, the blocks are released when the process

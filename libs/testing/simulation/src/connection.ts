@@ -134,7 +134,7 @@ export class End implements Connection<unknown> {
     this.flushLater();
   }
 
-  /** Closes this end after a delay, and notifies its handler. */
+  /** Closes this end of the connection after a delay, and notifies its handler. */
   endsAfter(afterUs: number, reason: string): void {
     if (this.state === 'closed' || this.inc.state === 'dead') return;
     this.connection.context.time.schedule(afterUs, this.inc, () => this.ended(reason));

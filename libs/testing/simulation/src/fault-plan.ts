@@ -6,7 +6,7 @@ import type { CrashKind } from './incarnation';
 /** Target of a fault: the name of a node, or `LEADER`. */
 export type Target = string;
 
-/** Fault target that stands for whichever node is the leader when the fault starts. */
+/** Placeholder target for a fault. It resolves to the current leader when the fault starts. */
 export const LEADER: Target = '@leader';
 
 /** One fault to inject. Faults are plain data, so that a fault plan can be loaded from a text file and shrunk. */
@@ -93,7 +93,7 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 /** All faults of one run. */
 export interface FaultPlan {
   readonly seed: number;
-  /** Fault kinds enabled in this run. A run without faults must make progress quickly. */
+  /** Fault kinds enabled in this run. If the list is empty, the cluster is expected to make progress quickly. */
   readonly kinds: readonly FaultKind[];
   readonly shape: WorldShape;
   readonly clocks: readonly { readonly node: string; readonly error: ClockError }[];

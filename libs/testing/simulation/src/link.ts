@@ -43,7 +43,7 @@ export class Link {
     return this.delayMinUs + this.draws.exponential(this.delayMeanUs);
   }
 
-  /** Calls `run` after a random network delay. `run` must first call `holds()` to check whether the link is blocked. */
+  /** Calls `run` after a random network delay. The link may be blocked by then, so `run` must check `holds()` before it delivers anything. */
   carry(owner: Owner, run: () => void): void {
     this.time.schedule(this.drawDelayUs(), owner, run);
   }

@@ -9,7 +9,7 @@ import type { VirtualTime } from './virtual-time';
 
 type Accept = (connection: Connection<unknown>) => ConnectionHandler<unknown>;
 
-/** Directed pair of machines. */
+/** Direction of network traffic, from one machine to another. */
 export interface Direction {
   readonly from: string;
   readonly to: string;

@@ -22,7 +22,7 @@ export const EXACT: ClockError = { wallOffsetMs: 0, driftPpm: 0, wallDriftPpm: 0
 
 /** Clocks of one machine. They keep running across process restarts. */
 export class SimClock implements Clock {
-  /** Initial value of the monotonic clock at the start of the simulation. Random for each machine. */
+  /** Value of the monotonic clock at the start of the simulation. Each machine gets a random value. */
   private bootUs: number;
   private steppedMs = 0;
   private error = EXACT;

@@ -12,7 +12,7 @@ export interface WorldOptions extends TimeOptions {
    * this check.
    */
   readonly traps?: boolean;
-  /** Mode that decides whether the simulation yields to the real event loop. It yields in `turning` (the default), but never in `frozen`. */
+  /** Strategy for draining promise callbacks. `turning` (the default) yields to the real event loop; `frozen` never does. */
   readonly drain?: Drain;
 }
 

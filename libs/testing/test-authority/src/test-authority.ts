@@ -12,8 +12,8 @@ import {
 export type IssuedFiles = CertificateFiles;
 
 /**
- * Certificate authority for one test. Its certificates resemble those of etcd users: they name no role, and work for both servers and
- * clients.
+ * Certificate authority for one test. It issues certificates like those in a typical etcd deployment: they contain no Synod role, and are
+ * valid for both servers and clients.
  */
 export class TestAuthority {
   private constructor(private readonly authority: Authority) {}

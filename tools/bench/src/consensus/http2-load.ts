@@ -17,7 +17,7 @@ export class Http2Load {
     for (const session of this.sessions) session.on('error', () => undefined);
   }
 
-  /** Sends a call. Resolves when the server has answered OK. */
+  /** Sends a gRPC call. Resolves when the server responds with status OK. */
   call({ path, body }: PreparedCall): Promise<void> {
     const session = this.sessions[this.next++ % this.sessions.length];
     if (session === undefined) return Promise.reject(new Error('closed'));

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { CONSENSUS_NODE_FLAGS } from '@synod/launcher';
 
-/** Location of one member. */
+/** Name, data folder and network addresses of one member. */
 export interface Place {
   readonly name: string;
   readonly folder: string;

@@ -70,7 +70,7 @@ async function writeFiles(folder: string, files: number, nextContent: () => Buff
     await writeFile(path.join(folder, `part-${index}`), nextContent(), { flush: true });
 }
 
-/** Returns a fast source of repeatable random bytes: the key stream of AES with a fixed key. */
+/** Returns a fast, deterministic generator of random bytes. The bytes are the keystream of AES-CTR with a fixed key. */
 function seededBytes(): (length: number) => Buffer {
   const cipher = createCipheriv('aes-128-ctr', Buffer.alloc(16, 1), Buffer.alloc(16));
   return (length) => cipher.update(Buffer.alloc(length));

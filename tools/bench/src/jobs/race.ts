@@ -15,7 +15,7 @@ export interface Runner {
 
 /** Benchmark comparison: several systems that run the same workload and must produce the same output lines. */
 export interface Race {
-  /** Runner under test, followed by the runners to compare it with. */
+  /** Systems to benchmark. The first is the system under test, and the others are its competitors. */
   readonly runners: readonly Runner[];
   /** Whether all systems must also produce their output lines in the same order. */
   readonly ordered?: boolean;

@@ -11,7 +11,7 @@ const SETTLE_MS = 2_000;
 /** Limits for waiting until the cluster is idle: the disk write rate below which it counts as idle, and the maximum waiting time. */
 const IDLE = { bytesPerSecond: 2e6, secondsMax: 300 } as const;
 
-/** Creates the runners that submit jobs to Synod. A runner measures the time from the submission until the client sees the job's end. */
+/** Factory for benchmark runners that submit jobs to Synod. A runner measures the time from submission until the client sees the job end. */
 export class SynodJobs {
   private readonly client: MapReduceClient;
 

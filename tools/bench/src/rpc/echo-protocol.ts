@@ -3,7 +3,7 @@ import type { Codec, Protocol } from '@synod/runtime';
 /** Size of every echoed message in bytes. */
 export const MESSAGE_BYTES = 100;
 
-/** Codec for messages of one fixed size, so that the benchmark measures the transport and not a codec. */
+/** Codec for fixed-size messages. It does almost no work, so that the benchmark measures only the transport. */
 const fixedSize: Codec<Buffer> = {
   encode: (batch) => Buffer.concat(batch),
   decode: (bytes) => {

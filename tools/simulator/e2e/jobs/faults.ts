@@ -7,7 +7,7 @@ import type { Machines } from './machines';
 
 const HOUR_MS = 3_600_000;
 
-/** Processes on which a job depends. A test looks them up in advance, so that it can inject a fault even during a short phase of the job. */
+/** Processes that a job depends on. A test looks them up in advance, so that it can inject a fault fast enough to hit a short job phase. */
 export interface Targets {
   readonly processes: ProcessCluster;
   readonly machines: Machines;
@@ -18,8 +18,8 @@ export interface Targets {
 }
 
 /**
- * Faults that a test can inject into processes and machines. A fault lasts until the job ends, unless the job cannot finish without a
- * repair.
+ * Faults that a test can inject into processes and machines. Most faults last until the job ends. A fault is repaired earlier only if it
+ * would keep the job from finishing.
  */
 export const FAULTS: Readonly<Record<string, (targets: Targets) => Promise<void> | void>> = {
   'killed executors': ({ worker }) => signalAll(descendantsOf(worker.pid), 'SIGKILL'),

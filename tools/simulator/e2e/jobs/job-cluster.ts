@@ -112,10 +112,7 @@ export class JobCluster {
     return { executor: Number(executor), worker: Number(worker) };
   }
 
-  /**
-   * Resumes the paused task, and waits until the workers are transferring a map output. Slows their links, so that the transfer takes
-   * longer.
-   */
+  /** Resumes the paused task, and waits until the shuffle is in progress. Slows the links between the workers to prolong the shuffle. */
   async inShuffle(): Promise<void> {
     const links = this.machines.links('mapreduce-worker', 'mapreduce-worker');
     for (const link of links) {

@@ -28,7 +28,7 @@ export class Link {
     private readonly port: number,
   ) {}
 
-  /** Starts the relay, and returns the relay's port. */
+  /** Starts the TCP relay, and returns the port on which it listens. */
   async listen(): Promise<number> {
     await once(this.server.listen(0, '127.0.0.1'), 'listening');
     return (this.server.address() as AddressInfo).port;

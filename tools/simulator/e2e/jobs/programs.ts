@@ -11,8 +11,8 @@ export const RECORDS = 200;
 /** Number of results for each record. */
 export const FANOUT = 40;
 /**
- * Number of the user-code call at which a task pauses for the test.
- * At that point, the task has written one batch to the store and has collected part of the next batch.
+ * Number of calls to the job's code after which a task pauses until the test resumes it.
+ * By this call, the task has written one batch to the store and has collected part of the next batch.
  */
 const GATED_CALL = 90;
 
@@ -122,7 +122,7 @@ function meet(folder: string, stage: string): void {
   while (readdirSync(folder).filter((name) => name.startsWith(stage)).length < 2) sleep(10);
 }
 
-/** Randomly kills or delays the executor. Over an attempt of 25 calls, each of the two faults has a probability of about one third. */
+/** Randomly kills or delays the executor. In a task attempt that calls this 25 times, each fault occurs with a probability of about 1/3. */
 function misbehave(): void {
   if (Math.random() < 1 / 60) process.kill(process.pid, 'SIGKILL');
   if (Math.random() < 1 / 60) sleep(Math.random() * 2_000);

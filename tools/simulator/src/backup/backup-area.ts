@@ -16,7 +16,7 @@ import { SavedCounters } from './saved-counters';
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
 /** Length of the phase with faults. The backup starts in its second half. */
 const WORK_US = 3_000_000;
-/** Duration of the phase in which the old cluster's clients retry their requests against the restored cluster. */
+/** Time after the restore during which clients retry their old requests against the new cluster. */
 const REPEAT_US = 3_000_000;
 const ACKNOWLEDGED_MIN = 100;
 
@@ -167,7 +167,7 @@ class BackupArea {
   }
 }
 
-/** Saves a backup in the smallest possible parts. Starts again if the cluster is unavailable or the snapshot has expired. */
+/** Saves a backup, split into as many parts as possible. Starts over if the cluster is unavailable or the snapshot has expired. */
 async function saveUntilDone(host: ClientHost, folder: Disk): Promise<Manifest> {
   for (;;) {
     await pause(host, 200_000);

@@ -6,7 +6,10 @@ const PREFIX = 'expiring/';
 const RENEWALS_MS = [undefined, 20, 300, 3_600_000];
 const TIMEOUT_US = 30_000_000;
 
-/** Workload that extends a key's time to live just as the key expires. The key must then exist in snapshots taken before the new deadline. */
+/**
+ * Workload that extends a key's time to live just as the key is about to expire. After the extension, the key must appear in snapshots
+ * until its new deadline.
+ */
 export class ExpiringKeys implements Workload {
   readonly name = 'expiring keys';
   readonly clients = 6;

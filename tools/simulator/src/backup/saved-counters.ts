@@ -9,13 +9,13 @@ interface Counter {
   readonly key: string;
   readonly acknowledged: Mutated[];
   restored: number;
-  /** Value of the counter after the clients have retried their requests from before the restore. */
+  /** Value of the counter at the end of the run. By then, the clients have retried the requests that they sent before the restore. */
   final: number;
 }
 
 /**
  * Workload that increments counters during a backup and a restore.
- * A restored counter must include every increment made before the backup, and no later one.
+ * A restored counter must include all increments up to the backup's timestamp, and none after it.
  */
 export class SavedCounters implements Workload {
   readonly name = 'saved counters';

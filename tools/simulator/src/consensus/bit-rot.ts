@@ -2,7 +2,7 @@ import { type Draws, SimFile, type SimNode } from '@synod/simulation';
 
 /** Magic bytes that start each write-ahead log batch; see libs/replication/wal. */
 const BATCH_MAGIC = Buffer.from('SBt1');
-/** Size of the header of a segment. The first batch follows it. */
+/** Size of a write-ahead log segment's header. The segment's first batch follows the header. */
 const SEGMENT_HEADER_BYTES = 64;
 
 /**

@@ -16,7 +16,7 @@ interface PastRead {
   readonly entries: ReadonlyMap<string, string>;
 }
 
-/** Watch that starts at an old revision. */
+/** Watch that is opened at a past revision. */
 interface Latecomer {
   readonly start: bigint;
   readonly seen: Shown[];

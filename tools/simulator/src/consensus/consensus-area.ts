@@ -27,7 +27,10 @@ const SECOND_US = 1_000_000;
 const WORK_US = 10 * SECOND_US;
 /** Time limit for the cluster to recover after all faults have ended, including any repairs by the simulated operator. */
 const HEAL_US = 30 * SECOND_US;
-/** Maximum duration of each of the two phases before `strike()` crashes the leader: first message loss, then normal operation. */
+/**
+ * Maximum duration of each phase of `strike()`. In the first phase, the leader's messages are lost. In the second, the network works again.
+ * Then the leader crashes.
+ */
 const STRIKE_US = 4_000;
 /** Maximum downtime of a leader that crashed during a burst of writes. */
 const STRUCK_US = 3 * SECOND_US;
@@ -190,7 +193,7 @@ class ConsensusArea {
     });
   }
 
-  /** Writes a key at every member after all faults have ended. Each put must succeed within `PUT_US`, which is long enough for an election. */
+  /** Sends a put through each member after all faults have ended. Each put must succeed within `PUT_US`, which allows for an election. */
   private async putEverywhere(client: MemberClient): Promise<void> {
     const leader = this.cluster.leader?.member;
     for (const machine of leader === undefined ? [] : this.cluster.machinesOf(leader)) {

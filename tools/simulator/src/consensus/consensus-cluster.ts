@@ -68,7 +68,7 @@ export class ConsensusCluster {
     return this.machines.find(({ member }) => member?.host.isLeader === true);
   }
 
-  /** Returns the machines that `member` considers part of the cluster. All members must have started. */
+  /** Returns the machines in `member`'s view of the cluster membership. All members must have started. */
   machinesOf(member: ConsensusNode): Machine[] {
     return this.machines.filter((machine) => member.members.some(({ nodeId }) => nodeId === machine.name));
   }

@@ -32,9 +32,7 @@ export class FailingDisks {
     }
   }
 
-  /**
-   * Checks that all processes with a failed disk have ended. Call this after every member has written to its log again.
-   */
+  /** Checks that every process whose disk failed has exited. Call this only after every member has written to its log again. */
   check(): void {
     const survivor = this.doomed.find(({ isDead }) => !isDead());
     if (survivor === undefined) return;

@@ -5,7 +5,7 @@ import type { FaultSetting, Machine } from './machine';
 const SECOND_US = 1_000_000;
 /** Range of durations for a simulated leader pause. Even the shortest pause is longer than a lease and an election together. */
 const FREEZE_US = { min: SECOND_US, max: 2.5 * SECOND_US };
-/** Range of durations for which a suspended leader stays partitioned from the other members after it resumes. */
+/** Range of durations for a suspended leader's network partition, counted from the moment when the leader resumes. */
 const ALONE_US = { min: SECOND_US / 2, max: 1.5 * SECOND_US };
 /**
  * Delay between partitioning a leader from the other members and suspending it. The leader's lease is usually still valid after this delay.
@@ -13,8 +13,8 @@ const ALONE_US = { min: SECOND_US / 2, max: 1.5 * SECOND_US };
 const AWAKE_US = 5_000;
 
 /**
- * Suspends the current leader at random times, and cuts it off from the other members. On resuming, the leader must notice that its lease
- * has expired.
+ * Suspends the current leader at random times, and partitions it from the other members. When the leader resumes, it must notice that its
+ * lease has expired.
  */
 export function freezeLeaders(world: World, draws: Draws, { leader, machines, withinUs }: FaultSetting): void {
   const endUs = world.now + withinUs;

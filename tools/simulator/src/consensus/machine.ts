@@ -4,7 +4,7 @@ import { SimGauge } from './sim-gauge';
 
 /** Simulated machine that can host a member. Tracks its data folder and disk faults. */
 export class Machine {
-  /** Serial number of the machine's data folder; 0 while the machine hosts no member. */
+  /** Counter that increases each time the machine gets a new data folder; 0 while the machine hosts no member. */
   private folder = 0;
   /** Id of the machine's current data folder. */
   incarnation = '';
@@ -12,7 +12,7 @@ export class Machine {
   joins = false;
   /** Cluster id in the data folder; absent until the member has joined. */
   clusterId: string | undefined;
-  /** Id of the cluster that the member must join again after a quarantine. */
+  /** Id of the cluster that the member must rejoin after its corrupt data folder has been quarantined. */
   returnsTo: string | undefined;
   /** Unrepaired disk damage: a blank replacement disk or a corrupt log. */
   damage: 'blank' | 'corrupt' | undefined;

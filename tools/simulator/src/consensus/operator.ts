@@ -10,9 +10,9 @@ import type { Machine } from './machine';
 import type { MemberClient } from './member-client';
 import { Outgrowth } from './outgrowth';
 
-/** Settings for the operator's random actions in one run. */
+/** Settings for the simulated operator's random actions in one run. */
 export interface OperatorHabits {
-  /** Number of voters wanted. */
+  /** Target number of voters in the cluster. */
   readonly voters: number;
   /** Maximum pause between two inspections of the cluster. */
   readonly pauseUsMax: number;
@@ -40,7 +40,7 @@ export class Operator {
   private unsettled = false;
   private perturbs = true;
   private scenario: Outgrowth | undefined;
-  /** Whether the simulated operator runs a scripted membership scenario (`Outgrowth`) first. */
+  /** Whether the simulated operator begins with the `Outgrowth` scenario, which grows the cluster while one member is partitioned off. */
   private startsWithScenario: boolean;
   /** Whether the simulated operator has finished all repairs. */
   tidy = false;

@@ -4,7 +4,7 @@ import type { Machine } from './machine';
 import type { MemberClient } from './member-client';
 
 /**
- * Number of members to add. Adding two members raises the quorum size by one, so the smallest majority of the old members is no longer a
+ * Number of members to add. Two more members raise the quorum size by one. As a result, a bare majority of the old members is no longer a
  * quorum.
  */
 const JOINING = 2;
@@ -15,15 +15,15 @@ const WOKEN_TIMEOUTS = 4;
 const LOOK_US = 5_000;
 /** Time limit for adding the new members to the cluster. */
 const PATIENCE_US = 5_000_000;
-/** Downtime of the old leader. */
+/** Time for which the leader stays down after the scenario cuts its power. */
 const AWAY_US = 3_000_000;
 
 /**
- * Scenario that checks that an outdated configuration cannot elect a leader (rule 4 of decision 0010).
+ * Scenario that verifies that members with an outdated configuration cannot elect a leader (rule 4 of decision 0010).
  *
  * 1. One original member, `sleeper`, is partitioned off while new members join.
- * 2. More original members join its partition, forming a quorum of the old configuration.
- * 3. They try to elect a leader, and must fail.
+ * 2. More original members move to its side of the partition, until that side is a quorum of the old configuration.
+ * 3. These members try to elect a leader, and must fail.
  * 4. The real leader loses power, and the partition heals.
  */
 export class Outgrowth {

@@ -39,8 +39,8 @@ export class AimedFaults implements Workload {
   }
 
   /**
-   * Waits for a randomly chosen future membership change. If it always took the next change, faults would rarely hit the later steps of a
-   * replica move.
+   * Waits for a membership change, skipping a random number of changes first. Without the skipping, faults would rarely hit the later steps
+   * of a replica move. Returns undefined on timeout.
    */
   private someChange({ timers }: ClientHost): Promise<MemberChange | undefined> {
     return new Promise((resolve) => {

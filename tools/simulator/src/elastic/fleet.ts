@@ -41,8 +41,8 @@ export class Fleet {
   }
 
   /**
-   * Reports whether the cluster can safely lose a machine's data now. A machine whose lost data is still being rebuilt may lose its data
-   * again.
+   * Reports whether the cluster can safely lose a machine's data now. While lost data is being rebuilt, only the machine that lost it may
+   * lose data again.
    */
   toleratesLossOf({ name }: Machine): boolean {
     const shards = [...this.members.configurations.values()].map(({ members }) => members);

@@ -12,7 +12,7 @@ type Action = (typeof ACTIONS)[number];
  * It is longer than the grace period, after which the cluster treats a stopped node as gone.
  */
 const INTERRUPTION_US_MAX = 3_000_000;
-/** Maximum time to wait for a repair. It is longer than the time in which the registration of a node with a lost disk expires. */
+/** Maximum time to wait for a repair after a node loses its disk. It is long enough for the node's old registration to expire. */
 const REPAIR_US = 15_000_000;
 
 /**

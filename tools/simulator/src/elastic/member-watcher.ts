@@ -14,12 +14,12 @@ export interface MemberChange {
 }
 
 /**
- * Follows the members of each shard through the shard's log, and checks these invariants:
+ * Tracks each shard's membership by reading the shard's log, and checks these invariants:
  *
  * - `chosen-by-a-majority`: a majority of the current voters has voted for each log entry, in one ballot.
  * - `one-move-at-a-time`: a shard has at most one learner.
- * - `lost-voter-leaves-first`: a promotion that raises the quorum size must not leave one node with two voters (one on its lost disk, one
- *   on its new disk).
+ * - `lost-voter-leaves-first`: after a promotion that raises the quorum size, no node has two voters. (A node that lost its disk could
+ *   otherwise have one voter on the lost disk and another on the new disk.)
  * - `never-below-wanted-voters`: a voter leaves only if enough voters remain.
  * - `demoted-before-erased`: replicas join and leave as learners.
  *
@@ -28,7 +28,7 @@ export interface MemberChange {
 export class MemberWatcher implements LogListener {
   /** Newest chosen configuration of each shard. A shard is checked only after it has an entry here. */
   readonly configurations = new Map<GroupId, GroupConfiguration>();
-  /** Lowest replication factor that the operator has ever requested. */
+  /** Lowest replication factor that the simulated operator has requested so far. */
   votersMin = 3;
   /** Number of learners that have become voters. */
   promotions = 0;
@@ -87,7 +87,10 @@ export class MemberWatcher implements LogListener {
     invariant(gained === 0 || after.members.length === before.members.length, 'demoted-before-erased', detail);
   }
 
-  /** Reports whether a membership change removes a voter to make room for a learner. This applies only if the number of voters was odd. */
+  /**
+   * Reports whether a membership change removes a voter so that a learner can replace it. Always false if the shard had an even number of
+   * voters.
+   */
   private makesWay(before: GroupConfiguration, after: GroupConfiguration): boolean {
     const left = before.members.find(({ replicaId }) => after.members.every((each) => each.replicaId !== replicaId));
     const hasLearner = after.members.some(({ learner }) => learner);

@@ -9,8 +9,8 @@ import { membersText } from './member-watcher';
 
 const POLL_US = 250_000;
 /**
- * Time limit for repair and rebalancing to finish. Allows for remaining faults, the expiry of a node's registration, and a failed
- * leadership transfer.
+ * Time limit for repair and rebalancing to finish. It is long enough for the last faults to end, a node's registration to expire, and a
+ * leadership transfer to fail.
  */
 export const SETTLE_US = 60_000_000;
 

@@ -7,8 +7,8 @@ import { type ClientHost, counted, pause, type Workload, type WorkloadContext } 
 const ABSENCE_US_MAX = 5_000_000;
 
 /**
- * Workload that imitates coordinators which crash before phase 2 of a commit and come back much later. A committed transaction must stay
- * committed on both shards, and must never commit again.
+ * Workload that imitates a coordinator crash: the coordinator stops before phase 2 of a commit and resumes much later. A committed
+ * transaction must stay committed on both shards, and must never commit a second time.
  */
 export class OldTransactions implements Workload {
   readonly name = 'old-transactions';

@@ -10,11 +10,11 @@ export type Machine = SimNode<StorageNode>;
 
 const RESERVE_BYTES = 1 << 20;
 
-/** Data folders of the simulated storage nodes. Replaces the production code, which needs a real file system. */
+/** Simulated data folders of the storage nodes. This class stands in for the production code, which needs a real file system. */
 export class AilingDisks {
   /** Names of the machines whose disks are full. */
   readonly full = new Set<string>();
-  /** Corruption recorded in the data folders, by machine. */
+  /** Description of the corruption that each machine has recorded in its data folder, by machine name. */
   readonly recorded = new Map<string, string>();
   private readonly started = new Map<string, StorageNodeOptions>();
 
@@ -61,7 +61,7 @@ export class AilingDisks {
     return { ...options, space: { freeBytes, reserveBytes: RESERVE_BYTES } };
   }
 
-  /** Replaces the machine's disk. Never resolves, because a new process takes over. */
+  /** Replaces the machine's disk and restarts its process. The promise never resolves, because the calling process is killed. */
   private quarantine(name: string): Promise<never> {
     const machine = this.cluster.world.node(name) as Machine;
     this.cluster.world.probes.sometimes('folder-quarantined');

@@ -5,7 +5,10 @@ import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-grou
 import type { Machine } from './ailing-disks';
 import type { Scene } from './incidents';
 
-/** Time limit for the cluster to erase a row that was planted in one replica, or to report that no majority of the replicas agrees. */
+/**
+ * Time limit for the cluster to react to a row planted in one replica. The cluster must either erase the row, or report that no majority of
+ * the replicas has the same digest.
+ */
 const VERDICT_US = 30_000_000;
 
 /** Makes one replica diverge, by writing an extra row directly into its store. */
@@ -45,9 +48,10 @@ export async function spreadingDivergence(scene: Scene): Promise<void> {
 }
 
 /**
- * Row that is planted directly in a replica's store, bypassing the log. No client reads the row, so only a comparison of digests can detect
- * it.
- * Checks the invariant `right-copy-survives`: while any voter has the row, no voter without the row may leave the shard.
+ * Extra row that is written directly to one replica's store, bypassing the log. No client reads the row, so only a comparison of the
+ * replicas' digests can detect it.
+ *
+ * Checks the invariant `right-copy-survives`: as long as any voter has the extra row, the shard must keep all of its correct voters.
  */
 class StrayRow {
   constructor(
@@ -64,8 +68,8 @@ class StrayRow {
   }
 
   /**
-   * Waits until the cluster has erased the planted row. If the row has spread so that no majority of the replicas agrees, removes the row
-   * directly.
+   * Waits until the cluster has erased the planted row. If the row spreads to other replicas, the cluster may find no majority with equal
+   * digests. In that case, this method deletes the row itself.
    */
   async awaitVerdict(): Promise<void> {
     const { cluster, disks } = this.scene;

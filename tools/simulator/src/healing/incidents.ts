@@ -16,13 +16,13 @@ export interface Scene {
   readonly run: SeedRun<ClientHost>;
   readonly draws: Draws;
   readonly victim: Machine;
-  /** Storage node other than `victim`. */
+  /** Second storage node for the scenario; never the same as `victim`. */
   readonly neighbour: Machine;
   /** Injects random faults for some seconds, then ends all faults. */
   readonly storm: () => Promise<void>;
 }
 
-/** Time for which a test checks that a node keeps its corrupt data. It is longer than the delay before an automatic repair. */
+/** Time during which a node must keep its corrupt data, because a second node is down. It exceeds the delay of an automatic repair. */
 const TEMPTATION_US = 8_000_000;
 
 /**
@@ -59,7 +59,7 @@ export async function rottenStore({ cluster, disks, run, draws, victim, neighbou
   await run.until('corrupt-disk-heals', () => folders.every((isReplaced) => isReplaced()));
 }
 
-/** Fills a node's disk, and frees the space later. The node has a replica of every shard. */
+/** Fills a storage node's disk, and frees the space later. All shards are affected, because the node has a replica of each. */
 export async function fullDisk({ cluster, disks, run, victim, storm }: Scene): Promise<void> {
   const { client } = cluster.clients[0]?.host as ClientHost;
   const keys = Array.from({ length: 8 }, (_, index) => `space/${index}`);
@@ -87,8 +87,8 @@ export async function fullDisk({ cluster, disks, run, victim, storm }: Scene): P
 }
 
 /**
- * Starts a second storage node that uses the node id of an existing node.
- * The second node's data folder is one of three kinds: empty, with the id of the original folder, or from another cluster.
+ * Starts an impostor: a second storage node with the node id of an existing node.
+ * The impostor's data folder is empty, or has the same id as the original folder, or belongs to another cluster.
  */
 export async function impostor({ cluster, disks, run, draws, victim, storm }: Scene): Promise<void> {
   const folder = draws.pick([
@@ -121,7 +121,7 @@ export async function impostor({ cluster, disks, run, draws, victim, storm }: Sc
   await storm();
 }
 
-/** Returns a function that reports whether the machine's data folder has been replaced since this call. */
+/** Remembers a machine's current data folder. Returns a function that reports whether that folder has since been replaced. */
 function watchFolder(cluster: SimulatedCluster, { name }: Machine): () => boolean {
   const before = cluster.incarnationOf(name);
   return () => cluster.incarnationOf(name) !== before;

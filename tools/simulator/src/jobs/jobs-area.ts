@@ -73,8 +73,8 @@ class JobsArea implements Site {
   }
 
   /**
-   * Sometimes injects a race condition: delays the command to delete a map output, makes the next attempt of that map task fail, and elects
-   * a new master.
+   * Sometimes provokes a race in three steps: delays the command to delete a map output, makes the next attempt of that map task fail, and
+   * elects a new master.
    */
   discarding(output: AttemptId, session: SimSession): void {
     const name = parseAttemptId(output);
@@ -140,7 +140,7 @@ class JobsArea implements Site {
     this.workers.set(node, new SimWorker(this, node));
   }
 
-  /** Returns a master that answers requests. Clients cannot tell a deposed master from the leader. */
+  /** Returns a random running master, if any. It may be a deposed master, because clients cannot distinguish one from the leader. */
   private anyMaster(): SimMaster | undefined {
     const running = this.masters.filter(({ process }) => process.state === 'running');
     return running.length === 0 ? undefined : this.world.random.pick(running);

@@ -24,7 +24,7 @@ export type Partitions = readonly (readonly number[])[];
 
 /** Callbacks that a simulated worker provides to one task attempt. */
 export interface Executor {
-  /** Calls `next` after the simulated processing time of one record, unless the attempt is stopped first. */
+  /** Waits for the simulated processing time of one record, and then calls `next`. Skips the call if the attempt has been stopped. */
   readonly work: (fraction: number, next: () => void) => void;
   readonly end: (report: AttemptReport, output?: Partitions) => void;
 }
@@ -88,7 +88,7 @@ export class SimAttempt {
     this.work(() => this.nextRecord());
   }
 
-  /** Retries a transaction until its outcome is known. A transaction in flight may commit after its attempt has died. */
+  /** Retries a transaction until its outcome is known. A transaction in flight may still commit after the task attempt has died. */
   private transact(batch: readonly number[], decide: (fence: Fence<Checkpoint>) => FenceVerdict<Checkpoint>): void {
     const { world, job } = this;
     const { attempt } = this.order;

@@ -3,8 +3,8 @@ import { type JobWorld, promise } from './job-world';
 
 const SPLIT_RECORDS = 3;
 /**
- * Index of the input split whose map task can get stuck. It is not one of the first splits, because the scheduler queues map tasks on a
- * worker only after it has measured the speed of earlier ones.
+ * Index of the input split whose map task can get stuck. The test needs the scheduler to queue tasks on workers, which it does only after
+ * it has timed the first tasks. The stuck split is therefore not among the first.
  */
 const STUCK_SPLIT = 8;
 
@@ -16,8 +16,11 @@ export interface Checkpoint {
 }
 
 /**
- * Simulated bug in the user's code. A `hiccup` throws only once in the whole job.
- * For a `crash`, the responsible record is known only in careful mode, in which an attempt notes each record before processing it.
+ * Simulated bug in the user's code.
+ * - `throw`: the code throws on one record.
+ * - `hiccup`: like `throw`, but only once in the whole job.
+ * - `crash`: the executor crashes on one record. The attempt can report which record only in careful mode, where it notes each record
+ *   before processing it.
  */
 interface Bug {
   readonly kind: 'throw' | 'crash' | 'hiccup';
@@ -26,15 +29,15 @@ interface Bug {
 }
 
 /**
- * Simulated job, as its user sees it. Its records are numbers that map and reduce pass on unchanged, so the output must contain each record
- * exactly once.
+ * Simulated job, from the user's point of view. The input records are numbers, and map and reduce pass them through unchanged. The output
+ * must therefore contain each record exactly once.
  */
 export class SimJob {
   readonly plan: JobPlan;
   readonly target: 'files' | 'store';
   /**
-   * Whether each map attempt partitions its records differently. If so, reduce tasks lose or duplicate records when they read the outputs
-   * of different attempts of one map task.
+   * Whether each attempt of a map task partitions its records differently. In such a job, all reduce tasks must read the output of the same
+   * attempt. Otherwise, records are lost or duplicated.
    */
   readonly nondeterministic: boolean;
   /** Maximum time that a healthy worker needs to process one record. */
@@ -43,7 +46,7 @@ export class SimJob {
   /** Files in the staging folder. */
   readonly staged = new Map<AttemptId, readonly number[]>();
   readonly fences = new Map<string, FenceRow<Checkpoint>>();
-  /** Whether a master has prepared the output. */
+  /** Whether a master has prepared the job's output for writing. */
   prepared = false;
   open = true;
   accepted = false;
@@ -96,7 +99,7 @@ export class SimJob {
     return Array.from({ length: SPLIT_RECORDS }, (_, offset) => index * SPLIT_RECORDS + offset);
   }
 
-  /** Makes the next map attempt on a split throw once. Does nothing if the job has ever had a bug. */
+  /** Makes the next map attempt on a split throw an error once. Does nothing if a bug has already been planted in this job. */
   addHiccup(split: number): void {
     if (this.flawless) this.bug = { kind: 'hiccup', task: 'map', record: split * SPLIT_RECORDS };
     this.flawless = false;
@@ -107,15 +110,15 @@ export class SimJob {
   }
 
   /**
-   * Reports whether a split's map task is stuck until all other map tasks have started.
-   * If the scheduler queues another task behind the stuck one, the job hangs (invariant `no-task-waits-behind-a-stuck-one`).
+   * Reports whether a split's map task is currently stuck. A stuck task continues only after all other map tasks have started.
+   * The job therefore hangs if the scheduler queues another task behind the stuck one (invariant `no-task-waits-behind-a-stuck-one`).
    */
   isStuck(split: number): boolean {
     const { splitBytes, mapsRunningMax } = this.plan;
     return mapsRunningMax === undefined && split === STUCK_SPLIT && this.executions < splitBytes.length;
   }
 
-  /** Makes results visible to the user. */
+  /** Adds records to the job's output, which makes them visible to the user. */
   publish(records: readonly number[]): void {
     promise(this.outcome === undefined, 'no-write-after-the-end', this.id);
     promise(!records.some((record) => this.output.includes(record)), 'results-are-written-once', [this.id, records]);
@@ -132,7 +135,7 @@ export class SimJob {
     promise(this.committedParts === parts.join(), 'one-committed-attempt-per-task', [this.committedParts, parts]);
   }
 
-  /** Closes the job's output. Keeps the rows that fence the tasks' writes, because a real master removes them only in later transactions. */
+  /** Closes the job's output. Keeps the tasks' fencing rows, because a real master also deletes them only later, in separate transactions. */
   release(): void {
     this.open = false;
     this.staged.clear();

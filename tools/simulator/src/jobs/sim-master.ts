@@ -59,7 +59,7 @@ export class SimMaster {
     this.write();
   }
 
-  /** Reports a job's status to its simulated client, if the job has ended. */
+  /** Reports the final status of a job to the simulated client. Does nothing if the job is still running. */
   show(id: string): void {
     const view = this.scheduler.view(id);
     if (view?.outcome !== undefined) this.site.job(id).ended(view, this.scheduler.skipped(id));
@@ -166,7 +166,10 @@ export class SimMaster {
     });
   }
 
-  /** Sends an atomic batch of writes to the journal. The batch size is random, so that a crash can happen between any two writes. */
+  /**
+   * Writes the next batch of pending changes to the journal atomically. The batch size is random, so that the simulation can test a crash
+   * between any two changes.
+   */
   private write(): void {
     const { world } = this.site;
     if (this.writing || this.unwritten.length === 0) return;

@@ -6,8 +6,8 @@ import type { SimJob } from './sim-job';
 import type { SimSession } from './sim-session';
 
 /**
- * Maximum number of input records for a straggler attempt. A straggler stays slow after the faults have ended, so with more records it
- * would look like a hang.
+ * Largest input, in records, for which an attempt may become a straggler. A straggler stays slow even after the faults have ended, so a
+ * straggler with more records would make the job appear to hang.
  */
 const STRAGGLER_RECORDS_MAX = 4;
 
@@ -19,7 +19,7 @@ export interface Site {
   job(id: string): SimJob;
   /** Notifies the run that a master starts a commit, so that the run can inject a fault at that moment. */
   committing(job: SimJob): void;
-  /** Notifies the run that a master is about to order the deletion of a map output. */
+  /** Notifies the simulation that a master is about to tell a worker to delete a map output. */
   discarding(output: AttemptId, session: SimSession): void;
 }
 

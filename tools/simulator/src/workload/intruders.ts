@@ -8,7 +8,7 @@ import type { ClientHost, Workload, WorkloadContext } from './workload';
 const PROPERTIES = ['access-needs-a-right', 'ids-belong-to-their-owner', 'rights-are-recent'] as const;
 type Property = (typeof PROPERTIES)[number];
 
-/** Maximum age of cached permissions, measured in true time. Includes a margin for a node's clock that runs 10 % slow. */
+/** Maximum age of cached permissions, in true simulation time. Includes a margin, because a node's clock may run 10 % slow. */
 const STALE_US = RIGHTS_AGE_US_MAX / 0.9;
 const TIMEOUT_US = 1_000_000;
 
@@ -109,8 +109,8 @@ export class Intruders implements Workload {
 }
 
 /**
- * Starts a commit that locks a key range and can never finish, then abandons it. The shard must release the locks by itself (check
- * `no-orphan-intents`).
+ * Sends a commit that locks a key range but cannot succeed, and then abandons the transaction. The shard must release the locks by itself,
+ * as the check `no-orphan-intents` verifies.
  */
 function abandonLocks(client: SynodClient, random: Random): Promise<unknown> {
   const id = ownedTxnId(random.bytes(16).toString('hex'), 'mallory');

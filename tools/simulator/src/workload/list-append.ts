@@ -2,7 +2,7 @@ import type { Transaction } from '@synod/client';
 import { checkListAppend, History, type ListStep } from '@synod/simulation';
 import { type ClientHost, inBurst, pause, recordFailure, type Workload, type WorkloadContext } from './workload';
 
-/** Number of lists in use. The first list is special: it is changed only by plain puts of the whole list, one at a time. */
+/** Number of lists in use. The first list is special: it is only ever overwritten as a whole, by one put at a time. */
 const LIVE_KEYS = 5;
 /** Maximum length of a list. When a list is full, the workload starts a new list under a new key. */
 const APPENDS_PER_KEY = 40;

@@ -1,12 +1,12 @@
 import { type Anomaly, History, verdictOf } from '@synod/simulation';
 import { type ClientHost, recordFailure, type Workload, type WorkloadContext } from './workload';
 
-/** Keys of the counters. The keys are on different shards, so updating both in one transaction creates write intents. */
+/** Keys of the counters. They are on different shards, so a transaction that updates both uses two-phase commit and write intents. */
 const KEYS = ['counter/x', 'counter/y'] as const;
 const MAX_AGES_MS = [50, 100, 20, 200, 2];
 /**
  * Number of operations after which the readers switch to another staleness limit (`maxAgeMs`).
- * All readers use the same limit at a time. Otherwise, reads with a low limit would refresh the cache and hide stale entries.
+ * All readers switch together. With mixed limits, reads with a low limit would keep the cache fresh and hide staleness bugs.
  */
 const OPERATIONS_PER_LIMIT = 60;
 
@@ -15,8 +15,8 @@ type Input = { readonly f: 'increment' } | { readonly f: 'get'; readonly maxAgeM
 type Counts = Readonly<Record<string, number>>;
 
 /**
- * Workload that increments counters and reads them with bounded staleness. If a read allows a staleness of T, its result must not be lower
- * than any count that a client saw at least T before the read.
+ * Workload that increments counters and reads them with bounded staleness. A read that allows a staleness of T must return at least the
+ * highest count that any client had seen T before the read.
  */
 export class RecentCounters implements Workload {
   readonly name = 'recent counters';

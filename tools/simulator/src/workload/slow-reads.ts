@@ -1,7 +1,7 @@
 import { type Anomaly, verdictOf } from '@synod/simulation';
 import { type ClientHost, endOfFailure, type Workload, type WorkloadContext } from './workload';
 
-/** Test keys, all on one shard. Their number is large, so that reading their old versions can take longer than a replica move. */
+/** Test keys, all on one shard. There are many, so that reading all their old versions can take longer than moving a replica. */
 const KEYS = Array.from({ length: 200 }, (_, index) => `{slow}/${index}`);
 
 /**

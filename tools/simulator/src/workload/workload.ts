@@ -32,7 +32,7 @@ export interface Workload<H = ClientHost> {
   readonly name: string;
   /** Number of client processes that run the workload at the same time. */
   readonly clients: number;
-  /** Creates initial data, before any fault. */
+  /** Creates the workload's initial data. Runs before any fault is injected. */
   prepare?(host: H): Promise<void>;
   /** Runs one operation of one client. Rejects only on errors that are bugs. */
   step(host: H, client: number): Promise<void>;

@@ -13,8 +13,8 @@ import {
 const PAGE_BYTES = 4_096;
 const META_PAGES = 2;
 /**
- * Target size of a B+tree node, in bytes. A record that does not fit starts a new node and leaves the rest of the old one empty, so larger
- * nodes waste less space.
+ * Target size of a B+tree node, in bytes. When a record does not fit, the rest of the node stays empty. Large nodes make this unused space
+ * a smaller share of the file.
  */
 const NODE_BYTES = 8 * PAGE_BYTES;
 

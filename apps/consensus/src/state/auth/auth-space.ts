@@ -59,7 +59,7 @@ export class AuthSpace {
     this.prefix = Buffer.concat([groupPrefix, AUTH]);
   }
 
-  /** Returns a copy that keeps the current key prefix, even if the original's prefix changes later. */
+  /** Returns a copy of this object that is unaffected by later changes to the original's key prefix. */
   copy(): AuthSpace {
     return new AuthSpace(this.groupPrefix);
   }

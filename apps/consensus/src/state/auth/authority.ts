@@ -20,16 +20,16 @@ export type Authority =
   /** The member itself, acting for an internal task such as lease expiry. This caller has all permissions. */
   | { readonly kind: 'member' }
   /**
-   * User who authenticated with a token or certificate. `revision` is the auth revision at that time. If users, roles or permissions change
-   * afterwards, key access fails with `auth-old-revision`.
+   * User who authenticated with a token or certificate. `revision` is the version of the users and roles at authentication. If users, roles
+   * or permissions change afterwards, key access fails with `auth-old-revision`.
    *
-   * `secure` selects the access rules of a secure cluster. It is stored in the log entry, so that all members apply the same rules
+   * `secure` selects the access rules of a secure cluster. The flag is stored in the log entry, so that all members apply the same rules
    * regardless of their own settings.
    */
   | { readonly kind: 'user'; readonly name: string; readonly revision: AuthRevision; readonly secure?: true }
   /** Node of a secure cluster. Its role and id determine its permissions. */
   | ({ readonly kind: 'node' } & NodeName)
-  /** Running job that the user `name` has submitted to a secure cluster. The job's only permission is to read the routing metadata. */
+  /** Running job in a secure cluster. `name` is the user who submitted the job. The job may only read the routing metadata. */
   | { readonly kind: 'job'; readonly name: string; readonly job: string };
 
 export const NOBODY: Authority = { kind: 'nobody' };
@@ -200,7 +200,7 @@ export class Authorities {
     return authority.kind === 'member' || (!this.meta(reader).enabled && !isSecure(authority));
   }
 
-  /** Returns the caller's permissions that apply to a key range. */
+  /** Returns the set of permissions to check when the caller accesses the given key range. */
   private grantsFor(reader: StoreReader, authority: Authority, key: Buffer, rangeEnd: Buffer): Grants | undefined {
     if (authority.kind === 'node') return grantsOfNode(authority);
     const grants = 'name' in authority ? this.grantsOf(reader, authority.name) : undefined;
@@ -210,7 +210,10 @@ export class Authorities {
     return !grants.administrator && isReserved(spanOf(key, rangeEnd)) ? ROUTING_GRANTS : grants;
   }
 
-  /** Reports whether a node tries to use a client's lease, or a client tries to use a node's lease. Neither is allowed. */
+  /**
+   * Reports whether a lease belongs to the other kind of caller. A node may not use a client's lease, and a client may not use a node's
+   * lease.
+   */
   private isForeignLease(reader: StoreReader, authority: Authority, lease: LeaseId): boolean {
     const { keySpaces } = this;
     const holders = keySpaces.withLease(reader, lease);

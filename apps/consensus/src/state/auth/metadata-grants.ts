@@ -31,7 +31,7 @@ const ROUTING: readonly Permission[] = [
   { access: 'read', ...prefixRange(storePrefix()) },
 ];
 
-/** Permissions of every authenticated caller in a secure cluster: read access to the routing keys, which locate nodes and shards. */
+/** Permissions that every authenticated caller has in a secure cluster: read access to the keys that locate nodes and shards. */
 export const ROUTING_GRANTS = new Grants(false, ROUTING);
 
 /**

@@ -1,8 +1,8 @@
 import type { AttemptId, JobId, TaskKind } from '../ids';
 
 /**
- * Sort key that orders task attempts by when they were assigned. It consists of the master's epoch and a counter, so it is unique without a
- * journal write.
+ * Sort key that orders task attempts by assignment time. It consists of the master's epoch and a counter. Each master has its own epoch, so
+ * the key is unique even though the counter is never persisted.
  */
 export interface AttemptRank {
   readonly epoch: number;

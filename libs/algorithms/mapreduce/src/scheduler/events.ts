@@ -16,7 +16,7 @@ export interface Registration<P extends Payloads = Payloads> {
   readonly outputs: readonly AttemptId[];
   /** Final reports of attempts that the worker must send again, because no master has acknowledged them. */
   readonly reports: readonly AttemptReport<P>[];
-  /** Jobs for which the worker still has state. May omit jobs that appear in the other fields. */
+  /** Jobs for which the worker still has state. A job may be omitted if another field of this object already refers to it. */
   readonly jobs: readonly JobId[];
 }
 
@@ -28,7 +28,10 @@ export type SchedulerEvent<P extends Payloads = Payloads> =
   | { readonly kind: 'journaled'; readonly position: number }
 
   // Events of jobs.
-  /** A client has submitted a job. If `plan` is absent, the scheduler emits a `plan` effect. A duplicate submission causes only `accepted`. */
+  /**
+   * A client has submitted a job. If the event includes no plan, the scheduler requests one with a `plan` effect. For a duplicate
+   * submission, the scheduler only emits `accepted` again.
+   */
   | {
       readonly kind: 'submit';
       readonly job: JobId;
@@ -55,9 +58,9 @@ export type SchedulerEvent<P extends Payloads = Payloads> =
   | { readonly kind: 'report'; readonly worker: WorkerId; readonly report: AttemptReport<P> }
   /** An attempt has processed `fraction` of its input, from 0 to 1. */
   | { readonly kind: 'progress'; readonly worker: WorkerId; readonly attempt: AttemptId; readonly fraction: number }
-  /** A session has broken. The worker keeps its tasks if it registers again within `RECONNECT_MS`. */
+  /** A worker has disconnected. It keeps its tasks if it registers again within `RECONNECT_MS`. */
   | { readonly kind: 'worker-disconnected'; readonly worker: WorkerId }
-  /** A worker is dead or has long been silent, and the host has closed its session. The worker may still register again. */
+  /** The host has closed a worker's session, because the worker died or was silent for too long. The worker may register again later. */
   | { readonly kind: 'worker-lost'; readonly worker: WorkerId; readonly reason: string };
 
 /** Map outputs that a reduce attempt must fetch from one worker. */
@@ -87,15 +90,15 @@ export type WorkerEffect<P extends Payloads = Payloads> =
       readonly partitions: { readonly start: number; readonly end: number };
       readonly sources: readonly MapSource[];
     } & Assignment<P>)
-  /** Stops an attempt. The slot is free when the attempt's report arrives. */
+  /** Command that tells a worker to stop an attempt. The attempt occupies its slot until its final report reaches the master. */
   | { readonly kind: 'stop'; readonly worker: WorkerId; readonly attempt: AttemptId }
   /** Stops an attempt only if the attempt still waits for a slot. */
   | { readonly kind: 'recall'; readonly worker: WorkerId; readonly attempt: AttemptId }
-  /** Allows the worker to forget a report. */
+  /** Acknowledgement of an attempt's final report. The worker may now discard the report. */
   | { readonly kind: 'acknowledge'; readonly worker: WorkerId; readonly attempt: AttemptId }
   /** Deletes a map output. */
   | { readonly kind: 'discard'; readonly worker: WorkerId; readonly attempt: AttemptId }
-  /** Stops all attempts of a job, and deletes their outputs and reports. Needs no answer. */
+  /** Command that tells a worker to stop a job's attempts and to delete their outputs and reports. The worker does not reply. */
   | { readonly kind: 'forget-job'; readonly worker: WorkerId; readonly job: JobId };
 
 /**

@@ -19,23 +19,23 @@ export interface Completion<P extends Payloads = Payloads> extends WorkerName {
   readonly sizes: PackedSizes;
   readonly skippedCount: number;
   readonly skipped: readonly P['record'][];
-  /** Statistics for display only: the task's number of attempts and of lost outputs, up to this completion. */
+  /** Number of attempts and number of lost outputs that the task had when it completed. Both are for display only. */
   readonly attempts: number;
   readonly outputsLost: number;
 }
 
-/** History of the errors of user code in one task. */
+/** History of user-code errors in one task. */
 export interface Blame<P extends Payloads = Payloads> {
   readonly errors: number;
   /**
-   * Mode of the task's next attempt. A `repeat` attempt is a plain retry. A `careful` attempt also tracks which record it is processing.
-   * If an attempt in either of these two modes fails, the bad record is skipped or the job fails.
+   * Mode of the task's next attempt. A `repeat` attempt is a plain retry. A `careful` attempt is a retry that tracks which record it is
+   * processing. If a retry fails on a known record, that record is skipped or the job fails.
    */
   readonly next: 'first' | 'repeat' | 'careful';
   readonly skip: readonly P['record'][];
   /**
-   * Rank (epoch and counter) of the last attempt that was assigned before the latest error. The scheduler ignores reports from this attempt
-   * and earlier ones, so that no error counts twice.
+   * Epoch and counter of the last attempt assigned before the task's latest error. The scheduler ignores reports from this attempt and
+   * earlier ones, so that no error counts twice.
    */
   readonly obsolete: AttemptRank;
 }
@@ -58,10 +58,10 @@ export type JobEntry<P extends Payloads = Payloads> = { readonly job: JobId } & 
 export type JournalEntry<P extends Payloads = Payloads> =
   | JobEntry<P>
   | { readonly kind: 'ended'; readonly job: JobId; readonly view: JobView<P>; readonly skipped: readonly P['record'][] }
-  /** Workers for which the next master waits before it assigns tasks. */
+  /** List of workers. After a failover, the new master waits for them to register before it assigns tasks. */
   | { readonly kind: 'roster'; readonly workers: readonly WorkerName[] };
 
-/** Change of the journal. Each write is atomic. After a crash, a prefix of the writes survives. */
+/** Atomic write to the journal. A crash may lose the latest writes, but never leaves a gap. */
 export type JournalWrite<P extends Payloads = Payloads> =
   | { readonly kind: 'put'; readonly key: string; readonly entry: JournalEntry<P> }
   | { readonly kind: 'erase'; readonly prefix: string };

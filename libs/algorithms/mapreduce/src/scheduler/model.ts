@@ -3,9 +3,9 @@ import type { AttemptId } from '../ids';
 
 /** Types of the data that the scheduler stores for its host and never interprets. All values must be JSON-serializable. */
 export interface Payloads {
-  /** Description of a job. Kept after the job's end, so it should be small. */
+  /** Description of a job. It should be small, because it is kept after the job finishes. */
   readonly spec: unknown;
-  /** Splits and other data that only tasks need. Dropped at the job's end. */
+  /** Input splits and other data that only the job's tasks need. Discarded when the job finishes. */
   readonly input: unknown;
   /** Description of an input record or a reduce key on which user code failed. */
   readonly record: unknown;
@@ -22,8 +22,8 @@ export interface JobPlan<P extends Payloads = Payloads> {
   readonly reduceStarts: 'by-size' | readonly number[];
   /**
    * Whether the reduce task may start before the map's result is durable in the journal.
-   * Safe only for a job with one map task, one partition and file output. For such a job, a new master would plan the same reduce task, and
-   * a lost attempt leaves no results behind.
+   * Safe only for a job that has one map task and one partition, and that writes its output to files. After a failover, a new master would
+   * plan the same reduce task for such a job, and a lost attempt leaves no partial results.
    */
   readonly earlyReduce?: boolean;
   /** Whether two attempts of one map must have the same output. Ignored for a job without a reduce phase. */
@@ -44,7 +44,7 @@ export interface AttemptResult<P extends Payloads = Payloads> {
   readonly counters: Counters;
   /** Size of each partition of a map output. Ignored for a task that writes the job's final output. */
   readonly outputBytes: readonly number[];
-  /** Digest of a map output. An empty digest is never compared. */
+  /** Digest of a map output, used to detect nondeterministic map functions. An empty digest skips this check. */
   readonly digest: string;
   /** Number of records that this attempt skipped because user code threw. Records on the assignment's skip list are not counted. */
   readonly skippedCount: number;
@@ -57,9 +57,9 @@ export type AttemptReport<P extends Payloads = Payloads> = { readonly attempt: A
   | { readonly kind: 'finished'; readonly result: AttemptResult<P> }
   /** User code threw, hung, exited or exceeded a limit. `record` is present if the worker knows the record at fault. */
   | { readonly kind: 'user-error'; readonly reason: string; readonly record?: P['record'] | undefined }
-  /** The job cannot succeed. For example, an input file is invalid, or this attempt alone would skip more than `skipsMax` records. */
+  /** Error that fails the whole job. Examples: an input file is invalid, or a single attempt would skip more than `skipsMax` records. */
   | { readonly kind: 'input-error'; readonly reason: string }
-  /** An input file or the staging folder is missing or forbidden. The cause may be a bad mount on one worker. */
+  /** An input file or the staging folder is missing, or access to it was denied. The cause may be a bad mount on one worker. */
   | { readonly kind: 'path-error'; readonly reason: string }
   /** The attempt failed through no fault of the job: for example, the disk is full, or a newer attempt has claimed the output. */
   | { readonly kind: 'machine-fault'; readonly reason: string }

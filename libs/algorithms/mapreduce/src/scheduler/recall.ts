@@ -5,9 +5,9 @@ import type { Payloads } from './model';
 const QUEUED_MS_MAX = 500;
 
 /**
- * Takes back attempts that are queued on a worker behind a slow attempt (invariant `no-task-waits-behind-a-stuck-one`).
- * Does so only if a slot is free or another job competes for slots.
- * A worker ignores the request if the attempt has already started, so no work is repeated.
+ * Recalls attempts that are queued on a worker behind a slow attempt (invariant `no-task-waits-behind-a-stuck-one`).
+ * Does nothing unless a slot is free or another job is competing for slots.
+ * The worker ignores the recall if it has already started the attempt, so no work is repeated.
  */
 export function recallQueued<P extends Payloads>(job: Job<P>, jobs: Iterable<Job<P>>): void {
   const { roster, effects, nowMs } = job.context;

@@ -4,7 +4,7 @@ import type { WorkerName } from './journal';
 import type { Payloads } from './model';
 import type { EffectQueue } from './effect-queue';
 
-/** Time for which a worker keeps its tasks after its session has broken. */
+/** Grace period in which a disconnected worker can reconnect without losing its tasks. */
 export const RECONNECT_MS = 1_000;
 /** Maximum time for which a new master waits for the workers of the previous master. */
 export const ADOPTION_MS = 2_000;
@@ -25,7 +25,7 @@ interface AbsentWorker extends WorkerName {
 export class Roster<P extends Payloads> {
   readonly connected = new Map<WorkerId, Worker>();
   private readonly absent = new Map<WorkerId, AbsentWorker>();
-  /** Workers of the previous master that have not registered. Their running attempts are unknown. */
+  /** Workers of the previous master that have not yet registered with this master. This master does not know which attempts they run. */
   private readonly awaited = new Set<WorkerId>();
 
   constructor(private readonly effects: EffectQueue<P>) {}
@@ -50,7 +50,7 @@ export class Roster<P extends Payloads> {
     return [...this.absent.values()].filter(({ deadlineMs }) => deadlineMs <= nowMs);
   }
 
-  /** Starts to wait for the workers of the previous master. */
+  /** Starts the grace period in which the previous master's workers can register with this master. */
   inherit(names: readonly WorkerName[], nowMs: number): void {
     for (const name of names) {
       this.absent.set(name.worker, { ...name, deadlineMs: nowMs + ADOPTION_MS });

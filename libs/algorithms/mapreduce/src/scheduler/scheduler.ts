@@ -17,19 +17,22 @@ import { recallQueued } from './recall';
 import { Roster, type Worker } from './roster';
 import type { JobView, TaskView } from './views';
 
-/** Interval between `tick` events. Ticks drive only timeouts, back-offs, recalls and backups; a job without faults needs none. */
+/**
+ * Interval between `tick` events. Ticks drive only timeouts, back-offs, backup attempts and the recall of queued attempts. A job without
+ * faults completes without any ticks.
+ */
 export const TICK_MS = 100;
 
-/** Required job stage for each failure event. The scheduler ignores the event if the job is in another stage. */
+/** Maps each failure event to the job stage in which it is valid. The scheduler ignores the event in any other stage. */
 const FAILING_STAGE = { 'plan-failed': 'planning', 'open-failed': 'running', 'commit-failed': 'committing' } as const;
 
 export interface SchedulerOptions<P extends Payloads> {
   /** Epoch of this master. Higher than the epoch of every earlier master. */
   readonly epoch: number;
-  /** Journal entries, in any order. The host must read them only after it has used `epoch` to fence off earlier masters. */
+  /** Journal entries, in any order. Before reading them, the host must fence off earlier masters with `epoch`. */
   readonly journal: Iterable<JournalEntry<P>>;
   readonly nowMs: number;
-  /** Names a split in an error message. */
+  /** Returns a description of an input split for use in error messages. */
   readonly describeSplit: (input: P['input'], index: number) => string;
 }
 
@@ -72,7 +75,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     return this.effects.take();
   }
 
-  /** Returns the state of a job at the last step. Takes time in proportion to the job's tasks. */
+  /** Returns the state of a job as of the scheduler's last step. The cost is linear in the job's number of tasks. */
   view(id: JobId): JobView<P> | undefined {
     const job = this.jobs.get(id);
     return job === undefined ? this.history.jobs.get(id)?.view : jobView(job);
@@ -84,7 +87,10 @@ export class Scheduler<P extends Payloads = Payloads> {
     return [...ended, ...[...this.jobs.values()].map(jobView)].sort((a, b) => a.submittedMs - b.submittedMs);
   }
 
-  /** Returns the maps and then the reduces of a job. Empty if the job ended under an earlier master, or if its task list was evicted. */
+  /**
+   * Returns a job's tasks, map tasks first. The list is empty if the job finished under an earlier master, or if its tasks were evicted
+   * from the job history.
+   */
   tasks(id: JobId): readonly TaskView[] {
     const job = this.jobs.get(id);
     return job === undefined ? (this.history.tasks.get(id) ?? []) : taskViews(job.state);
@@ -100,7 +106,7 @@ export class Scheduler<P extends Payloads = Payloads> {
     return (this.jobs.get(id)?.state.submitted ?? this.history.jobs.get(id)?.view)?.spec;
   }
 
-  /** Returns the plan of a job that has not ended. */
+  /** Returns the plan of an unfinished job. */
   plan(id: JobId): JobPlan<P> | undefined {
     return this.jobs.get(id)?.state.plan;
   }

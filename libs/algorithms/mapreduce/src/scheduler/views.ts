@@ -2,7 +2,7 @@ import type { Counters } from '../counters';
 import type { AttemptId, JobId, TaskKind } from '../ids';
 import type { JobOutcome, Payloads } from './model';
 
-/** Maximum number of skipped records that a job describes. The job counts all of them. */
+/** Maximum number of skipped records that a job lists individually. Further skipped records are only counted. */
 export const SKIPPED_LISTED_MAX = 1_000;
 
 /** Phase of a job. A job returns from `reducing` to `mapping` if a map output is lost. */
@@ -12,7 +12,7 @@ export interface TaskCounts {
   readonly total: number;
   readonly running: number;
   readonly completed: number;
-  /** Number of errors of user code. */
+  /** Number of errors in user code. */
   readonly failures: number;
 }
 
@@ -23,7 +23,7 @@ export interface MachineFault {
   readonly atMs: number;
 }
 
-/** Work of one job on one worker. */
+/** Summary of a job's running attempts and map outputs on one worker. */
 export interface WorkerView {
   readonly node: string;
   readonly runningMaps: number;
@@ -49,16 +49,16 @@ export interface JobView<P extends Payloads = Payloads> {
   readonly remainingMs?: number | undefined;
   readonly maps: TaskCounts;
   readonly reduces: TaskCounts;
-  /** First partition of each reduce task. Empty until all maps have finished once. */
+  /** First partition of each reduce task. Empty until every map task has completed at least once. */
   readonly reduceStarts: readonly number[];
   /** Number of map outputs that were lost. */
   readonly mapsRerun: number;
   readonly counters: Counters;
   readonly skippedCount: number;
   readonly workers: readonly WorkerView[];
-  /** Number of backup attempts since the last takeover. */
+  /** Number of backup attempts since the last master failover. */
   readonly backupCount: number;
-  /** Number of machine faults since the last takeover. */
+  /** Number of machine faults since the last master failover. */
   readonly faultCount: number;
   /** Latest machine faults, oldest first. */
   readonly faults: readonly MachineFault[];

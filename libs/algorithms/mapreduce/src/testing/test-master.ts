@@ -13,7 +13,7 @@ export function aResult(result: Partial<AttemptResult> = {}): AttemptResult {
   return { counters: { tasks: 1 }, outputBytes: [10], digest: 'same', skippedCount: 0, skipped: [], ...result };
 }
 
-/** Host of a scheduler for tests. Keeps the journal in memory, and answers `open`, `commit` and `release` at once. */
+/** Test host for a scheduler. Keeps the journal in memory, and completes the `open`, `commit` and `release` effects immediately. */
 export class TestMaster {
   readonly scheduler: Scheduler;
   /** Assigned attempts that have not reported, oldest first. */
@@ -33,7 +33,7 @@ export class TestMaster {
     this.tick(0);
   }
 
-  /** Returns the next master, which knows only the durable part of the journal. */
+  /** Simulates a failover and returns the new master. The new master sees only the durable journal entries. */
   successor(): TestMaster {
     return new TestMaster(new Map(this.journal), this.epoch + 1, this.nowMs);
   }
@@ -94,7 +94,7 @@ export class TestMaster {
     });
   }
 
-  /** Returns the oldest open attempt, of any worker or of the given worker. */
+  /** Returns the oldest attempt that has not reported yet. If `worker` is given, considers only that worker's attempts. */
   next(worker?: string): Assigned {
     for (const assigned of this.open.values()) if (worker === undefined || assigned.worker === worker) return assigned;
     throw new Error(`no attempt is open on ${worker ?? 'any worker'}`);

@@ -2,7 +2,7 @@ import { type AttemptRank, compareRanks } from '../scheduler/attempt-id';
 
 /**
  * Fence row: a row in the store that guards the output of one task (invariant `results-are-written-once`).
- * Each transaction of the task reads this row, and updates it atomically with a batch of results.
+ * The task writes each batch of results in a transaction that also reads and updates this row.
  */
 export interface FenceRow<Checkpoint> {
   /** Attempt that owns the task's output. No other attempt may write results. */
@@ -15,23 +15,26 @@ export interface FenceRow<Checkpoint> {
 
 /** Values that a transaction has read from the store. */
 export interface Fence<Checkpoint> {
-  /** Whether the job may write. The master closes the output before it reports the job's end (invariant `no-write-after-the-end`). */
+  /**
+   * Whether the job's output is open for writing. The master closes it before reporting the job as finished (invariant
+   * `no-write-after-the-end`).
+   */
   readonly open: boolean;
   readonly row: FenceRow<Checkpoint> | undefined;
 }
 
 export type FenceVerdict<Checkpoint> =
-  /** The transaction must write `row`, and its batch if it has one. */
+  /** The caller's transaction must write the fence row `row`, together with its batch of results, if any. */
   | { readonly kind: 'write'; readonly row: FenceRow<Checkpoint> }
   /**
-   * The batch is already committed: an earlier transaction succeeded, although its outcome was unknown. The attempt continues with the next
-   * batch.
+   * The batch is already committed: an earlier transaction wrote it, but the worker never learned the outcome. The attempt continues with
+   * the next batch.
    */
   | { readonly kind: 'written'; readonly row: FenceRow<Checkpoint> }
   /** The job has ended, or a newer attempt has claimed the task. The attempt must stop. */
   | { readonly kind: 'refused' };
 
-/** Decides whether an attempt may take over the output of its task. An attempt may repeat its claim. */
+/** Decides whether an attempt may claim ownership of its task's output. A repeated claim by the current owner succeeds. */
 export function claimFence<C>({ open, row }: Fence<C>, { epoch, counter }: AttemptRank): FenceVerdict<C> {
   const holder = { epoch, counter };
   if (!open || (row !== undefined && compareRanks(holder, row.holder) < 0)) return { kind: 'refused' };
@@ -39,8 +42,8 @@ export function claimFence<C>({ open, row }: Fence<C>, { epoch, counter }: Attem
 }
 
 /**
- * Decides whether an attempt may write its next batch.
- * @param last fence row that the attempt wrote last
+ * Decides whether an attempt may write its next batch of results.
+ * @param last fence row from the attempt's previous write
  * @param checkpoint progress of the task after the batch
  */
 export function advanceFence<C>({ open, row }: Fence<C>, last: FenceRow<C>, checkpoint: C): FenceVerdict<C> {

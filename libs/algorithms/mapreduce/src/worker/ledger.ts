@@ -26,14 +26,17 @@ export class WorkerLedger<Session, Report> {
   private readonly jobs = new Map<JobId, JobWork<Report>>();
 
   /**
-   * Session with the newest master. The worker sends reports to this session and ignores commands from any other. The session may already
-   * be disconnected.
+   * Session with the newest master; it may already be disconnected. The worker sends its reports to this session, and ignores commands from
+   * all other sessions.
    */
   get session(): Session | undefined {
     return this.current;
   }
 
-  /** Switches to the session of a master, and returns the content of the registration. Returns undefined if the master is deposed. */
+  /**
+   * Switches to a master's session, and returns the state that the worker must report in its registration. Returns undefined if the worker
+   * has already seen a newer master.
+   */
   welcome(session: Session, epoch: number): Inventory<Report> | undefined {
     if (epoch < this.epoch) return undefined;
     this.epoch = epoch;
@@ -58,9 +61,9 @@ export class WorkerLedger<Session, Report> {
   }
 
   /**
-   * Keeps the report of an attempt until a master acknowledges it.
+   * Stores an attempt's final report until a master acknowledges it.
    * @param leaves data that the attempt leaves on this worker
-   * @returns true if the worker must send the report; false if the job is forgotten or the attempt has already ended
+   * @returns true if the worker must send the report; false if the worker has dropped the job or the attempt had already finished
    */
   ended(attempt: AttemptId, report: Report, leaves: 'map-output' | 'nothing'): boolean {
     const work = this.workOf(attempt);

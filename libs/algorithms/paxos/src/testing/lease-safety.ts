@@ -19,10 +19,7 @@ export class LeaseSafety {
   /** Replicas that have promised each ballot. The key is the formatted ballot. */
   private readonly promises = new Map<string, { readonly ballot: Ballot; readonly by: Set<ReplicaId> }>();
   private readonly confirmed = new Map<ReplicaId, ConfirmedLease[]>();
-  /**
-   * Latest released lease for each leader ballot, stored as the number of the lease's read-index round. All older leases of that ballot
-   * count as released too.
-   */
+  /** Read-index round of the latest lease that each leader has released, by ballot. That leader's earlier leases also count as released. */
   private readonly released = new Map<string, number>();
 
   constructor(

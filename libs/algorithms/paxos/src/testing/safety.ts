@@ -86,7 +86,7 @@ export class Safety {
     this.chosen.set(instance, chosen);
   }
 
-  /** Records the ballot that a replica promises in a message. The replica must remember this promise after a restart. */
+  /** Tracks the ballots promised in a replica's outgoing messages, to check later that the promises survive a restart. */
   messageSent(node: ReplicaId, { to, message }: Envelope): void {
     if (to === node) return;
     this.leases?.messageSent(node, { to, message });
@@ -219,7 +219,7 @@ export class Safety {
     );
   }
 
-  /** Checks that no newer leader serves clients while a leader uses its lease. */
+  /** Checks a lease-based read: no leader with a higher ballot may have served clients yet. */
   private leased({ id, replica }: SimNode): void {
     this.readsLeased++;
     const ballot = replica?.leaderBallot ?? NO_BALLOT;

@@ -11,7 +11,7 @@ export interface Scope {
   readonly without?: Rule;
 }
 
-/** Work of one client. A transaction without writes ends after its last read. */
+/** Transaction that one simulated client runs. A read-only transaction ends after its last read. */
 export interface Plan {
   readonly name: string;
   readonly reads: readonly Key[];
@@ -43,7 +43,7 @@ export type Rule =
 
 /** One attempt of a client's transaction, with the key versions that it has read. */
 export interface Attempt {
-  /** Index of the client's plan. */
+  /** Index of the client, which is also the index of its `Plan`. */
   readonly client: number;
   readonly attempt: number;
   readonly seen: readonly { readonly key: Key; readonly version: Timestamp }[];
@@ -52,8 +52,8 @@ export interface Attempt {
 export interface Client extends Attempt {
   readonly phase: 'idle' | 'reading' | 'committing' | 'acknowledged' | 'aborted';
   /**
-   * Timestamp of the client's transaction. It starts as the read timestamp. After the transaction is acknowledged, it gives the
-   * transaction's position in the serial order.
+   * Timestamp of the client's transaction. Initially this is the read timestamp. Once the transaction is acknowledged, it is the timestamp
+   * at which the transaction is serialized.
    */
   readonly ts: Timestamp;
   /** Clients whose transactions were acknowledged before this client began. */
@@ -68,7 +68,7 @@ export interface Request {
   readonly body: Exclude<CoordinatorEffect, { kind: 'reply' | 'finished' }> | { readonly kind: 'mutate' };
   /** Name of the coordinator or session that receives the answer; undefined if the answer is lost. */
   readonly sender: string | undefined;
-  /** Timestamp of a write, once the leader has requested it. */
+  /** Timestamp of the write. Absent until the shard's leader has requested one from the oracle. */
   readonly stamp?: { readonly ts: Timestamp; readonly latched: boolean } | undefined;
 }
 
@@ -76,7 +76,7 @@ export interface Request {
 export interface Shard {
   readonly rows: MemoryShard<string>;
   readonly highestTs: Timestamp;
-  /** Timestamp of each session's mutation, by client. */
+  /** Timestamp at which each client's single-key write was applied, by client index. */
   readonly sessions: Readonly<Record<number, Timestamp>>;
 }
 
@@ -111,7 +111,7 @@ export function fingerprint({ leaderChangesLeft, shards, clients, runs, requests
   return text.replace(TIMESTAMP, (timestamp) => `@${order.indexOf(timestamp)}`);
 }
 
-/** Cached text of each part of a state. The cache is safe because parts never change after their step. */
+/** Cache of the serialized parts of model states. Entries never go stale, because a part is not modified after the step that created it. */
 const texts = new WeakMap<object, string>();
 
 function textOf(part: object): string {

@@ -7,7 +7,7 @@ export interface TaskCounts {
   readonly total: number;
   readonly running: number;
   readonly completed: number;
-  /** Number of failed attempts. Attempts that were lost because their worker died are not counted. */
+  /** Number of failed task attempts, excluding attempts that ended because their worker died. */
   readonly failures: number;
 }
 
@@ -45,7 +45,7 @@ export interface JobProgress {
   readonly machineFaults: number;
   /** Cause of the latest machine fault; otherwise empty. */
   readonly lastFault: string;
-  /** Number of backup attempts for slow tasks. */
+  /** Number of backup (speculative) attempts that were started for slow tasks. */
   readonly backups: number;
   /** Node id of the leading master. */
   readonly master: string;

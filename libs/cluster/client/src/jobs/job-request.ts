@@ -22,11 +22,11 @@ export interface JobRequest {
   readonly program: BuiltInProgram | PreparedProgram;
   /** Glob pattern for files, a folder, or `store:PREFIX`. */
   readonly input?: string | undefined;
-  /** Folder that does not exist yet, or `store:PREFIX`. */
+  /** Output location: a folder that does not exist yet, or `store:PREFIX`. */
   readonly output?: string | undefined;
   /** Number of output partitions. By default, the number depends on the size of the map outputs. */
   readonly reducers?: number | undefined;
-  /** Size of the input of one map task. By default, the size depends on the input and on the number of slots. */
+  /** Size of the input of one map task. By default, the size depends on the input and on the workers' number of task slots. */
   readonly splitBytes?: number | undefined;
   readonly settings?: Partial<JobSettings>;
 }

@@ -3,7 +3,7 @@ import { mayResend, SynodError, type TokenSource } from '@synod/runtime';
 /** Pause after all masters have failed. */
 const RETRY_MS = 100;
 
-/** Information about the MapReduce masters. All calls of one client share it. */
+/** Addresses and credentials for calling the MapReduce masters. Shared by all calls of one client. */
 export interface Masters {
   readonly addresses: () => readonly string[];
   readonly tokens: TokenSource | undefined;
@@ -20,11 +20,11 @@ export interface Target {
 }
 
 /**
- * Chooses the master for each try of one call. A call can safely be retried at any master, because masters detect duplicates by the request
- * ids in their journal.
+ * Chooses the MapReduce master for each attempt of a call. Retrying at another master is safe, because the masters record request ids in
+ * their journal and detect duplicates.
  */
 export class LeaderSearch {
-  /** Masters that have failed since the last pause. */
+  /** Addresses of the masters that have failed in the current round of retries. */
   private readonly tried = new Set<string>();
   private firstFailureMs: number | undefined;
   private failure = new SynodError('unavailable', 'no master is registered; is one running?');
@@ -59,7 +59,7 @@ export class LeaderSearch {
     }
   }
 
-  /** Records that a master has answered. If the same stream fails later, the search for the leader starts afresh. */
+  /** Records that a master has answered. Resets the search's time limit, so a stream that breaks later gets the full time to reconnect. */
   answered({ address }: Target): void {
     this.masters.preferred = address;
     this.firstFailureMs = undefined;
@@ -67,8 +67,8 @@ export class LeaderSearch {
   }
 
   /**
-   * Records a failure. Logs in again if the master has rejected the token.
-   * @throws `error` if another try cannot help
+   * Records a failed call to a master. Logs in again if the master has rejected the access token.
+   * @throws the given `error`, if a retry cannot succeed
    */
   async failed({ address, metadata: { token } }: Target, error: unknown): Promise<void> {
     this.signal?.throwIfAborted();

@@ -21,18 +21,18 @@ export interface RunOptions {
   readonly onProgress?: (progress: JobProgress) => void;
 }
 
-/** Options for one try of a call that changes nothing. */
+/** Options for each attempt of a read-only call. */
 const READ = { deadlineMs: 10_000, idempotent: true };
-/** Options for one try of a call that starts or stops a job. */
+/** Options for each attempt of a call that starts or stops a job. */
 const CHANGE = { deadlineMs: 30_000, idempotent: false };
 /** Time limit for finding the leading master. Long enough for a standby master to take over. */
 const CALL_PATIENCE_MS = 10_000;
 /**
- * Time limits for watching a job. The client retries long enough for a single master to restart. A healthy master sends an update every
- * second.
+ * Time limits for watching a job. The retry period (`patienceMs`) is long enough for a master to restart. The idle timeout (`silenceMs`)
+ * can be short, because a healthy master sends an update every second.
  */
 const WATCH = { patienceMs: 15_000, silenceMs: 5_000 };
-/** Limits for reading logs. The master may have to wait for a slow worker. */
+/** Time limits for reading a job's logs. The idle timeout is long, because the master may have to wait for a slow worker. */
 const LOGS = { patienceMs: CALL_PATIENCE_MS, silenceMs: 60_000 };
 
 /** Runs MapReduce jobs. Every call finds the leading master, and survives a change of leader. */
@@ -145,8 +145,8 @@ export class MapReduceClient {
   }
 
   /**
-   * Calls a unary method, and retries until a master answers. A try that gets no answer may still have changed a job. After such a try,
-   * every error is reported as `outcome-unknown`.
+   * Calls a unary method, and retries until a master answers. An unanswered attempt may still have changed a job. If a non-idempotent call
+   * fails after an unanswered attempt, the error is therefore reported as `outcome-unknown`.
    */
   private async call<Request, Response>(
     method: CalledMethod<Request, Response>,

@@ -4,9 +4,9 @@ import type { Codec, Connection, ConnectionHandler, Protocol, Transport } from '
 /** Outcome of sending a message through the test network. */
 export type MessageFate =
   | 'delivered'
-  /** The message is lost, but the connection stays open. */
+  /** Message loss that leaves the connection open. */
   | 'lost'
-  /** The connection breaks before the message arrives. */
+  /** Connection failure before the message arrives. */
   | 'broken';
 
 export interface MessageOnItsWay {

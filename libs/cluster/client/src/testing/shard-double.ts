@@ -14,7 +14,10 @@ import { MemoryShard } from '@synod/two-phase-commit/testing';
 type Value = Buffer | undefined;
 type Asked<K extends StorageRequest['kind']> = Extract<StorageRequest, { kind: K }>;
 
-/** Test double of a shard, without range locks. If a lock blocks a request, the request fails immediately with `unavailable` or `conflict`. */
+/**
+ * Test double of a shard. It supports no range locks. A request that meets a lock does not wait, but fails with `unavailable` or
+ * `conflict`.
+ */
 export class ShardDouble {
   readonly state: MemoryShard<Value>;
 

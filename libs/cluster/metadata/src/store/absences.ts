@@ -3,8 +3,8 @@ import { Roster } from './roster';
 import type { StoreState } from './store-state';
 
 /**
- * Measures how long each storage node has been down. After a change of planner, the measurement starts from zero. A node may therefore be
- * marked as `gone` too late, but never too early.
+ * Measures how long each storage node has been down. A new planner restarts the measurement from zero, so it may mark a node as `gone`
+ * late, but never early.
  */
 export class Absences {
   private downSinceUs = new Map<string, number>();

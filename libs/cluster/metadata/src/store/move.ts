@@ -13,9 +13,9 @@ interface Configuration {
 }
 
 /**
- * Returns the next step of a replica move: add a learner, promote the learner, or remove the old replica.
- * The step is derived from the configuration version, so a new leader can continue the move. Any unrelated membership change cancels the
- * move (invariant `one-move-at-a-time`).
+ * Returns the next step of a replica move: add a learner, promote the learner, or remove the old replica. The step follows from the version
+ * of the shard's configuration, so a new leader can resume the move. Any unrelated membership change cancels the move (invariant
+ * `one-move-at-a-time`).
  * @returns undefined if the move is finished or does not match the configuration
  */
 export function nextStep({ version, members }: Configuration, move: ShardMove | undefined): MoveStep | undefined {

@@ -28,21 +28,24 @@ import { StoreView } from './store-view';
 
 /** Minimum delay between a change and the next plan. One plan covers all changes that arrive meanwhile. */
 const DELAY_US_MIN = 50_000;
-/** Planning delay that is added for each shard. Planning blocks the consensus leader, so a store with many shards must plan less often. */
+/**
+ * Extra delay between two plans, per shard. Planning blocks the consensus leader, so the planner must run less often if there are many
+ * shards.
+ */
 const DELAY_US_PER_SHARD = 200;
 const RETRY_US = 500_000;
 /** Maximum number of records in one transaction. etcd's default limit is 128. */
 const WRITES_MAX = 100;
 
 export interface RebalancerEvents {
-  /** Called for each replica move that the planner requests. Also called if the write of that request has an unknown outcome. */
+  /** Called for each replica move that the planner writes to the coordination store, even if the outcome of the write is unknown. */
   readonly ordered?: (move: LogFields) => void;
 }
 
 interface Write {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** Logs the change. */
+  /** Logs the change that this write makes. */
   readonly announce: () => void;
 }
 

@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from '../metadata';
 
 /**
- * Newest store format version that this program supports. Version 3 stores each value only once, and expires transactions whose ids contain
- * no timestamp.
+ * Newest store format version that this program supports. Version 3 stores each value only once. It also lets a transaction expire even if
+ * the transaction's id contains no timestamp.
  */
 export const STORE_VERSION = 3;
 /** First store version that supports membership changes, garbage collection, TTLs and replica digests. */
@@ -71,8 +71,8 @@ export interface ShardReport {
   /** Bytes sent to the learner so far. Absent if no replica is being copied. */
   readonly sentBytes?: number | undefined;
   /**
-   * Log position of the newest verified snapshot, if any. A snapshot counts as verified when a replica has installed it, and that replica's
-   * digest has matched the digests of all voters.
+   * Log position of the newest verified snapshot, if any. A snapshot is verified once a replica has installed it and then has the same
+   * state hash as all voters.
    */
   readonly verifiedThrough?: number | undefined;
 }
@@ -107,7 +107,7 @@ export function initialReport({ shard, members }: ShardPlacement): ShardReport {
 }
 
 /**
- * Returns the common prefix of the following keys.
+ * Returns the key prefix of the sharded store's metadata. The table lists the keys under this prefix.
  *
  * | key | value | written by |
  * | --- | --- | --- |

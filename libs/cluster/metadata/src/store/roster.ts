@@ -17,7 +17,7 @@ export class Roster {
     return this.records.get(nodeId);
   }
 
-  /** Reports whether a node's latest registration names the given data folder. */
+  /** Reports whether a data folder is the one with which its node last registered. */
   isCurrent(folder: NodeFolder): boolean {
     return isSameFolder(this.node(folder.nodeId), folder);
   }
@@ -35,7 +35,10 @@ export class Roster {
     return this.running.get(nodeId)?.full === true;
   }
 
-  /** Reports whether a data folder is permanently lost: its disk was replaced, its node has been down too long, or its node was removed. */
+  /**
+   * Reports whether a storage node's data folder is permanently lost. This is the case if the disk was replaced, or if the node is down and
+   * is marked as `gone` or `removed`.
+   */
   isLost(folder: NodeFolder): boolean {
     const node = this.node(folder.nodeId);
     return !this.isUp(folder) && (!this.isCurrent(folder) || node?.gone === true || node?.state === 'removed');

@@ -107,8 +107,8 @@ export class StoreAdmin {
   }
 
   /**
-   * Stores the change that `decide` returns. Every operator command does a compare-and-set on the settings record, so commands run one at a
-   * time. Otherwise, two concurrent drain commands could each assume that the other command's node stays active.
+   * Stores the change that `decide` returns. Every operator command does a compare-and-set on the settings record, which serializes the
+   * commands. Without this, two concurrent commands could drain two nodes, each assuming that the other node stays active.
    */
   private async change(decide: (state: StoreSnapshot) => Change): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {

@@ -12,10 +12,11 @@ import type {
 /** Simulated network behaviour for one call. Tests use it to drop the request or the reply. */
 export type CallFate =
   | 'answered'
-  /** The call has no effect, and the caller receives `unavailable`. */
+  /** Lost request: the call has no effect, and the caller receives `unavailable`. */
   | 'lost-request'
   /**
-   * The call takes effect, but its reply is lost. The caller receives `outcome-unknown`, or `unavailable` for `range` and `keepLeaseAlive`.
+   * Lost reply: the call takes effect, but fails with `outcome-unknown`. The calls `range` and `keepLeaseAlive` fail with `unavailable`
+   * instead.
    */
   | 'lost-reply';
 
@@ -206,7 +207,7 @@ export class MemoryCoordination implements Coordination {
       .sort((a, b) => a.key.compare(b.key));
   }
 
-  /** Notifies a watcher after the current call has returned. */
+  /** Notifies a watcher asynchronously, in a microtask. */
   private notifyLater(watcher: Watcher): void {
     if (watcher.scheduled) return;
     watcher.scheduled = true;

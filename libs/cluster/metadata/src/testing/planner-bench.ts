@@ -8,7 +8,7 @@ import { ManualTime } from './manual-time';
 import { MemoryCoordination } from './memory-coordination';
 import { aStorageNode } from './model-store';
 
-/** Test planner with eight shards and an in-memory coordination store. The planned moves are never executed. */
+/** Test fixture that runs a planner with eight shards and an in-memory coordination store. The planned moves are never executed. */
 export class PlannerBench {
   readonly coordination = new MemoryCoordination();
   readonly time = new ManualTime();

@@ -10,13 +10,13 @@ export interface JobOptions extends CallOptions {
   readonly reducers?: number;
   /** Size of the input of one map task. By default, the size depends on the input and the cluster. */
   readonly splitBytes?: number;
-  /** Regular expression for `grep`. */
+  /** Regular expression that the built-in `grep` program searches for. */
   readonly pattern?: string;
   /** Rule by which `wordcount` and `index` split text into words; `unicode` by default. */
   readonly words?: 'unicode' | 'whitespace';
 }
 
-/** Phase of a job. The last three phases are terminal. */
+/** Phase of a job. `succeeded`, `failed` and `cancelled` are final. */
 export type JobState = 'planning' | 'mapping' | 'reducing' | 'committing' | 'succeeded' | 'failed' | 'cancelled';
 
 /** State of a job at one moment. */
@@ -40,13 +40,13 @@ export interface JobProgress {
 
 /** Record or key on which the code of a job failed. */
 export interface BadRecord {
-  /** Complete description in one line. */
+  /** One-line description of the failure, with all details. */
   readonly message: string;
-  /** File or store key that holds the record. Empty if `reduce` or `combine` failed. */
+  /** File or store key that contains the bad input record. Empty if the failure occurred in `reduce` or `combine`. */
   readonly document: string;
   /** Byte offset of the record in its file or store value. */
   readonly offset: number;
-  /** First characters of the record or key. */
+  /** First few characters of the record or key that caused the failure. */
   readonly preview: string;
   /** Position in the job's source code, as `file:line:column`. Empty if unknown. */
   readonly source: string;
@@ -88,7 +88,7 @@ export interface Job {
   skipped(options?: CallOptions): Promise<readonly BadRecord[]>;
 }
 
-/** Job and its state at the time of the query. */
+/** Entry in a list of jobs: a job, with its state at the time of listing. */
 export interface ListedJob extends Job {
   /** Name of the program. */
   readonly program: string;

@@ -34,8 +34,8 @@ export interface WriteOptions extends CallOptions {
   /**
    * Time to live, in milliseconds. The store deletes the key after this time, usually within a second.
    *
-   * `increment` and `append` keep the deadline of a key that already has one. Every other write replaces the deadline. Without `ttlMs`,
-   * such a write makes the key permanent.
+   * `increment` and `append` keep a key's existing expiry time. All other writes replace the expiry time, or remove it if `ttlMs` is
+   * omitted.
    */
   readonly ttlMs?: number;
 }

@@ -32,6 +32,6 @@ export interface Locks {
    */
   with<T>(name: string, work: (lock: Lock) => Promise<T>): Promise<T>;
   with<T>(name: string, options: LockOptions, work: (lock: Lock) => Promise<T>): Promise<T>;
-  /** Waits for a lock. The caller must release it. `timeoutMs` limits the time in the queue; without it, the call waits for ever. */
+  /** Waits for a lock and acquires it. The caller must release the lock. Waits indefinitely unless `timeoutMs` is set. */
   acquire(name: string, options?: LockOptions): Promise<Lock>;
 }

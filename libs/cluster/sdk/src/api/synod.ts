@@ -29,7 +29,10 @@ export interface ConnectOptions extends CallOptions {
    * presents the certificate `users/<user>.pem` from `certsDir`.
    */
   readonly user?: string;
-  /** Password of `user`. If the user comes from SYNOD_USER, set SYNOD_PASSWORD. The client logs in again whenever its token expires. */
+  /**
+   * Password of `user`. To log in as SYNOD_USER, set SYNOD_PASSWORD instead of this option. The client logs in again whenever its token
+   * expires.
+   */
   readonly password?: string;
   /** Token from `synod token`; by default SYNOD_TOKEN. After the token has expired, calls fail with `unauthenticated`. */
   readonly token?: string;

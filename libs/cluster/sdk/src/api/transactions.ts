@@ -33,7 +33,10 @@ export interface TransactionOptions extends CallOptions {
 
 /** Options of `Synod.snapshot`. */
 export interface SnapshotOptions extends CallOptions {
-  /** Value of `timestamp` from an earlier snapshot or transaction. By default, the snapshot shows the present. A timestamp older than the store's retention time may fail with `expired`. */
+  /**
+   * Timestamp at which to read; by default the present. Pass the `timestamp` of an earlier snapshot or transaction. Reads may fail with
+   * `expired` if the timestamp is older than the store's retention time.
+   */
   readonly at?: bigint;
 }
 

@@ -80,7 +80,7 @@ export interface JobLimits {
   readonly outputMb?: number;
 }
 
-/** Parts of a job other than the map function. */
+/** Fields of a job definition other than `map` and `mapBatch`. */
 export interface JobParts {
   /** Default input. The submitter may name another input. */
   readonly input?: JobInput;
@@ -98,14 +98,14 @@ export interface JobParts {
   /** Maximum number of records and keys that may be skipped. The job fails if it exceeds this number. The default is 100. */
   readonly maxSkipped?: number;
   /**
-   * Whether `map` always emits the same pairs for the same record. The default is true: a job with a reducer then fails if two attempts of
-   * a map task produce different output.
+   * Whether `map` always emits the same pairs for the same record. The default is true. If it is true and the job has a reducer, the job
+   * fails when two attempts of a map task produce different output.
    */
   readonly deterministic?: boolean;
   readonly limits?: JobLimits;
 }
 
-/** Job of a user. `Data` is the type of a parsed record. */
+/** Definition of a user's job. `Data` is the type of a parsed record. */
 export type JobDefinition<Data = unknown> = JobParts &
   (
     | { readonly map: (record: JobRecord<Data>) => unknown; readonly mapBatch?: never }

@@ -9,9 +9,9 @@ const HEAP_MB = 1_024;
 
 /** Description of a program's default export, as plain data that can be sent to another thread. */
 interface Outline {
-  /** True for a result of `defineJob`. */
+  /** True if the program's default export was created with `defineJob`. */
   readonly defined: boolean;
-  /** Constructor name of each field that is a function, such as `AsyncFunction`. */
+  /** Constructor name, such as `AsyncFunction`, for each function-valued field of the default export. */
   readonly functions: Readonly<Record<string, string>>;
   readonly data: object;
 }
@@ -39,7 +39,7 @@ const EMPTY_FUNCTIONS: Readonly<Record<string, unknown>> = {
 
 /**
  * Loads a bundle in a short-lived thread, so that the program's timers, loops and exits cannot affect the caller.
- * @returns a copy of the default export whose functions are empty
+ * @returns a copy of the default export, with each function replaced by an empty stub
  * @throws {SynodError} `invalid-argument` if the program throws, exits or exceeds the time limit
  */
 export async function outlineOf(bundle: Uint8Array, timeoutMs: number): Promise<unknown> {

@@ -14,7 +14,7 @@ export class Document {
   constructor(
     /** Name of the document as bytes, because file names and keys may be invalid UTF-8. */
     readonly rawName: Buffer,
-    /** Format of the records. With `value`, the whole document is one record. */
+    /** Format of the records. The format `value` treats the whole document as one record. */
     readonly format: Format | 'value',
   ) {}
 
@@ -23,10 +23,10 @@ export class Document {
   }
 }
 
-/** Whole records of one document, with their separators. */
+/** Block of complete records from one input document, including their separators. */
 export interface Block {
   readonly document: Document;
-  /** Offset of the first byte in the document. */
+  /** Offset in the document at which this block starts. */
   readonly offset: number;
   /** Bytes of the records. The buffer may be reused for the next block. */
   readonly bytes: Buffer;

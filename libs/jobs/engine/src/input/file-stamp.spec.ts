@@ -10,7 +10,7 @@ const folder = mkdtempSync(path.join(tmpdir(), 'synod-stamp-'));
 const file = path.join(folder, 'log');
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** Plans a range of a file, changes the file, and reads the range. */
+/** Writes a file and plans an input range over it. Then calls `change` to modify the file, and returns the text read from the range. */
 async function readAfter(change: () => void, planned = 'old\n'): Promise<string> {
   writeFileSync(file, planned);
   utimesSync(file, 1, 1);

@@ -73,7 +73,10 @@ export class PartFile implements ResultSink {
   }
 }
 
-/** Creates a file, but never its parent folder. A missing folder may mean that the job has ended, and then nothing must be written. */
+/**
+ * Creates an output file, but never its parent folder. The folder may be missing because the job has ended, and an ended job must write
+ * nothing.
+ */
 function createFile(name: string): number {
   try {
     return openSync(name, 'wx');

@@ -4,15 +4,15 @@ import type { BadRecord } from '../tasks/failure';
 
 /** Progress of a task, saved together with its results. A checkpoint is plain JSON, and only the engine interprets the fields. */
 export interface Checkpoint {
-  /** Position in the input of a map task, or the last key of a reduce task. */
+  /** Point at which to resume: an input position for a map task, or the last finished key for a reduce task. */
   readonly cursor: string;
   readonly counters: Counters;
   readonly skipped: readonly BadRecord[];
 }
 
 /**
- * Limits on the results that one record or key may write to the store. They are half of a transaction's limits, which leaves room for the
- * other results in the same batch.
+ * Limits on the results that one record or key may write to the store. Each limit is half of the store's limit per transaction, so the
+ * transaction still has room for the results of other records.
  */
 export const CALL_RESULTS_MAX = { pairs: 5_000, bytes: 4 * 2 ** 20 } as const;
 
@@ -20,7 +20,10 @@ export const CALL_RESULTS_MAX = { pairs: 5_000, bytes: 4 * 2 ** 20 } as const;
 export interface ResultSink {
   /** Last checkpoint that an earlier attempt of the task saved. The new attempt continues after the checkpoint. */
   readonly resumed: Checkpoint | undefined;
-  /** Format of the output file, or `store`. For the store, each `save` is one transaction, and the engine enforces `CALL_RESULTS_MAX`. */
+  /**
+   * Format of the output file, or `store` if the results go to the store. With `store`, each `save` is one transaction, so the engine
+   * limits the results of each record or key to `CALL_RESULTS_MAX`.
+   */
   readonly format: Format | 'store';
   /**
    * Returns the reason why the output cannot store a pair, or undefined if it can. The engine reports a rejected pair as a failure of the

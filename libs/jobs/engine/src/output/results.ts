@@ -6,7 +6,10 @@ import type { StorePort } from '../tasks/store-port';
 import { PartFile } from './part-file';
 import type { ResultSink } from './result-sink';
 
-/** Special cursor value, which means that all results of the task are saved. It differs from every input position and every base64 key. */
+/**
+ * Sentinel value of a checkpoint's cursor, meaning that the task has saved all its results. It cannot collide with a real cursor, which is
+ * an input position or a base64 key.
+ */
 const FINISHED = '(finished)';
 
 /** Final pairs of an attempt, on their way to a file or the store. Counts the pairs, and enforces the job's output limit. */

@@ -93,8 +93,8 @@ function joiner(): (blocks: readonly Block[]) => Buffer {
 
 /**
  * Returns the reduce step of a built-in program.
- * @param layout form of the lines that the kernel writes into a text file
- * @param valueOf value of a key in every other kind of output
+ * @param layout line format to use if the output is a text file
+ * @param valueOf computes a key's result if the output is not a text file
  */
 function reduceTo(layout: Layout, valueOf: (group: Groups) => string | number): MapReduceProgram['reduce'] {
   return async (sorter, results, attempt) => {

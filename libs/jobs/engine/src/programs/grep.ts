@@ -6,7 +6,10 @@ import type { MapOnlyProgram } from './program';
 
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
-/** Patterns that can be searched as literal bytes. Excludes U+FFFD, which also matches invalid UTF-8. */
+/**
+ * Test for grep patterns that are plain text, and can therefore be searched as literal bytes. A pattern with U+FFFD does not qualify,
+ * because that character also matches invalid UTF-8.
+ */
 const PLAIN_TEXT = /^[^\\^$.*+?()[\]{}|\ufffd]*$/;
 
 /**

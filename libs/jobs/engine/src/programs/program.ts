@@ -9,12 +9,12 @@ import type { Attempt } from '../tasks/attempt';
 /** Built-in program or user program, in the form that the engine runs. */
 export type Program = MapOnlyProgram | MapReduceProgram;
 
-/** Program whose map tasks write the results. */
+/** Program without a reducer. Its map tasks write the job's results directly. */
 export interface MapOnlyProgram {
   readonly kind: 'map-only';
   /** Bytes that separate records. A document can be split only at these bytes. */
   readonly separators: Separators;
-  /** Maps a whole split. Saves a checkpoint with the input position whenever `results` asks for one. */
+  /** Runs the map function over a whole input split. Saves the input position as a checkpoint whenever `results` requests a save. */
   map(input: Input, results: Results, attempt: Attempt): Promise<void>;
 }
 
@@ -23,8 +23,8 @@ export interface MapReduceProgram {
   readonly separators: Separators;
   readonly fold: Fold;
   combiner?(attempt: Attempt): Combiner | undefined;
-  /** Maps a whole split. */
+  /** Runs the map function over a whole input split. */
   map(input: Input, collector: Collector, attempt: Attempt): Promise<void>;
-  /** Reduces all keys in a filled sorter. */
+  /** Reduces every key in `sorter`, which must already contain all input pairs. */
   reduce(sorter: Sorter, results: Results, attempt: Attempt): Promise<void>;
 }

@@ -4,7 +4,7 @@ import type { JobDefinition, PlainJob } from '../api/job';
 import { aBoolean, aFunction, aString, fields, oneOf, rule, type Rule } from './rules';
 import { type JobSettings, parseSettings, SETTING_RULES } from './settings';
 
-/** Plain data of a job definition. Paths are as the user wrote them. */
+/** Serializable parts of a job definition: settings, input and output. Paths appear exactly as the user wrote them. */
 export interface JobDescription {
   readonly settings: JobSettings;
   readonly input?: { readonly files: string } | { readonly store: string };
@@ -69,7 +69,7 @@ export function checkedDefinition(exported: unknown): JobDefinition {
   return job;
 }
 
-/** Checks the default export of a program, and returns its plain data. */
+/** Validates the default export of a program, and returns the job's settings, input and output. */
 export function describeJob(exported: unknown): JobDescription {
   const job = checkedDefinition(exported);
   if (!isDefined(exported)) return { settings: parseSettings('') };

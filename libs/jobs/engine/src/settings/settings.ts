@@ -17,14 +17,17 @@ export interface JobSettings {
   readonly asynchronous: boolean;
   /** Maximum number of unfinished calls of `map` in one task. */
   readonly concurrency: number;
-  /** Maximum calls of `map` per second. A single attempt may use the full rate, so the scheduler runs only one map attempt at a time. */
+  /**
+   * Maximum calls of `map` per second. Each attempt may use this full rate. To keep the job within the limit, the scheduler runs only one
+   * map attempt at a time.
+   */
   readonly rate?: number;
   /** Number of failing records and keys that the whole job may skip. */
   readonly skippedMax: number;
   /** True if two attempts of one map task must produce the same output. */
   readonly deterministic: boolean;
   readonly limits: JobLimits;
-  /** Definition of a word, for the built-in programs `wordcount` and `index`. */
+  /** Rule for splitting text into words in the built-in programs `wordcount` and `index`. */
   readonly words: 'unicode' | 'whitespace';
   /** Regular expression for the built-in program `grep`. */
   readonly pattern?: string;

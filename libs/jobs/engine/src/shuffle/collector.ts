@@ -9,7 +9,7 @@ export type Combiner = (group: Groups, emit: (value: string | Uint8Array) => voi
 
 export interface CollectorOptions extends SpillOptions {
   readonly partitions: Partitioning;
-  /** Combiner, used only if the table keeps all values (fold `list`). It runs once for each key in each spill. */
+  /** Combiner that runs once per key in each spill. Used only with the fold `list`, in which the table keeps all values. */
   readonly combine?: Combiner | undefined;
 }
 
@@ -65,7 +65,10 @@ export class Collector extends SpillingTable<CollectorOptions> {
     this.spills.push(this.write(this.spillFile, []));
   }
 
-  /** Writes each partition of the given spills and of the table. Returns the offsets of the partitions. */
+  /**
+   * Writes the run file one partition at a time, taking the pairs from the given spills and from the in-memory table. Returns the offsets
+   * of the partitions.
+   */
   private write(file: RunFile, spills: readonly number[][]): number[] {
     const { partitions, combine, progress } = this.options;
     const append = (blocks: Iterable<Uint8Array>): void => {

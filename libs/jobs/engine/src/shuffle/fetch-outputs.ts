@@ -68,7 +68,7 @@ export async function fetchOutputs(
 
 /** Fetches all required map outputs from one worker. */
 class WorkerFetch {
-  /** Map outputs that are not complete yet, in the order of their download. */
+  /** Map outputs that are not fully fetched yet, in download order. */
   private readonly wanted: AttemptId[];
   /** Number of bytes of the current map output that were already added to the sorter. */
   private offset = 0;
@@ -141,8 +141,8 @@ class WorkerFetch {
   }
 
   /**
-   * Reads directly the map outputs that are stored on the reducer's own worker. Stops at the first one that is missing or unreadable. The
-   * remaining outputs are then fetched with requests.
+   * Reads the map outputs on the reducer's own worker without a network request. Stops at the first output that is missing or unreadable.
+   * The caller fetches the remaining outputs with requests.
    */
   private readHeld(): void {
     try {

@@ -25,7 +25,7 @@ export interface FetchedPiece {
   /** Index of the map output in `sources`. */
   readonly index: number;
   readonly data: Uint8Array;
-  /** File location of all requested bytes. Sent instead of `data`. */
+  /** Location of the requested bytes in a local file. If present, it replaces `data`. */
   readonly file?: LocalFile | undefined;
   readonly last: boolean;
   readonly missing: boolean;

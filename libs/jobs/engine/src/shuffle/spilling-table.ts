@@ -10,7 +10,7 @@ export interface SpillOptions {
   readonly fold: Fold;
   /** Path prefix of the temporary file. */
   readonly scratchPrefix: string;
-  /** Size of the table at which its content moves to disk. */
+  /** Memory size at which the table spills to disk, in bytes. */
   readonly memoryBytes?: number | undefined;
   /** Callback for each batch of work, so that a long task does not look stuck. */
   readonly progress?: (() => void) | undefined;
@@ -36,7 +36,7 @@ export abstract class SpillingTable<Options extends SpillOptions> {
     this.memoryBytes = options.memoryBytes ?? MEMORY_BYTES;
   }
 
-  /** Keeps the pairs that were added since the last commit. May spill to disk. */
+  /** Commits the pairs added since the last commit, so that a rollback no longer drops them. May spill to disk. */
   commit(): void {
     if (this.pairs.size >= Math.min(BATCH_BYTES, this.memoryBytes)) this.addBlock(this.pairs.take());
     this.committedBytes = this.pairs.size;

@@ -31,7 +31,8 @@ export class Attempt {
   };
   readonly userCounters = new Map<string, number>();
   /**
-   * Whether this attempt's output can be compared with that of another attempt. False if the two may differ even with a deterministic map.
+   * Whether this attempt's output can be compared with another attempt's output. False if even a deterministic map could produce a
+   * different output, as when `mapBatch` was called with smaller batches.
    */
   comparable = true;
   private readonly skipped: BadRecord[] = [];

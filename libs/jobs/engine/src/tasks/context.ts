@@ -4,7 +4,7 @@ import type { Attempt } from './attempt';
 import type { ExecutorReport } from './orders';
 import type { StorePort } from './store-port';
 
-/** Connections of the engine to its worker and to the cluster. */
+/** Interfaces through which the job engine reaches its worker and the cluster. */
 export interface ExecutorPorts {
   readonly report: (report: ExecutorReport) => void;
   readonly shuffle: ShuffleClient;

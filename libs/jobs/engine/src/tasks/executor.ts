@@ -35,7 +35,7 @@ export class Executor {
   }
 }
 
-/** Runs an attempt of a loaded program. */
+/** Runs one attempt of a map or reduce task, using a program that is already loaded. */
 export async function runAttempt(order: Order, program: Program, ports: ExecutorPorts): Promise<Finished> {
   const attempt = new Attempt(order, ports.report);
   try {
@@ -47,8 +47,8 @@ export async function runAttempt(order: Order, program: Program, ports: Executor
 }
 
 /**
- * Returns the size limit for a table of pairs if the job has little memory; otherwise undefined. The memory must fit two tables, space for
- * sorting, and the heap of user code.
+ * Returns a reduced size limit for each table of pairs if the job's memory limit is low; otherwise undefined. The job's memory must hold
+ * two such tables, space for sorting, and the heap of user code.
  */
 function tableBytes({ memoryMb = Infinity }: JobLimits): number | undefined {
   return memoryMb < 1_024 ? (memoryMb * 2 ** 20) / 8 : undefined;

@@ -1,6 +1,6 @@
 /** Record or key on which user code runs. */
 export interface Place {
-  /** Id of the record or key in skip lists. Empty for `combine`, whose failures cannot be skipped. */
+  /** Id under which the record or key is listed if it must be skipped. Empty for `combine`, whose failures cannot be skipped. */
   readonly id: string;
   readonly stage: 'map' | 'combine' | 'reduce';
   /** File or store key that holds the record. Empty for `combine` and `reduce`. */

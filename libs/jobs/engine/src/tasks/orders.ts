@@ -75,7 +75,7 @@ interface AttemptOrder {
 export interface MapOrder extends AttemptOrder {
   readonly kind: 'map';
   readonly split: SplitOrder;
-  /** Destination of the pairs. Only a job without a reducer writes results from its map tasks. */
+  /** Destination of the map task's pairs: the shuffle, or the job's output if the job has no reducer. */
   readonly output: ShuffleOrder | OutputOrder;
 }
 
@@ -97,9 +97,10 @@ export interface Finished {
   /** Records and keys that the attempt skipped because user code threw. */
   readonly skipped: readonly BadRecord[];
   /**
-   * Output of a map task, for the reducers. `offsets` has the start of each partition in the run file, followed by the end of the last one.
-   * `digest` is empty if the output cannot be compared with that of another attempt. `inline` is the content of a small output that has no
-   * file, in base64.
+   * Output of a map task, for the reducers.
+   * - `offsets`: start of each partition in the run file, followed by the end of the last partition.
+   * - `digest`: hash for comparing the outputs of two attempts; empty if this output is not comparable.
+   * - `inline`: base64 content of a small output that has no file.
    */
   readonly run?: { readonly offsets: readonly number[]; readonly digest: string; readonly inline?: string | undefined };
 }

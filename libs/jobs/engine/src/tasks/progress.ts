@@ -8,7 +8,7 @@ export const PROGRESS_MS = 200;
  * stuck.
  */
 export class Progress {
-  /** Estimate of the final position, or 0 if unknown. */
+  /** Estimated total amount of work, in the unit of the reported positions; 0 if unknown. */
   total = 0;
   private position = 0;
   private steps = 0;
@@ -29,7 +29,7 @@ export class Progress {
     }
   }
 
-  /** Runs `work` without sending reports. */
+  /** Runs `work` with progress reports suppressed. */
   silently(work: () => void): void {
     const { silent } = this;
     this.silent = true;
@@ -41,7 +41,7 @@ export class Progress {
   }
 
   /**
-   * Notes one step of work, and sends a report if one is due.
+   * Records one step of work, and sends a progress report if one is due.
    * @param position amount of finished work, in the unit of `total`
    */
   report(position = this.position): void {

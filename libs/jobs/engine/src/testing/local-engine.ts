@@ -22,7 +22,7 @@ export interface LocalJob extends Pick<Order, 'skip' | 'placeFile'> {
   readonly partitions?: ShuffleOrder['partitions'];
   /** Size at which tables spill to disk. */
   readonly memoryBytes?: number;
-  /** Function that opens an output in the store. If absent, the results are written to files. */
+  /** Factory for a sink that writes the results to the store. If absent, the results are written to files. */
   readonly openSink?: () => ResultSink;
   readonly report?: (report: ExecutorReport) => void;
 }
@@ -55,7 +55,7 @@ export function runLocally(job: LocalJob): Promise<LocalOutcome> {
   });
 }
 
-/** Runs a user's job with the settings that a client would read from it. `text` joins all output files. */
+/** Runs a user's job locally, with the settings from the job's definition. The result's `text` is the concatenation of all output files. */
 export async function runJob(
   job: unknown,
   documents: LocalJob['documents'],

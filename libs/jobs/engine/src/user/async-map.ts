@@ -106,8 +106,8 @@ export class AsyncMap {
   }
 
   /**
-   * Applies the results of finished calls in input order, until `delayMs` returns 0. While the delay is infinite, waits for the next call
-   * to finish.
+   * Applies the results of finished calls in input order, and keeps doing so until `delayMs` returns 0.
+   * @param delayMs returns the remaining time to wait; Infinity means waiting until another call finishes
    */
   private async settleUntil(delayMs: () => number): Promise<void> {
     for (;;) {

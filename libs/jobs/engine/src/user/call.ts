@@ -3,7 +3,10 @@ import type { Place } from '../tasks/failure';
 import { asKey, type Encoded, type Encoder, shown } from './encoding';
 import type { Outbox } from './outboxes';
 
-/** Number of emitted bytes at which a running call flushes its pairs. A reducer can thus emit more for one key than fits in memory. */
+/**
+ * Size at which the pairs buffered for a user function are flushed before the function returns, in bytes. Flushing early lets a reducer
+ * emit more data for one key than fits in memory.
+ */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Record, batch or key on which user code runs. */
@@ -14,11 +17,11 @@ export interface Subject {
   readonly fault?: Error | undefined;
 }
 
-/** Dependencies of a `Call`. */
+/** Dependencies of a `Call`, which represents one call of a user's function. */
 export interface CallContext {
   readonly encode: Encoder;
   readonly outbox: Outbox;
-  /** Handles an `emit` or `count` after the end of the call. */
+  /** Handles an `emit` or `count` that user code calls after its function has already finished. */
   late(subject: Subject): void;
   /** Throws if user code must not use a counter name. */
   checkCounter(name: string): void;

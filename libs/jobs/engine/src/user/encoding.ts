@@ -5,7 +5,7 @@ import { inspect, types } from 'node:util';
 export type Encoded = string | number | Uint8Array;
 
 /**
- * Converts an emitted value.
+ * Converts an emitted value into the form that the next stage stores.
  * @throws {TypeError} if the next stage cannot use the value
  */
 export type Encoder = (value: unknown) => Encoded;

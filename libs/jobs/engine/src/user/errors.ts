@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 /** Maximum length of an error text. Failures are journaled, so they must stay small. */
 const TEXT_CHARACTERS_MAX = 300;
 const FRAME = /^\s*at (?:async )?(?:.*? \()?(?:file:\/\/)?(.+):(\d+:\d+)\)?$/gm;
-/** Source files of the engine, as a source map names them. */
+/** Pattern that matches the paths of the engine's own source files in a source-mapped stack trace. */
 const ENGINE_SOURCE = /\/(libs\/jobs\/(engine|kernel)|apps\/mapreduce-worker)\/src\/(?!.*\.spec\.ts$)/;
 
 /** Returns the innermost position of user code in a stack trace, as `file:line:column`. Prefers the user's own files to packages. */

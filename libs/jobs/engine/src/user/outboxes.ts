@@ -32,7 +32,7 @@ const ENCODERS: Readonly<Record<Fold, Encoder>> = {
   max: asNumber,
 };
 
-/** Outbox for pairs that go to the reducers. Allocates nothing for a pair. */
+/** Buffer for emitted pairs that go to the reducers. Makes no per-pair allocations. */
 export class ShuffleOutbox implements Outbox {
   readonly encode: Encoder;
 
@@ -65,9 +65,9 @@ export class ShuffleOutbox implements Outbox {
   }
 }
 
-/** Next stage of a `ListOutbox`. */
+/** Receiver of the pairs that a `ListOutbox` commits. */
 export interface PairReceiver {
-  /** True if the pairs of one call must fit into a transaction of the store. */
+  /** True if all pairs from one call of user code must fit into a single store transaction. */
   readonly transactional?: boolean;
   /** Returns the reason why the receiver cannot take a pair, or undefined. */
   refusal(key: Buffer, value: Buffer): string | undefined;
@@ -120,7 +120,7 @@ export class ListOutbox implements Outbox {
   }
 }
 
-/** Returns the outbox for the results of a job. */
+/** Returns a buffer for emitted pairs that encodes their values for the job's output format. */
 export function resultOutbox(results: Results, receiver: PairReceiver = results): Outbox {
   const encoders = { text: asTextOrBytes, store: asTextOrBytes, csv: asText, jsonl: asJson };
   return new ListOutbox(encoders[results.format], receiver);

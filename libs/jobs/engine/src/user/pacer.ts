@@ -1,6 +1,6 @@
 /**
- * Maximum delay that later calls may make up for by starting sooner. Without this allowance, timers that fire late would make high rates
- * unreachable.
+ * Maximum lag that the rate limiter recovers by starting later calls early, in milliseconds. Timers often fire late, so high rates would be
+ * unreachable without catching up.
  */
 const CATCH_UP_MS = 10;
 
@@ -14,7 +14,7 @@ export class Pacer {
     this.nextMs = nowMs + this.intervalMs;
   }
 
-  /** Returns 0 and counts a call if the call may start now. Otherwise returns the time to wait. */
+  /** Acquires a permit for one call. Returns 0 on success, or otherwise the time to wait, in milliseconds. */
   acquire(nowMs: number): number {
     if (nowMs < this.nextMs) return this.nextMs - nowMs;
     this.nextMs = Math.max(this.nextMs, nowMs - CATCH_UP_MS) + this.intervalMs;

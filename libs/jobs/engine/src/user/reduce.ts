@@ -94,7 +94,7 @@ async function sorted(
   }
 }
 
-/** Adapts a user's `combine` to the collector. */
+/** Wraps a user's `combine` function as the `Combiner` that the collector of map output calls. */
 export function combinerOf(combine: Combine, attempt: Attempt, strictness: Strictness): Combiner {
   let current: { readonly key: Buffer; readonly emit: Parameters<Combiner>[1] };
   const outbox = new ListOutbox(asText, {

@@ -11,8 +11,8 @@ const COUNTERS_MAX = 100;
 const COUNTER_NAME_CHARACTERS_MAX = 64;
 
 /**
- * Policy for results that would be lost, such as an `emit` after its call has finished. `strict` fails the attempt. Programs without
- * `defineJob` use `lenient`.
+ * Policy for mistakes in user code that would lose results, such as calling `emit` after `map` has returned. `strict` fails the attempt,
+ * and `lenient` ignores the mistake. Programs that do not use `defineJob` run as `lenient`.
  */
 export type Strictness = 'strict' | 'lenient';
 
@@ -26,7 +26,7 @@ export class Stage implements CallContext {
   private readonly counterNames: Set<string>;
   /** Fatal error that ends the attempt. User code cannot suppress it by catching it, and the job's error policy cannot skip it. */
   private fault: Error | undefined = undefined;
-  /** Timers and I/O that have started since the first call of user code. */
+  /** Tracker of the timers and I/O started since user code was first called. */
   private strayWork: StrayWork | undefined = undefined;
   private emitted = false;
 
@@ -39,13 +39,13 @@ export class Stage implements CallContext {
     this.counterNames = new Set(attempt.userCounters.keys());
   }
 
-  /** Reports whether a record or key should be processed. Returns false if it made an earlier attempt crash or hang. */
+  /** Reports whether a record or key should be processed. Returns false for a record or key that made an earlier attempt crash or hang. */
   admits(subject: Subject): boolean {
     const { skipList } = this.attempt;
     return skipList.size === 0 || !skipList.has(subject.id);
   }
 
-  /** Calls a synchronous user function. The caller must then pass the result to `settle` or `undo`. */
+  /** Calls a synchronous user function. The caller must pass the returned `Call` to `settle` or `undo`. */
   call<S extends Subject>(subject: S, run: (subject: S, call: Call) => unknown): Call {
     const call = new Call(subject, this);
     this.enter(call);
@@ -95,8 +95,8 @@ export class Stage implements CallContext {
   }
 
   /**
-   * Ends the stage after its last call. If nothing was emitted, the user may have forgotten an `await`. Strict mode then waits briefly, so
-   * that a late `emit` fails the attempt.
+   * Finishes the stage after its last call of user code. If no call emitted anything, the user may have forgotten an `await`. In strict
+   * mode, this method therefore waits briefly for a late `emit`, which fails the attempt.
    */
   async finish(): Promise<void> {
     if (!this.emitted && this.strictness === 'strict') {

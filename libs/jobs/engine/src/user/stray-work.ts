@@ -1,6 +1,9 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
-/** Longest wait for work that user code has left running. Some work never ends, such as an interval. */
+/**
+ * Maximum time to wait for timers and I/O that user code has left running. A limit is needed because some never finish, such as a
+ * `setInterval` timer.
+ */
 export const STRAY_WAIT_MS = 1_000;
 const POLL_MS = 10;
 
@@ -8,7 +11,7 @@ const POLL_MS = 10;
 export class StrayWork {
   private readonly before = pendingCount();
 
-  /** Waits until the work has ended, or for `STRAY_WAIT_MS`. */
+  /** Waits until the timers and I/O that user code started have finished, but no longer than `STRAY_WAIT_MS`. */
   async wait(progress: () => void): Promise<void> {
     await nextTurn();
     for (let ms = 0; ms < STRAY_WAIT_MS && pendingCount() > this.before; ms += POLL_MS) {

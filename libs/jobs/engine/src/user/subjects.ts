@@ -43,7 +43,7 @@ export class RecordSpan implements Subject {
   }
 }
 
-/** Whole block as the input of `mapBatch`. A batch has no id, because only single records can be skipped. */
+/** Input of one `mapBatch` call, covering a whole block of records. Its id is empty, because only single records can be skipped. */
 export class BatchSpan extends RecordSpan {
   constructor(block: InputBlock) {
     super(block, 0, block.bytes.length, block.bytes.length);
@@ -101,7 +101,10 @@ export class KeyGroup implements Subject {
     this.key = groups.key;
   }
 
-  /** Id of the key in skip lists: a hash, because a key can be too large for the journal. Empty for `combine`, which cannot skip keys. */
+  /**
+   * Id under which the key is listed if it must be skipped. The id is a hash, because the key itself can be too large for the journal.
+   * Empty for `combine`, which cannot skip keys.
+   */
   get id(): string {
     return this.stage === 'combine' ? '' : createHash('sha256').update(this.key).digest('base64url');
   }

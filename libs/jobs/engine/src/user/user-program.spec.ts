@@ -11,7 +11,9 @@ const LINES = { d: 'one\ntwo\nzap\n' };
 const pass = ({ value, emit }: JobRecord): void => emit(value, 1);
 const max: Combine = (key, values, emit) => emit(key, Math.max(...[...values].map(Number)));
 
-/** Returns a job for each kind of user function. The function emits and counts each word, and then passes the word to `visit`. */
+/**
+ * Returns one test job for each kind of user function. In each job, that function emits and counts every word, then calls `visit` with it.
+ */
 function jobsThat(visit: (word: string) => void): Record<string, JobDefinition> {
   const step = (word: string, { emit, count }: Pick<JobRecord, 'emit' | 'count'>): void => {
     emit(word, 1);

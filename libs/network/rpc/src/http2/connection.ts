@@ -38,13 +38,13 @@ const OUTPUT_MAX = 128 * 1024;
  */
 const REPLIES_MAX = 10_000;
 /**
- * Limit on stream resets, to stop HTTP/2 "rapid reset" attacks (CVE-2023-44487). The limit applies to a counter of the resets that the
- * client has sent or caused. The counter decreases by one when a stream completes, and returns to 0 when this end sends a ping.
+ * Limit on stream resets, to stop HTTP/2 "rapid reset" attacks (CVE-2023-44487). The connection counts each reset that the client sends or
+ * causes. Each completed stream lowers the count by one. Sending a ping clears the count.
  */
 const CANCELLED_MAX = 10_000;
 /**
- * Maximum number of consecutive control frames that the peer may send, to stop floods. The count returns to 0 when a request or data
- * arrives, and when this end sends data or a ping. Incoming pings are not counted here; `REPLIES_MAX` limits them.
+ * Maximum number of consecutive control frames that the peer may send, to stop floods. Receiving a request or data clears the count.
+ * Sending data or a ping also clears it. Incoming pings have their own limit, `REPLIES_MAX`.
  */
 const IDLE_MAX = 10_000;
 
@@ -52,7 +52,7 @@ const IDLE_MAX = 10_000;
 export interface ConnectionPorts {
   /** Called for each incoming stream, and must start serving it synchronously. Set on server connections only. */
   readonly opened?: (stream: Http2Stream) => void;
-  /** Optional limit on a client's concurrent streams. It cannot raise the limit above `STREAMS_MAX`. */
+  /** Optional limit on a client's concurrent streams, capped at `STREAMS_MAX`. */
   readonly streamsMax?: number;
   /** Called when the connection has new bytes to send. The owner should then fetch them with `takeOutput`. */
   readonly output: () => void;
@@ -115,7 +115,7 @@ export class Http2Connection implements StreamConnection {
   private hasMoreRoom = false;
   private hasSentHeaders = false;
   private readonly streamsMax: number;
-  /** Number of concurrent streams that the peer accepts. Unlimited until the peer's settings arrive (§6.5.2). */
+  /** Number of concurrent streams that the peer accepts. Unlimited until the peer's settings arrive (RFC 9113 §6.5.2). */
   private peerStreamsMax = Infinity;
 
   constructor(private readonly ports: ConnectionPorts) {
@@ -162,7 +162,7 @@ export class Http2Connection implements StreamConnection {
     return !this.closing && !this.over;
   }
 
-  /** Whether another stream would exceed the server's limit on concurrent streams (§5.1.2). */
+  /** Whether another stream would exceed the server's limit on concurrent streams (RFC 9113 §5.1.2). */
   get isFull(): boolean {
     return this.streams.size >= this.peerStreamsMax;
   }
@@ -211,8 +211,8 @@ export class Http2Connection implements StreamConnection {
   }
 
   /**
-   * Records that the peer has sent something, and treats this as the reply to a pending ping. On a slow connection, the real reply may be
-   * delayed.
+   * Records that data has arrived from the peer. Any data counts as the reply to a pending ping, because the real reply may be delayed on a
+   * slow connection.
    */
   heard(): void {
     this.pong?.();

@@ -86,7 +86,9 @@ export class FrameWriter {
     return this.fullBytes + this.at;
   }
 
-  /** Writes a frame. A maximum-size payload is not copied, so the caller must not modify it until it is sent. */
+  /**
+   * Writes a frame. A payload of the maximum size is queued without a copy, so the caller must not modify such a payload until it is sent.
+   */
   frame(type: Frame, flags: number, stream: number, payload: Uint8Array = NOTHING): void {
     const { length } = payload;
     const copiedBytes = length < PAYLOAD_BYTES_MAX ? length : 0;
@@ -109,7 +111,7 @@ export class FrameWriter {
     else this.link(asBuffer(payload));
   }
 
-  /** Writes the connection preface of a client (§3.4). */
+  /** Writes the client connection preface (RFC 9113 §3.4). */
   preface(): void {
     this.reserve(PREFACE.length);
     this.at += PREFACE.copy(this.buffer, this.at);

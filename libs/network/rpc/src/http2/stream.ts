@@ -276,7 +276,7 @@ export class Http2Stream {
     this.uncredited = 0;
   }
 
-  /** Writes a header block, in several frames if it is long (§6.10). */
+  /** Writes a header block. A long block is split into several frames (RFC 9113 §6.10). */
   private headerFrames(fields: Buffer, flags: number): void {
     const block = this.connection.encoded(fields);
     const { writer } = this.connection;

@@ -28,8 +28,8 @@ const HTTP_STATUS: Readonly<Record<status, number>> = {
 };
 
 /**
- * Time limit for a client to send its first message. The same limit applies to reading the response. It is long enough for large values on
- * slow connections.
+ * Time limit for a client to send its first message, and also for it to read the response. The limit allows for large values on slow
+ * connections.
  */
 const PATIENCE_MS = 60_000;
 /** Assumed ratio of a message's JSON size to its protobuf size. Base64 alone makes byte fields a third larger. */

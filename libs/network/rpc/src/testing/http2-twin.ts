@@ -15,7 +15,7 @@ export interface Understood {
   readonly messages: Record<number, Message>;
 }
 
-/** Request or response. */
+/** HTTP/2 request or response, as decoded by the implementation under test. */
 interface Message {
   /** Header and trailer fields, one per line. */
   headers: string;

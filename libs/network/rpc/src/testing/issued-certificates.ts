@@ -9,7 +9,7 @@ export interface IssuedCertificates {
   readonly authority: TestAuthority;
   /** Another certificate authority, which servers and clients do not trust. */
   readonly stranger: TestAuthority;
-  /** Path of the certificate of `authority`. */
+  /** Path of the CA certificate (`authority`). */
   readonly ca: string;
   readonly server: IssuedFiles;
   readonly client: IssuedFiles;

@@ -116,7 +116,7 @@ const status = fc.oneof(
   fc.constantFrom('100', '101', '103', '404', '502', '099', '20', '2000', 'abc', ''),
 );
 const otherField = sometimes(fc.tuple(fc.nat(3), fc.tuple(otherName, otherValue)), 5);
-/** Wraps a generator of header lists. The result occasionally inserts an extra field at a random position. */
+/** Returns a generator that produces the same header lists as `fields`, but occasionally inserts an extra field at a random position. */
 const withOtherField = (fields: fc.Arbitrary<Field[]>): fc.Arbitrary<Field[]> =>
   fc
     .tuple(fields, otherField)

@@ -15,7 +15,7 @@ export function nodeTlsFiles(certsDir: string, node: CertifiedNode, port: 'clien
 }
 
 /**
- * Returns a client's files in the certificate folder of a secure cluster.
+ * Returns the paths of a client's TLS files in the certificate folder of a secure cluster.
  * @param user owner of the client certificate; absent for a client that has a password or a token
  */
 export function clientTlsFiles(certsDir: string, user?: string): TlsFiles {

@@ -1,4 +1,4 @@
-/** Connection in its TLS handshake. */
+/** Connection whose TLS handshake is in progress. */
 export interface Handshaking {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
@@ -6,8 +6,8 @@ export interface Handshaking {
 }
 
 /**
- * Tracks the unfinished TLS handshakes of one port, at most `countMax` (invariant `handshakes-bounded`). At the limit, it finds the host
- * with the most handshakes and drops that host's oldest one. One host therefore cannot lock out the others.
+ * Tracks the unfinished TLS handshakes on one port, and limits them to `countMax` (invariant `handshakes-bounded`). Above the limit, the
+ * host with the most handshakes loses its oldest handshake. A single host therefore cannot lock out the others.
  */
 export class Handshakes<Socket extends Handshaking> {
   /** Sockets by remote host, oldest first. */

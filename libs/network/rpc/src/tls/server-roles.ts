@@ -1,6 +1,6 @@
 import type { NodeRole } from '@synod/runtime';
 
-/** Role that serves each group of methods. */
+/** Table that maps gRPC method paths to the role of the nodes that serve them. */
 const SERVERS: readonly (readonly [RegExp, NodeRole])[] = [
   [/^\/(etcdserverpb|v3lockpb|v3electionpb|synod\.consensus)\./, 'consensus'],
   [/^\/synod\.storage\./, 'storage-shard'],
@@ -9,7 +9,10 @@ const SERVERS: readonly (readonly [RegExp, NodeRole])[] = [
   [/^\/synod\.mapreduce\.v1\.Shuffle\//, 'mapreduce-worker'],
 ];
 
-/** Returns the role that serves a method; undefined if several roles do, as for health checks and peer streams. */
+/**
+ * Returns the role of the nodes that serve a gRPC method. Returns undefined for methods that several roles serve, such as health checks and
+ * peer streams.
+ */
 export function roleServing(path: string): NodeRole | undefined {
   return SERVERS.find(([methods]) => methods.test(path))?.[1];
 }

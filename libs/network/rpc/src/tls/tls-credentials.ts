@@ -15,7 +15,7 @@ type SecureConnector = ReturnType<ChannelCredentials['_createSecureConnector']>;
 export class RenewedChannelCredentials extends ChannelCredentials {
   constructor(
     private readonly material: TlsMaterial,
-    /** Role that the server must have, if any. */
+    /** Node role that the server's certificate must have; undefined to accept any role. */
     private readonly role: NodeRole | undefined,
   ) {
     super();

@@ -30,15 +30,15 @@ export interface TlsFiles {
   /** Whether the client skips certificate verification. Connections are still encrypted, but the server is not authenticated. */
   readonly acceptsAnyServer?: boolean;
   /**
-   * Settings for a secure cluster; absent if the cluster is not secure. A node passes its identity and its kind of port (see
-   * `nodeTlsFiles`). A client passes an empty object.
+   * Settings for a secure cluster; absent if the cluster is not secure. On a node, they contain the node's identity and the kind of port
+   * (see `nodeTlsFiles`). On a client, they are an empty object.
    */
   readonly cluster?: { readonly node?: CertifiedNode; readonly port?: 'client' | 'peer' };
 }
 
 type Certificates = readonly [X509Certificate, ...X509Certificate[]];
 
-/** Checked contents of `TlsFiles`. */
+/** Parsed and validated contents of the certificate files in `TlsFiles`. */
 export interface Loaded {
   readonly options: SecureContextOptions;
   readonly context: SecureContext;

@@ -17,7 +17,7 @@ import { load, type Loaded, type TlsFiles, versionsOf } from './tls-files';
 
 /** Interval between checks for changed certificate files and for connections with expired certificates. */
 const LOOK_MS = 1_000;
-/** Time that a client has for its handshake. */
+/** Time limit for a client's TLS handshake. */
 const HANDSHAKE_MS = 10_000;
 const UNTRUSTED = 'the authority of the certificate is no longer trusted';
 
@@ -33,7 +33,7 @@ interface Presented {
  */
 export class TlsMaterial {
   private current: Loaded;
-  /** Fingerprint of the files in use. */
+  /** Fingerprint of the TLS files that are currently loaded. */
   private loaded: string;
   /** Fingerprint of the files that last failed to load. Used to avoid repeating the same warning. */
   private unusable: string | undefined;

@@ -4,11 +4,11 @@ import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
 /** Polling interval while waiting until the cluster can run without this member. */
 const CHECK_US = 1_000_000;
 /**
- * Base number of consecutive successful checks required before a node restarts to repair itself. Each check confirms that the cluster can
- * run without the node. A node that comes later in the repair order needs a multiple of this number.
+ * Number of consecutive checks that must pass before a node restarts to repair itself. A check passes if the cluster can run without the
+ * node. The second node in the repair order needs twice this number, the third three times, and so on.
  */
 const SPARED_CHECKS = 5;
-/** Number of self-repair checks between two repeated warnings about the corruption. */
+/** Interval at which the corruption error is logged again, as a number of self-repair checks. */
 const REMINDER_CHECKS = 30;
 
 /** Status of a node in its Paxos groups, used to decide when the node may repair itself. */

@@ -47,8 +47,9 @@ const EMPTY = Buffer.alloc(0);
  * Invariant `rows-are-checked`: every row ends with a checksum of its key and value, and every read verifies the checksum. LevelDB's own
  * block checksums are not enough: classic-level never verifies them, and a compaction gives damaged data a new, valid checksum.
  *
- * Invariant `store-is-a-prefix`: each batch writes a numbered marker row (watermark) and deletes the previous watermark, except watermark
- * 0. If a batch is lost, its deletion is lost too, so an extra watermark remains. If the first batch is lost, watermark 0 is missing.
+ * Invariant `store-is-a-prefix`: each batch writes a numbered marker row (watermark) and deletes the previous batch's watermark. Watermark
+ * 0 is never deleted. A lost batch is therefore detectable, because it fails to delete its predecessor's watermark. If the first batch is
+ * lost, watermark 0 is missing.
  */
 export class LevelEngine implements Engine {
   private readonly db: ClassicLevel<Uint8Array, Buffer>;
@@ -94,7 +95,8 @@ export class LevelEngine implements Engine {
   }
 
   /**
-   * Yields the entries of a range in batches. Ignores the range's limit, because deletions in the memtables may hide some of these entries.
+   * Yields the entries of a range in batches. Does not stop at the range's limit: the caller may need more entries, because deletions in
+   * the memtables can hide some.
    */
   async *range(range: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry[]> {
     const { start, end, limit = 0, expectedCount = limit } = range;

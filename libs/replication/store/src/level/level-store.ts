@@ -95,8 +95,8 @@ export class LevelStore implements PointStore {
 
   /**
    * Verifies every block and every row on disk, while the store stays in use.
-   * @param pause awaited after every few milliseconds of work; may reject to end the scrub
-   * @throws {SynodError} `corrupt`, with the place of the damage
+   * @param pause awaited after every few milliseconds of work; may reject to abort the scrub
+   * @throws {SynodError} `corrupt`, with the location of the damage
    */
   async scrub(pause: () => Promise<void>): Promise<void> {
     let bytes = 0;

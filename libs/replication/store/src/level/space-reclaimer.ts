@@ -29,7 +29,7 @@ const LAST_BOUND = (1n << BigInt(8 * BOUND_BYTES)) - 1n;
 export class SpaceReclaimer {
   /** Estimated size of the rows that were removed since the last compaction began. */
   private deadBytes = 0;
-  /** Estimated size of the removed rows that the current compaction will free. */
+  /** Estimated number of bytes that the running compaction will free. */
   private compactingBytes = 0;
   private removals = 0;
   private running: Promise<void> | undefined;

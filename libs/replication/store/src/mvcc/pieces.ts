@@ -1,14 +1,14 @@
 /** Part of a key range. A piece ends at the start of the next piece. */
 export interface Piece {
   readonly start: Buffer;
-  /** Estimated size. */
+  /** Estimated size of the data in this part of the key range, in bytes. */
   readonly bytes: number;
 }
 
 /** Estimates the size of the keys in `[start, end)`. An undefined `end` sets no upper limit. */
 type Measure = (start: Buffer, end: Buffer | undefined) => Promise<number>;
 
-/** Limits that bound the work for one range and the size of the answer. */
+/** Limits on dividing one key range into pieces. They bound the work and the size of the result. */
 const HALVINGS_MAX = 1_000;
 const PIECES_MAX = 1_000;
 const BOUND_BYTES_MAX = 1_024;

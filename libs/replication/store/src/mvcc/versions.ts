@@ -82,12 +82,12 @@ export interface GarbagePage {
 }
 
 /**
- * Tag byte that says where a version's value is stored. A row contains a timestamp, the tag, and the value if it is inline. The timestamp
- * is initially the time at which the version was written. Once `put` has moved the row into the history, it is the time at which the
- * version was replaced.
+ * Tag byte that says where a version's value is stored. A row contains a timestamp, the tag, and the value if it is inline. A row's
+ * timestamp is initially the version's write time. When `put` moves the row into the history, the timestamp changes to the time of the
+ * overwrite.
  */
 const TAG = { deleted: 0, inline: 1, separate: 2 } as const;
-/** Flag in the tag byte of a row that ends with a deadline. */
+/** Flag bit in a row's tag byte. Set if the row ends with an expiry deadline. */
 const HAS_DEADLINE = 0x80;
 const TIMESTAMP_BYTES = 8;
 const HEADER_BYTES = TIMESTAMP_BYTES + 1;
@@ -104,7 +104,10 @@ const HISTORY_VISITS = 20;
 const SAMPLED_BYTES_MAX = 256 << 10;
 /** Typical overhead of a row in a table file, in bytes: the compressed key, the header and the checksum. */
 const STORED_OVERHEAD_BYTES = 20;
-/** Number of small pieces that are measured and joined to form each piece of a key range. A higher number makes the sizes more even. */
+/**
+ * Ratio of the requested piece size to the size of the subranges that `survey` measures. Subranges are joined into pieces, so a higher
+ * ratio gives pieces of more even size.
+ */
 const SURVEY_FINENESS = 4;
 
 /**
@@ -148,8 +151,9 @@ export class Versions {
   }
 
   /**
-   * Writes the newest version of a key, plus a duplicate in the history, as earlier releases do. Never call this method after a `put`, or
-   * after a duplicate was removed. The version being replaced would then have no copy in the history, and would be lost.
+   * Writes the newest version of a key, plus a duplicate in the history, as earlier releases do.
+   * This method does not move the replaced version into the history: it relies on that version's duplicate. Never call it after a `put`, or
+   * after a duplicate was removed, because the replaced version would be lost.
    */
   putTwice(
     transaction: PointTransaction,
@@ -208,8 +212,8 @@ export class Versions {
   }
 
   /**
-   * Divides a key range into pieces, by the size of its keys and their newest values. Reads only the first rows, and uses the store's size
-   * estimates for the rest.
+   * Divides a key range into pieces of similar size, counting keys and their newest values. Reads only the first rows of the range, and
+   * uses the store's size estimates for the rest.
    */
   async survey(store: PointStore, options: SurveyOptions): Promise<Piece[]> {
     const { start, end, limit, pieceBytes } = options;
@@ -231,7 +235,10 @@ export class Versions {
   async *garbage(store: PointStore, floor: bigint, pageRows: number): AsyncGenerator<GarbagePage> {
     /** Most recently scanned key with a version at or below the garbage-collection floor. */
     let covered: Buffer | undefined;
-    /** Newest obsolete version of the key `covered`. It must be removed after the key's older versions, or an old value would reappear. */
+    /**
+     * Newest obsolete version of the key being scanned. Its removal is deferred until the key's older versions are removed. Otherwise an
+     * old value would reappear.
+     */
     const deferred: VersionId[] = [];
     for (let range = this.keys.historyRange(); ;) {
       const rows = await readRange(store, { ...range, limit: pageRows });
@@ -264,7 +271,7 @@ export class Versions {
     }
   }
 
-  /** Removes a version that `garbage` has found. Does nothing if the version is already gone. */
+  /** Removes an obsolete version that the `garbage` scan reported. Does nothing if the version is already gone. */
   remove(transaction: PointTransaction, { key, version, kind }: VersionId): void {
     // After an overwrite, the history has the only copy of the version.
     if (kind === 'copy' && this.newestTimestamp(transaction, key) !== version) return;
@@ -298,7 +305,10 @@ export class Versions {
     return row;
   }
 
-  /** Measures the first rows of a range. Returns one piece for each row, and the total space that these rows take in table files. */
+  /**
+   * Measures the first `limit` rows of a key range. Returns each row's start key and size, and the total space that these rows take in
+   * table files.
+   */
   private async measureHead(snapshot: PointSnapshot, { start, end, limit }: SurveyOptions) {
     const head: Piece[] = [];
     const sampled = { count: 0, bytes: 0 };

@@ -5,8 +5,8 @@ import type { Anomaly } from './verdict';
 const { ww, wr, rw, process, realtime } = EDGE;
 
 /**
- * Kinds of dependency cycle, most severe first, named as in Adya's thesis and in the Elle checker. If the `one` flag is set, the cycle has
- * exactly one anti-dependency (`rw`) edge.
+ * Kinds of dependency cycle, most severe first. The names come from Adya's thesis and the Elle checker. A kind with `one: true` has exactly
+ * one anti-dependency (`rw`) edge in its cycle.
  */
 const KINDS = [
   { name: 'G0', mask: ww, one: false },
@@ -16,8 +16,8 @@ const KINDS = [
 ] as const;
 
 /**
- * Ordering edges that each pass of `findCycles` also follows.
- * The first pass follows none, the second follows process order, and the third follows both process order and real-time order.
+ * Additional edge kinds for each of the three passes of `findCycles`.
+ * The first pass adds no edges, the second adds process order, and the third adds both process order and real-time order.
  */
 const TIMES = [
   { suffix: '', mask: 0 },

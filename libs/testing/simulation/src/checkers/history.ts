@@ -25,7 +25,7 @@ export function endOf(operation: Operation<unknown, unknown>): number {
   return operation.outcome.type === 'info' ? Infinity : operation.outcome.at;
 }
 
-/** Operation in progress. The caller reports the outcome with one call of `ok`, `fail` or `info`. */
+/** Operation in progress. The caller reports the outcome once, by calling `ok` (success), `fail` (no effect) or `info` (unknown). */
 export interface Pending<O> {
   ok(output: O, position?: bigint): void;
   fail(output?: O): void;

@@ -165,8 +165,9 @@ class Search<I, O> {
 
 /**
  * Frontier of the linearizability search: the candidate linearizations that remain to be explored.
- * Two candidates may differ only in which operations with unknown outcomes they have applied.
- * If one candidate has applied a subset of the other's operations, only the candidate with the subset is kept.
+ *
+ * Redundant candidates are dropped. Suppose that candidates A and B are equal, except that B has applied additional operations with an
+ * unknown outcome. Only A is kept, because A can still apply those operations later.
  */
 class Frontier {
   private readonly cheapest = new Map<

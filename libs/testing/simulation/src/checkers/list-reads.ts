@@ -119,7 +119,7 @@ function strangeElements(operation: ListOperation, key: string, list: readonly n
   return anomalies;
 }
 
-/** Finds acknowledged appends that no later read returned. */
+/** Finds lost appends: appends that were acknowledged, but are missing from later reads. */
 function lostAppends(
   appends: Appends,
   lists: ReadonlyMap<string, readonly number[]>,

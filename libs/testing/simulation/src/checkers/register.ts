@@ -64,8 +64,9 @@ export function checkRegisters(operations: readonly RegisterOperation[], stepsMa
 }
 
 /**
- * Simplifies writes with an unknown outcome, to speed up the linearizability search. Drops a write if no operation can have observed it. If
- * operations saw the written value, the write gets the earliest end time of those operations.
+ * Simplifies writes with an unknown outcome, to speed up the linearizability search.
+ * - If no operation can have observed a write, the write is dropped.
+ * - If some operations observed the written value, the write is treated as successful. It ends when the first of them ends.
  */
 export function pruned(operations: readonly RegisterOperation[]): RegisterOperation[] {
   const writes = new Map<string, number>();

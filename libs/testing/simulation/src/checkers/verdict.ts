@@ -1,6 +1,6 @@
 import { historyLines, type Operation } from './history';
 
-/** Observation that no correct system could cause. */
+/** Evidence of a consistency violation: an observation that a correct system cannot produce. */
 export interface Anomaly {
   /** Name of the anomaly in the literature, if it has one. */
   readonly name: string;

@@ -10,7 +10,7 @@ export type Sight =
       /** Version number of the value, if the operation returned one. */
       readonly version?: bigint;
     }
-  /** Failed compare-and-set. `otherThan` is the value that the operation expected; undefined stands for a missing key. */
+  /** Observation made by a failed compare-and-set: the key's value was not `otherThan`. Undefined stands for a missing key. */
   | { readonly key: string; readonly otherThan: string | undefined };
 
 /** Write to a key. An absent value deletes the key. No two operations write the same value to the same key. */
@@ -107,8 +107,8 @@ class Replay {
   }
 
   /**
-   * Finds the positions of writes with an unknown outcome. If a read returned the written value, the value's version gives the position.
-   * Writes that cannot be placed are collected in `unknown`.
+   * Determines where writes with an unknown outcome belong in the order. If a read returned a write's value, the version of that value is
+   * the write's position. All other such writes are collected in `unknown`.
    */
   private placeUnknown(operations: readonly AtomicOperation[]): void {
     const versions = new Map<string, bigint>();

@@ -19,7 +19,7 @@ export interface Seen {
   connection: Connection<Note>;
   /** Received messages, each with the number of the simulation event that delivered it. */
   readonly received: { readonly text: string; readonly event: number }[];
-  /** Recorded calls of the callback `closed`. */
+  /** Arguments and time of each call to the connection's `closed` callback. */
   readonly closed: { readonly reason: string; readonly refused: boolean; readonly at: number }[];
 }
 

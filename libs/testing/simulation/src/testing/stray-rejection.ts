@@ -2,8 +2,8 @@ import { SeedFailure } from '../failure';
 import { World } from '../world';
 
 /**
- * Simulates a node with an unhandled promise rejection, and returns the resulting error as text. Must run outside Jest, because Jest would
- * catch the rejection.
+ * Simulates a node with an unhandled promise rejection, and returns the resulting error as text. Run this function outside Jest, because
+ * Jest would intercept the rejection.
  */
 export async function main(): Promise<string> {
   const world = new World({ seed: 1 });

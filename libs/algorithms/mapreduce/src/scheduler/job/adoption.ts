@@ -37,7 +37,7 @@ export function holdingsByJob(registration: Registration): Map<JobId, Holdings> 
 }
 
 /**
- * Reschedules the attempts and map outputs of a job that are missing from their worker (Dean & Ghemawat, §3.3).
+ * Reschedules a job's attempts and map outputs that a worker should have but no longer has (Dean & Ghemawat, §3.3).
  * @returns the number of lost attempts and outputs
  */
 export function rescheduleMissing<P extends Payloads>(job: Job<P>, worker: WorkerId, holdings: Holdings): number {
@@ -53,8 +53,8 @@ export function rescheduleMissing<P extends Payloads>(job: Job<P>, worker: Worke
 }
 
 /**
- * Reschedules the map tasks whose outputs were lost under the previous master. The journal does not record such losses.
- * An output therefore counts as lost if its worker is gone, or if the same map task failed in a later attempt.
+ * Reschedules the map tasks whose outputs were lost under the previous master. The journal does not record such losses, so this function
+ * infers them: an output is lost if its worker is gone, or if a later attempt of the same map task failed.
  */
 export function rescheduleGivenUp<P extends Payloads>(job: Job<P>): void {
   const { maps, shuffles } = job.state;

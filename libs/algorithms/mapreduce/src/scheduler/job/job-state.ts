@@ -13,14 +13,17 @@ export type Stage<P extends Payloads> =
   | { readonly kind: 'planning' | 'running' | 'committing' }
   | { readonly kind: 'releasing'; readonly outcome: JobOutcome<P>; readonly decidedMs: number };
 
-/** State of a job, derived from its journal entries. Normal operation and the replay after a takeover both use `apply`. */
+/**
+ * State of a job, derived from its journal entries. `apply` processes the entries, both in normal operation and during replay after a
+ * master failover.
+ */
 export class JobState<P extends Payloads> {
   readonly id: JobId;
   stage: Stage<P> = { kind: 'planning' };
   plan: JobPlan<P> | undefined;
   maps = new TaskTable<P>('map', []);
   reduces = new TaskTable<P>('reduce', []);
-  /** First partition of each reduce task. Empty until all maps have finished once. */
+  /** First partition of each reduce task. Empty until every map task has completed at least once. */
   reduceStarts: readonly number[] = [];
   /** Approximate size of each partition, summed over the maps. */
   partitionBytes: number[] = [];
@@ -39,7 +42,7 @@ export class JobState<P extends Payloads> {
     this.id = submitted.job;
   }
 
-  /** Whether the job has a reduce phase. Otherwise the maps write the final output, which does not depend on any worker. */
+  /** Whether the job has a reduce phase. Without one, the map tasks write the final output directly, so losing a worker loses no output. */
   get shuffles(): boolean {
     return (this.plan?.partitions ?? 0) > 0;
   }

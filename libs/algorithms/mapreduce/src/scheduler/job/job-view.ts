@@ -66,7 +66,7 @@ function phaseOf<P extends Payloads>({ stage, maps }: JobState<P>): JobPhase {
   return maps.allDone ? 'reducing' : 'mapping';
 }
 
-/** Reports whether a task needs no further attempt. A lost map output matters only while the job is running. */
+/** Reports whether a task counts as completed. A map task whose output was lost counts as incomplete only while the job is running. */
 function isCompleted<P extends Payloads>({ stage }: JobState<P>, task: Task<P>): boolean {
   return stage.kind === 'running' ? task.done : task.completion !== undefined;
 }

@@ -28,7 +28,7 @@ const FAULTS_KEPT = 8;
 const COUNTERS_MAX = 128;
 
 /**
- * A job that has not ended. Moves the job through its stages. The host's work for a stage begins only after the stage is durable.
+ * State machine of an unfinished job. Each stage change is made durable in the journal before the host starts that stage's work.
  *
  *   planning → running → committing → releasing
  *       └─────────┴── failed, cancelled ───┘
@@ -41,7 +41,7 @@ export class Job<P extends Payloads> {
   faultCount = 0;
   backupCount = 0;
   lastTurn = 0;
-  /** Number of pending journal writes that each kind of work must wait for: new map attempts, new reduce attempts and the shuffle. */
+  /** Number of pending journal writes that block each kind of work. The kinds are new map attempts, new reduce attempts and the shuffle. */
   private readonly blockers = { map: 0, reduce: 0, shuffle: 0 };
   /** State of the job's final output. Tasks that write this output start only once it is open (invariant `output-opens-before-use`). */
   private output: 'closed' | 'opening' | 'open' = 'closed';
@@ -87,7 +87,7 @@ export class Job<P extends Payloads> {
     return early ? healthy.filter(({ worker }) => maps.doneBy.has(worker)) : healthy;
   }
 
-  /** Applies an entry and writes it to the journal. */
+  /** Applies a journal entry to the job's state, and writes the entry to the journal. */
   record(entry: JobEntry<P>): void {
     const { effects } = this.context;
     this.state.apply(entry);
@@ -123,7 +123,7 @@ export class Job<P extends Payloads> {
     if (this.running || this.state.stage.kind === 'planning') this.decide({ kind: 'cancelled', reason });
   }
 
-  /** Starts the work of the current stage. Called after each change of stage, after each finished task, and after a takeover. */
+  /** Starts the work of the job's current stage. Called after each stage change, after each finished task, and after a master failover. */
   proceed(): void {
     const { id: job, stage, shuffles, maps, reduces } = this.state;
     const { effects } = this.context;

@@ -3,8 +3,9 @@ import type { JobState } from './job-state';
 import type { Attempt, TaskTable } from './task-table';
 
 /**
- * Estimates how far a job is. The unit of work is one byte read by a task. While the maps run, the input of the reduces is extrapolated
- * from the finished maps. The time left follows from the current speed, so time spent in the queue does not distort the estimate.
+ * Estimates a job's progress and remaining time. Progress is measured in bytes read by tasks. During the map phase, the size of the reduce
+ * input is extrapolated from the finished map tasks. The remaining time is based on the current speed, so earlier queueing delays do not
+ * distort it.
  */
 export function estimateProgress<P extends Payloads>(
   state: JobState<P>,
@@ -43,7 +44,7 @@ function workOf<P extends Payloads>(
   return work;
 }
 
-/** Estimates the total duration of an attempt from its speed so far. Returns undefined until this master has seen the attempt advance. */
+/** Estimates the total duration of an attempt from its speed so far. Returns undefined if this master has seen no progress yet. */
 function projectedMs({ fraction, startedMs, adopted, firstSeen }: Attempt, nowMs: number): number | undefined {
   const since = adopted ? firstSeen : { fraction: 0, atMs: startedMs };
   return since !== undefined && fraction > since.fraction

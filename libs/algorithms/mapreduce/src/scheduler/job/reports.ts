@@ -9,7 +9,7 @@ import { SKIPPED_LISTED_MAX } from '../views';
 import type { Job } from './job';
 import type { Task } from './task-table';
 
-/** Applies the report of an attempt to a running job. The report may be a repeat, and an earlier master may have assigned the attempt. */
+/** Applies an attempt's final report to a running job. Also handles duplicate reports, and attempts assigned by an earlier master. */
 export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, report: AttemptReport<P>): void {
   const task = currentTask(job, report.attempt);
   if (task === undefined) return;
@@ -45,8 +45,8 @@ export function applyReport<P extends Payloads>(job: Job<P>, from: WorkerName, r
 }
 
 /**
- * Returns the task that an attempt belongs to. Returns undefined if the attempt is obsolete, because it was assigned before the latest
- * user-code error in the task.
+ * Returns the task that an attempt belongs to, or undefined if the attempt is obsolete. An error in user code makes all of the task's
+ * attempts so far obsolete.
  */
 export function currentTask<P extends Payloads>(job: Job<P>, attempt: AttemptId): Task<P> | undefined {
   const name = parseAttemptId(attempt);
@@ -55,14 +55,17 @@ export function currentTask<P extends Payloads>(job: Job<P>, attempt: AttemptId)
   return task?.blame !== undefined && compareRanks(name, task.blame.obsolete) <= 0 ? undefined : task;
 }
 
-/** Makes an attempt the result of its task, and stops the task's other attempts. */
+/** Accepts an attempt's result as the result of its task, and stops the task's other attempts. */
 export function complete<P extends Payloads>(job: Job<P>, task: Task<P>, completion: Completion<P>): void {
   job.record({ kind: 'completed', job: job.state.id, task: task.kind, index: task.index, completion });
   stopAttempts(job, task);
   job.proceed();
 }
 
-/** Deletes a map output, unless it is the accepted result of its task. Final output files are deleted later, with the staging folder. */
+/**
+ * Deletes a map output, unless it is its task's accepted result. Ignores attempts that write the job's final output; their unused files are
+ * deleted later, together with the staging folder.
+ */
 export function discardIfUnused<P extends Payloads>(job: Job<P>, { worker }: WorkerName, attempt: AttemptId): void {
   const name = parseAttemptId(attempt);
   if (!job.state.shuffles || name?.kind !== 'map') return;
@@ -151,7 +154,10 @@ function blamePath<P extends Payloads>(
   else job.decide({ kind: 'failed', cause: 'input', reason, attempt });
 }
 
-/** Returns the names of the nodes that hold the given map outputs. A reducer identifies these nodes only by their network addresses. */
+/**
+ * Returns the names of the nodes that hold the given map outputs, for use in messages. The reduce task itself knows only the nodes' network
+ * addresses.
+ */
 function holdersOf<P extends Payloads>(job: Job<P>, sources: readonly AttemptId[]): string {
   const nodes = sources.flatMap((source) => {
     const completion = currentTask(job, source)?.completion;

@@ -4,13 +4,15 @@ import type { Blame, Completion, WorkerName } from '../journal';
 import type { Payloads } from '../model';
 import { Pace } from '../policies/stragglers';
 
-/** Attempt whose result the job is waiting for. */
+/** Task attempt that has been assigned to a worker and has not yet reported a result. */
 export interface Attempt<P extends Payloads = Payloads> extends WorkerName {
   readonly id: AttemptId;
   readonly task: Task<P>;
-  /** Time of the assignment, or of the adoption by this master. */
+  /** Time at which this master assigned the attempt, or adopted it from the previous master. */
   readonly startedMs: number;
-  /** Number of attempts ahead of this one in the worker slot's queue at the time of assignment; 0 if an earlier master assigned it. */
+  /**
+   * Number of attempts that were queued ahead of this attempt when it was assigned to its worker slot. 0 if an earlier master assigned it.
+   */
   readonly ahead: number;
   readonly adopted: boolean;
   /** Fraction of the input that the attempt has processed, from 0 to 1. */
@@ -37,7 +39,7 @@ export interface Task<P extends Payloads = Payloads> {
   outputsLost: number;
 }
 
-/** All map tasks or all reduce tasks of a job, indexed so that the scheduler never searches for the next task. */
+/** Table of a job's map tasks or reduce tasks. Its indexes let the scheduler find the next task without a scan. */
 export class TaskTable<P extends Payloads> {
   readonly tasks: readonly Task<P>[];
   readonly running = new Map<AttemptId, Attempt<P>>();

@@ -1,4 +1,4 @@
-/** Use of the cluster by one job, or by all jobs of one user. */
+/** Cluster usage of one job, or of all jobs of one user. */
 interface Usage {
   readonly runningCount: number;
   /** Sequence number of the latest attempt assigned to this job or user; 0 if none was assigned yet. */
@@ -6,8 +6,8 @@ interface Usage {
 }
 
 /**
- * Chooses the job for a free slot. Picks the user with the fewest running attempts. Among that user's jobs, again picks the one with the
- * fewest running attempts. Ties are served round-robin, so a small job can overtake a large job even on a single slot.
+ * Chooses the job that gets a free slot. First picks the user with the fewest running attempts, and then that user's job with the fewest
+ * running attempts. Ties are broken round-robin, so a small job need not wait for a large one, even if there is only one slot.
  * @param candidates jobs that have a task to start, oldest first
  * @param all all running jobs, for counting the attempts of each user
  */

@@ -1,6 +1,6 @@
 /**
- * Sizes of the partitions of one map output, as one letter or digit for each partition (Dean & Ghemawat, §3.5). The scale is logarithmic:
- * a size below 16 GiB is off by at most a quarter. Zero is exact.
+ * Partition sizes of one map output, encoded as one alphanumeric character per partition (Dean & Ghemawat, §3.5). The scale is logarithmic,
+ * with an error of at most 25% for sizes below 16 GiB. A size of zero is encoded exactly.
  */
 export type PackedSizes = string;
 

@@ -10,10 +10,13 @@ interface Penalty {
   readonly untilMs: number;
 }
 
-/** Keeps the tasks of one job away from faulty workers. A worker with a full disk fails fast, and would otherwise attract every task. */
+/**
+ * Tracks faulty workers, so that a job stops assigning tasks to them. Without penalties, a worker with a full disk would attract every
+ * task, because its attempts fail quickly and free its slots.
+ */
 export class Penalties {
   private readonly paused = new Map<WorkerId, Penalty>();
-  /** Workers that failed to fetch a map output. They get no tasks for a while, although they are probably healthy. */
+  /** Workers whose reduce attempts failed to fetch a map output. These workers are probably healthy, but get no tasks for a while. */
   private readonly waiting = new Map<WorkerId, Penalty>();
   /**
    * Workers whose map outputs could not be fetched. A successful map does not clear this penalty, because the output may still be
@@ -21,8 +24,8 @@ export class Penalties {
    */
   private readonly avoided = new Map<WorkerId, Penalty>();
   /**
-   * Workers that could not open a file of the job. This penalty never expires, so the job tries each worker in turn before it gives up on a
-   * missing file.
+   * Workers that could not open one of the job's files. Entries never expire, so the job tries a missing file on each worker in turn before
+   * it fails.
    */
   private readonly withoutAccess = new Set<WorkerId>();
 
@@ -54,8 +57,8 @@ export class Penalties {
   }
 
   /**
-   * Returns the workers that may get a task now. A worker is avoided for a while if its map outputs could not be fetched.
-   * If that applies to every healthy worker, the worker whose penalty expires first is eligible anyway.
+   * Returns the workers that may get a task now. A worker is excluded for a while after a failed fetch of its map outputs.
+   * If this would exclude all healthy workers, the one whose penalty expires first stays eligible.
    */
   eligible<W extends { readonly worker: WorkerId }>(workers: readonly W[], nowMs: number): readonly W[] {
     const { paused, waiting, avoided, withoutAccess } = this;

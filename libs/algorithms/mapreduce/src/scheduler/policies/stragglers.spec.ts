@@ -1,7 +1,7 @@
 import { TestMaster } from '../../testing/test-master';
 import type { JobPlan } from '../model';
 
-/** Returns a master whose worker `fast` has finished a map in 10 s, while `slow` still runs the first map. */
+/** Returns a master with two workers: `fast` has finished a map task in 10 s, and `slow` is still running the first map task. */
 function race(plan: Partial<JobPlan> = {}): TestMaster {
   const master = new TestMaster().register('slow').register('fast').submit(2, plan).tick(9_900);
   return master.finish({}, master.next('fast'));

@@ -2,9 +2,9 @@
 const SAMPLES_MAX = 31;
 /** Minimum running time before an attempt can count as a straggler. A newer attempt may just be waiting for its process to start. */
 const STRAGGLER_AGE_MS = 2_000;
-/** Slowdown, relative to the typical task speed, at which an attempt counts as a straggler. */
+/** Slowdown factor for stragglers. An attempt counts as a straggler if it takes this many times longer than expected. */
 const SLOWDOWN = 2;
-/** Share of the running attempts that may be backups. One backup is always allowed. */
+/** Maximum fraction of the running attempts that may be backup attempts. At least one backup attempt is always allowed. */
 const BACKUP_SHARE = 0.1;
 
 /**

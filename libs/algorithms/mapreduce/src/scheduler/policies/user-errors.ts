@@ -3,10 +3,13 @@ import type { Blame } from '../journal';
 import type { Payloads } from '../model';
 
 /**
- * Decides how a task continues after an error in user code. The task is retried once. If the bad record is unknown, the retry runs in
- * careful mode, which tracks the current record. After a second error, the record is skipped if the job allows skipping.
- * Source: Dean & Ghemawat, §4.6. Differs from the paper: careful mode replaces the signal handler, which cannot see a hang or a kill.
- * @returns the task's new history, or undefined if the job must fail
+ * Decides how a task continues after an error in user code.
+ * - If the bad record is known, the task is retried once. After a second error, the record is skipped if the job allows skipping.
+ * - If the bad record is unknown, the task is retried in careful mode, which tracks the record being processed.
+ *
+ * Source: Dean & Ghemawat, §4.6. Differs from the paper: uses careful mode instead of a signal handler, because a signal handler cannot
+ * detect a hang or a kill.
+ * @returns the task's new error history, or undefined if the job must fail
  */
 export function blameAfterError<P extends Payloads>(
   before: Blame<P> | undefined,
@@ -21,5 +24,5 @@ export function blameAfterError<P extends Payloads>(
   return { ...blame, next: 'first', skip: [...skip, record] };
 }
 
-/** Maximum length of a task's skip list. Each record on the list has cost two attempts. */
+/** Maximum number of bad records on a task's skip list. Adding a record to the list costs two failed attempts. */
 export const SKIP_LIST_MAX = 100;

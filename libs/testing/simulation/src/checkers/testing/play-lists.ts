@@ -111,8 +111,8 @@ function stepsWanted(draws: Draws, index: number, all: boolean): ListStep[] {
 
 /**
  * Executes a list-append transaction.
- * @param seen snapshot for reads; it differs from `now` only in a faulty history
- * @param now current state; appends go to a copy of it
+ * @param seen snapshot that the transaction reads. It equals `now`, unless an anomaly is being planted.
+ * @param now current state of the lists. The appends are applied to a copy.
  */
 function execute(wanted: readonly ListStep[], seen: Lists, now: Lists): { steps: ListStep[]; lists: Lists } {
   const lists = new Map(now);

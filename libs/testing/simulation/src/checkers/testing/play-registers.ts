@@ -117,7 +117,7 @@ function apart(a: Plan, b: Plan): boolean {
   return end(a) < b.callAt || end(b) < a.callAt;
 }
 
-/** Reports whether the next operation on the key is a read that must see `write`. */
+/** Reports whether `write` is followed by a read of the same key, and that read must return the written value. */
 function nextIsRead(plans: readonly Plan[], write: Plan): boolean {
   const later = plans.filter((plan) => plan.input.key === write.input.key && plan.effectAt > write.effectAt);
   const [next] = later.sort((a, b) => a.effectAt - b.effectAt);
