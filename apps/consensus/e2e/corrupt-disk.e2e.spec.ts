@@ -92,8 +92,10 @@ async function keysAt(member: TestMember): Promise<number> {
     } catch (error) {
       // The leader may apply the change from learner to voter earlier than this member. Until this member has applied the change too, it
       // rejects the call.
-      if (!String(error).includes('rpc not supported for learner')) throw error;
-      return undefined;
+      if (String(error).includes('rpc not supported for learner')) return undefined;
+      // The member's log can report its recovery before this test's channel has connected to the new process.
+      if (member.runs && String(error).includes('ECONNREFUSED')) return undefined;
+      throw error;
     }
   });
 }

@@ -219,7 +219,8 @@ describe('a job on three workers', () => {
     const job = await halfWay('zombie');
     const zombie = workers.get(holderOf(job));
     zombie?.signal('SIGSTOP');
-    await master.logged('it was silent').finally(() => zombie?.signal('SIGCONT'));
+    // Usually the session times out. On a busy machine the master's ticks are late, and an unanswered ping breaks the connection first.
+    await until(job.jobId, ({ mapsRerun }) => mapsRerun > 0).finally(() => zombie?.signal('SIGCONT'));
     openGate('zombie');
     await unharmed(job);
   });
