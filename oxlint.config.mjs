@@ -13,7 +13,7 @@ const MAY_IMPORT = {
   testing: ['core', 'adapter'],
   tool: ['core', 'adapter', 'kit', 'app'],
 };
-/** Libraries that every layer may import. `invariant` is listed because even the protocol cores need it. */
+/** Libraries that every layer may import. `invariant` is listed because even the lowest layer needs it. */
 const OPEN_TO_ALL = new Set(['invariant']);
 
 const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => {
@@ -36,8 +36,8 @@ const OUTSIDE_WORLD = [
 
 /**
  * Returns the import rules of one project.
- * @param inTests whether the rules are for specs, end-to-end tests and `testing/` folders. Only these and the tools may import simulators,
- *   test doubles and test harnesses.
+ * @param inTests whether the rules are for test code: specs, end-to-end tests and `testing/` folders. Only test code and tools may import
+ *   simulators, test doubles and test harnesses.
  */
 function boundaries({ name, root, layer }, { inTests }) {
   const allowed = MAY_IMPORT[layer];
@@ -89,7 +89,7 @@ const ports = {
   ],
 };
 
-/** Rules of typescript-eslint's set `recommended-type-checked` that are not in the category `correctness`. */
+/** Rules from typescript-eslint's `recommended-type-checked` set that oxlint's `correctness` category does not already include. */
 const RECOMMENDED = [
   ...['no-var', 'no-array-constructor', 'prefer-const', 'prefer-rest-params', 'prefer-spread'],
   ...[

@@ -7,7 +7,7 @@ import { unpackRelease } from './kept-release';
 import { TestCluster, type TestMember } from './test-cluster';
 
 const earlier = unpackRelease('release-1');
-/** Program of an older release, for the upgrade and downgrade tests. */
+/** Path of an older release's executable, for the upgrade and downgrade tests. */
 const OTHER = process.env['SYNOD_OTHER_RELEASE'] ?? earlier.program;
 
 const KV = serviceDefinition('etcdserverpb.KV');
@@ -83,7 +83,7 @@ async function roll(writer: Writer, program: string, members = cluster.members):
   }
 }
 
-/** Checks that every member has all acknowledged writes, and all data from before the upgrade. */
+/** Checks that every member still has the data from before the upgrade and all acknowledged writes. */
 async function expectAll(kept: KeptFolders, written: number): Promise<void> {
   for (const member of cluster.members) {
     const range = { key: bytes('written/'), rangeEnd: bytes('written0') };
@@ -97,7 +97,7 @@ async function expectAll(kept: KeptFolders, written: number): Promise<void> {
   }
 }
 
-/** Counts Synod's internal keys in the client key space. Clients can see them until the upgrade completes. */
+/** Counts Synod's internal keys that are still in the client key space. Clients can see these keys until the upgrade completes. */
 async function foreignKeys({ address }: TestMember): Promise<number> {
   const range = { key: bytes('\0'), rangeEnd: bytes('a'), countOnly: true };
   return Number((await channels.callUnary(address, KV.Range, range, { deadlineMs: 20_000 })).count);

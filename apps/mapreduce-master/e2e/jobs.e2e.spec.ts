@@ -104,7 +104,7 @@ function until(jobId: string, holds: (job: Job) => boolean): Promise<Job> {
   });
 }
 
-/** Waits until a job has ended and has left no staging folder and no file on a running worker. */
+/** Waits until a job has ended, its staging folder is gone, and all running workers have removed its files. */
 async function ended(jobId: string): Promise<Job> {
   const job = await until(jobId, ({ state }) => /SUCCEEDED|FAILED|CANCELLED/.test(state));
   const scratches = [...workers].flatMap(([name, { runs }]) => (runs ? pathOf(`${name}/scratch/${jobId}`) : []));
@@ -157,7 +157,7 @@ async function halfWay(name: string, code = ''): Promise<Job> {
 const openGate = (name: string): void => writeFileSync(pathOf(`${name}.gate`), '');
 const holderOf = (job: Job): string => job.workers.find((worker) => worker.unfetchedMapOutputs > 0)?.nodeId ?? '';
 
-/** Checks that a job of `submitDigits` ends with the exact output and counter, and without any error of user code. */
+/** Checks that a job started by `submitDigits` finishes with the expected output and counter, and without any failure in user code. */
 async function unharmed({ jobId, output }: Job, ...furtherLines: string[]): Promise<Job> {
   const job = await ended(jobId);
   expect(job).toMatchObject({ reason: '', counters: { seen: '6' }, maps: { failures: 0 }, reduces: { failures: 0 } });
@@ -219,7 +219,8 @@ describe('a job on three workers', () => {
     const job = await halfWay('zombie');
     const zombie = workers.get(holderOf(job));
     zombie?.signal('SIGSTOP');
-    await master.logged('it was silent').finally(() => zombie?.signal('SIGCONT'));
+    // Usually the session times out. On a busy machine the master's ticks are late, and an unanswered ping breaks the connection first.
+    await until(job.jobId, ({ mapsRerun }) => mapsRerun > 0).finally(() => zombie?.signal('SIGCONT'));
     openGate('zombie');
     await unharmed(job);
   });

@@ -9,8 +9,8 @@ import { type EndpointOptions, withClient, withEndpoints } from '../session';
 export const ADMIN = serviceDefinition('synod.consensus.v1.StoreAdmin');
 
 /**
- * Calls a method of the admin service. If the request is rejected, the error omits the member's address, because any member would give the
- * same answer.
+ * Calls a method of the admin service on a consensus member. If the request is rejected, the error message leaves out the member's address,
+ * because every member would reject the request.
  */
 export async function order<Request extends MessageShape, Response extends MessageShape>(
   coordination: EtcdCoordination,
@@ -39,7 +39,7 @@ export function fetchStore(options: EndpointOptions): Promise<StoreState> {
   return withClient(options, ({ coordination }) => readStoreState(coordination));
 }
 
-/** Prints `data` with `--json`, and `text` otherwise. */
+/** Prints `data` as JSON if `--json` is set, and prints `text` otherwise. */
 export function show({ json }: ViewOptions, data: object, text: string): void {
   process.stdout.write(json === true ? `${JSON.stringify(data)}\n` : text);
 }

@@ -14,12 +14,12 @@ import type { ApplyResult } from '../state/results';
 export type LeaderRequest =
   /** Appends an encoded command to the log. */
   | { readonly kind: 'propose'; readonly command: Buffer }
-  /** Asks for the leader's log position. A member that has applied the log up to this position can answer a linearizable read. */
+  /** Request for the leader's log position. Once a member has applied the log up to that position, it can serve a linearizable read. */
   | { readonly kind: 'barrier' }
   | { readonly kind: 'keep-alive'; readonly lease: LeaseId }
   | { readonly kind: 'time-to-live'; readonly lease: LeaseId }
   | { readonly kind: 'change-members'; readonly operation: MemberOperation }
-  /** Sends the leader a member's hash for one state range. */
+  /** Reports a member's hash of one part of its state to the leader, for the corruption check. */
   | { readonly kind: 'report-state'; readonly report: StateReport };
 
 export type LeaderResponse =
@@ -221,7 +221,7 @@ function operationFromWire(message: consensusV1.ChangeMembers__Output): MemberOp
   }
 }
 
-/** Errors that the leader can report. Other errors are treated as `outcome-unknown`. */
+/** Error kinds that the leader passes on to a member that forwarded a request. All other errors are treated as `outcome-unknown`. */
 const KINDS: readonly ErrorKind[] = ['not-leader', 'overloaded', 'unavailable'];
 
 function errorFromWire({ kind, message, hint }: consensusV1.Error__Output): RemoteError {

@@ -5,7 +5,10 @@ import type { BackgroundTask } from '../background-task';
 /** Interval at which a rejoined member asks to be promoted to voter. Retries are cheap: a rejected request costs only one message. */
 const PERIOD_US = 1_000_000;
 
-/** Task that restores this member's voter status after a disk loss. It keeps asking the leader until the request succeeds. */
+/**
+ * Background task for a member that rejoined as a learner after losing its disk. Asks the leader to promote the member to voter, and
+ * retries until the request succeeds.
+ */
 export class Rejoin implements BackgroundTask {
   private cancel: Cancel = () => undefined;
   private stopped = false;
@@ -14,7 +17,10 @@ export class Rejoin implements BackgroundTask {
     private readonly ports: { readonly timers: Timers; readonly log: Log },
     /** Returns this member's entry in the list of members; undefined if this member was removed. */
     private readonly self: () => GroupMember | undefined,
-    /** Asks the leader to make this member a voter. Rejects if this member is still too far behind, or if there is no leader. */
+    /**
+     * Asks the leader to promote this member to voter. The promise rejects if this member is still too far behind, or if there is no
+     * leader.
+     */
     private readonly promote: (self: GroupMember) => Promise<unknown>,
   ) {}
 

@@ -2,7 +2,10 @@ import { invariant } from '@synod/invariant';
 import type { Timers } from '@synod/runtime';
 
 interface Waiter {
-  /** Number of leader round trips started before this read arrived. Only a later round trip can confirm the read. */
+  /**
+   * Number of the last read barrier (a round trip to the leader) that started before this read arrived. The read must wait for a later
+   * barrier.
+   */
   readonly after: number;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;

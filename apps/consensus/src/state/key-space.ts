@@ -63,9 +63,8 @@ const NEW_STORE: Meta = {
 };
 const NO_ALARMS: readonly Alarm[] = [];
 /**
- * Special value of the alarm count in the `Meta` record. It marks a store that keeps Synod's internal keys in a separate key space.
- * A deliberately invalid alarm, `SEPARATED_ALARM`, comes next in the record. Older releases cannot read it, so they stop and ask for an
- * upgrade.
+ * Sentinel that replaces the alarm count in the `Meta` record once Synod's internal keys have their own key space. The sentinel is followed
+ * by `SEPARATED_ALARM`, a deliberately invalid alarm. Older releases fail to decode that alarm, so they stop and ask for an upgrade.
  */
 const SEPARATED = 1_000;
 const SEPARATED_ALARM = Buffer.alloc(9, 0xff);
@@ -174,7 +173,7 @@ export class KeySpace {
     return bytes === undefined ? undefined : decodeVersion(place, bytes);
   }
 
-  /** Yields the stored versions of all keys from `start` on, oldest first. */
+  /** Yields the stored versions of all keys, oldest first, beginning at the history position `start`. */
   *versionsFrom(reader: StoreReader, start: VersionPlace): Generator<Version> {
     const first = Buffer.from(this.versionKeys.withPlace(start));
     for (const { key, value } of reader.range({ start: first, end: this.after(VERSION) })) {
@@ -250,7 +249,7 @@ export class KeySpace {
   }
 }
 
-/** Copies a lease to another key space. Also removes it from the source, unless keys there are still attached to it. */
+/** Moves a lease to another key space. The source keeps its copy of the lease if any keys in the source are still attached to it. */
 export function moveLease(from: KeySpace, to: KeySpace, transaction: StoreTransaction, id: LeaseId): void {
   const lease = from.lease(transaction, id);
   if (lease === undefined) return;
@@ -258,7 +257,7 @@ export function moveLease(from: KeySpace, to: KeySpace, transaction: StoreTransa
   if (from.attachedKeys(transaction, id).length === 0) from.removeLease(transaction, id);
 }
 
-/** Returns the client key in a raw record, or undefined if the record has none. */
+/** Returns the user-visible key that a raw store record refers to. Returns undefined for other records, such as leases. */
 export function keyOfRecord({ key, value }: Entry): Buffer | undefined {
   switch (key[0]) {
     case LATEST[0]:

@@ -55,7 +55,10 @@ export interface DeleteRangeRequest {
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
   readonly previous: boolean;
-  /** Whether the deletion skips Synod's internal keys. Set only in log entries, and irrelevant once internal keys have their own key space. */
+  /**
+   * Whether the range deletion skips Synod's internal keys. This field is set only on requests decoded from the log. It has no effect once
+   * the internal keys have moved to their own key space.
+   */
   readonly spareReserved?: boolean;
 }
 

@@ -13,15 +13,15 @@ const NO_BYTES = Buffer.alloc(0);
 export class RevisionWriter {
   private events: ChangeEvent[] = [];
   private readonly before: Meta;
-  /** Revision that the changes of this command will have. */
+  /** Revision to assign to this command's changes. */
   private readonly next: Revision;
 
   constructor(
     readonly keySpace: KeySpace,
     readonly transaction: StoreTransaction,
     /**
-     * The other of the two key spaces (client and internal); see `KeySpaces`. A lease moves from there to this writer's key space when the
-     * writer attaches a key to the lease.
+     * The other of the two key spaces, client and internal (see `KeySpaces`). This writer changes no keys in it. If a key is attached to a
+     * lease from the other key space, the writer moves that lease into its own.
      */
     private readonly other: KeySpace,
   ) {

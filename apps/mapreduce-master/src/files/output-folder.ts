@@ -8,7 +8,7 @@ import { syncFolder } from './sync-folder';
 /** Maximum number of characters that the staging folder's name copies from the output's name. Keeps the name within 255 bytes. */
 const NAME_LENGTH_MAX = 40;
 
-/** Reports whether a folder's name marks the uncommitted files of a job. */
+/** Reports whether a folder's name is that of a staging folder, which contains the uncommitted files of a job. */
 export function isStagingFolder(name: string): boolean {
   return /^\..+\.synod-[a-z0-9]+-[0-9a-f]+(\.\w+)?$/s.test(name);
 }
@@ -20,8 +20,8 @@ export function isStagingFolder(name: string): boolean {
  *   .out.synod-<job>/<attempt>     the file of each attempt
  *   .out.synod-<job>/result        the committed parts, until the folder is renamed to `out`
  *
- * A new leader and a deposed leader may commit at the same time. Both have the same list of parts from the journal, and a commit only
- * renames. So each step happens once, and a late commit finds nothing to move.
+ * A new leader and a deposed leader may safely commit at the same time. Both read the same list of parts from the journal, and a commit
+ * consists only of renames. Each rename succeeds only once, and the slower leader finds nothing left to move.
  */
 export class OutputFolder {
   private readonly parent: string;
@@ -107,7 +107,7 @@ export class OutputFolder {
     await rm(removed, { recursive: true, force: true, maxRetries: 3 });
   }
 
-  /** Reports whether this job's output is visible. Valid until `release`. */
+  /** Reports whether this job's output has been published. The answer is reliable only until `release` is called. */
   async published([first]: readonly AttemptId[], extension: string): Promise<boolean> {
     if (!(await exists(this.result))) return (await exists(this.staging)) && exists(this.folder);
     // A deposed master's late `prepare` can create `result` again. The checks follow the first part in the order of its moves.

@@ -2,7 +2,7 @@ import { bytesOf, type Program } from '../job';
 import type { Journal } from '../journal/journal';
 
 const PREFIX = 'bundles/';
-/** Maximum size of the bundles that are kept only for retries. */
+/** Maximum total size of the program bundles that are kept only so that users can retry their jobs. */
 const RETRY_BYTES_MAX = 16 * 2 ** 20;
 
 /** Code of user programs, in memory and in the journal. Jobs with the same code share one bundle. */
@@ -32,8 +32,9 @@ export class Bundles {
   }
 
   /**
-   * Removes the bundles that no job needs.
-   * @param retryable programs of failed and cancelled jobs, oldest first. The newest are kept, up to `RETRY_BYTES_MAX`.
+   * Removes the program bundles that no job needs.
+   * @param retryable programs of failed and cancelled jobs, oldest first. The newest of these programs are kept, up to a total size of
+   * `RETRY_BYTES_MAX`.
    */
   collect(running: Iterable<Program>, retryable: Iterable<Program>): void {
     const kept = new Set(hashesOf(running));

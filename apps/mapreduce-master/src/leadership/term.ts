@@ -4,18 +4,21 @@ import { FileJournal } from '../journal/file-journal';
 import type { Journal } from '../journal/journal';
 import { sharedController } from '../waiting';
 
-/** Period in which one master leads. */
+/** Period during which one master is the leader. */
 export interface Term {
   /** Number of the term. Higher than the number of every earlier term. */
   readonly epoch: number;
   readonly journal: Journal;
-  /** Writer behind the journal; absent without a cluster. */
+  /** Fenced writer that the journal uses; absent without a cluster. */
   readonly writer?: FencedWriter;
   /** Keys of the job tokens that earlier leaders have left; absent without a cluster. */
   readonly tokenKeys?: readonly Buffer[];
-  /** Signal that aborts when this master stops leading. The next term may begin before the signal aborts. */
+  /** Signal that aborts when this master stops leading. The signal can be late: another master may already have begun the next term. */
   readonly ended: AbortSignal;
-  /** Checks that no later term had begun before this call. @throws {SynodError} `unavailable` */
+  /**
+   * Checks that no newer term had begun before this call.
+   * @throws {SynodError} `unavailable`
+   */
   confirm(): Promise<void>;
 }
 
@@ -23,11 +26,13 @@ export interface Term {
 export interface Candidate {
   /** Starts to lead. @param entries contents of the journal at the start of the term */
   lead(term: Term, entries: ReadonlyMap<string, string>): void;
-  /** Notes the address of another master that leads, or undefined if no such master is known. */
+  /** Called with the address of the other master that now leads; undefined if no other leader is known. */
   follow(address: string | undefined): void;
 }
 
-/** Makes a master without a cluster lead, with its journal in a local file. Each start begins a new term. */
+/**
+ * Makes a standalone master (one without a cluster) the leader. The journal is a local file. Each start of the master begins a new term.
+ */
 export async function leadAlone(
   candidate: Candidate,
   file: string,

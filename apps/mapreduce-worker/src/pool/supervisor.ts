@@ -4,17 +4,20 @@ import type { LastWords } from '../executor/channels';
 import { type Assignment, type AttemptEnd, machineFault } from './assignment';
 import { type Limits, MB } from './limits';
 
-/** View into a running executor. A promise never settles if the executor cannot answer. */
+/** Interface for inspecting a running executor. If the executor cannot answer, the returned promises never settle. */
 export interface Probes {
   memoryBytes(): Promise<number>;
   diskBytes(): Promise<number>;
   /** Returns the position of the running user code, or null if no user code is on the stack. */
   source(): Promise<string | null>;
-  /** Returns the record on which user code is running. The record is known only in careful mode. */
+  /**
+   * Returns the input record that user code is processing. The record is known only in careful mode, in which the executor first writes
+   * each record's location to a file.
+   */
   place(): Place | undefined;
 }
 
-/** End of an executor process. */
+/** Description of how an executor process exited. */
 export interface Death {
   readonly code: number | null;
   readonly signal: string | null;
@@ -22,21 +25,27 @@ export interface Death {
   readonly stderr: string;
 }
 
-/** Interval between two checks of an attempt's limits. Shorter in careful mode, to locate the code that fills the heap. */
+/**
+ * Interval between two checks of an attempt's limits. The interval is shorter when an attempt is run to diagnose a failure (careful mode),
+ * which helps to locate the code that fills the heap.
+ */
 const CHECK_MS = { normal: 100, careful: 10 };
 const DISK_CHECK_MS = 500;
-/** Maximum time that one check adds to an attempt's running time. A pause of the whole machine therefore causes no timeout. */
+/**
+ * Maximum amount by which one periodic check may increase an attempt's measured running time. Without this cap, attempts would time out
+ * after a pause of the whole machine.
+ */
 const STEP_MS_MAX = 500;
 /** Time to wait for the executor's main thread, which cannot answer during a system call. */
 const SOURCE_WAIT_MS = 1_000;
 /** Time to wait for the executor's watchdog thread, which user code cannot block. */
 const FROZEN_MS = 10_000;
-/** Signals that indicate a crash of the process itself. Other signals come from an operator or from the kernel. */
+/** Signals that mean that the executor process has crashed. Any other signal was sent by an operator or by the kernel. */
 const CRASH_SIGNALS = ['SIGABRT', 'SIGSEGV', 'SIGILL', 'SIGTRAP', 'SIGFPE'];
 
 /**
- * Enforces the limits of one attempt, and decides whether user code or the machine caused a failure. Blames a record only with evidence,
- * because the job may then skip that record.
+ * Enforces the limits of one attempt, and decides whether user code or the machine caused a failure. Attributes a failure to a record only
+ * if there is evidence, because the job may then skip that record.
  */
 export class Supervisor {
   private ageMs = 0;

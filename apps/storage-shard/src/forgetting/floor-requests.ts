@@ -12,23 +12,26 @@ import { later, spanOf } from './timestamps';
 const LEASE_MIN_MS = 3_000;
 const LEASE_MAX_MS = 60_000;
 /**
- * Rounding step for the expiry times of snapshot leases (holds). Leases with equal expiry times are merged, so their number stays small
- * even with many clients.
+ * Granularity of the expiry times of snapshot leases (holds). Expiry times are rounded up, and leases that expire together are merged. This
+ * keeps the number of leases small even with many clients.
  */
 const LEASE_STEP = spanOf(1_000);
 /** Maximum time for which a client can keep a snapshot readable beyond the retention time: one day. */
 const HOLD_MAX_MS = 86_400_000;
 /**
- * Maximum time for which a client can extend a snapshot's life, as a multiple of the retention time. Lowering the retention time thus also
- * releases old snapshots.
+ * Maximum time for which a client can keep a snapshot readable beyond the retention time, as a multiple of the retention time. It applies
+ * in addition to `HOLD_MAX_MS`. With this relative limit, an operator can release old snapshots by lowering the retention time.
  */
 const HOLD_RETENTIONS_MAX = 600;
-/** Maximum time by which a transaction's id may be ahead of the oracle. Large enough that most checks can use a cached oracle timestamp. */
+/**
+ * Maximum amount by which the timestamp in a transaction id may be ahead of the oracle's time. The margin is large, so that most ids can be
+ * checked against a cached oracle timestamp, without a request to the oracle.
+ */
 const ID_LEAD_MAX = spanOf(120_000);
 
 /**
- * Handles the garbage-collection requests `hold` and `raise-floor` on a shard's leader. No read barrier is needed, because a stale answer
- * is still safe: a snapshot hold is never removed before it expires, and the floor never decreases.
+ * Handles the garbage-collection requests `hold` and `raise-floor` on a shard's leader. These requests need no read barrier, because a
+ * stale answer is still safe. A snapshot lease (hold) is never removed before it expires, and the garbage-collection floor never decreases.
  */
 export class FloorRequests {
   /** Highest timestamp that this replica has heard from the oracle. */
@@ -80,14 +83,14 @@ export class FloorRequests {
     };
   }
 
-  /** Reports whether a transaction's id needs `checkNotFromFuture`. */
+  /** Reports whether the timestamp in a transaction's id may be too far in the future. If so, the caller must run `checkNotFromFuture`. */
   mayBeFromFuture(txn: TxnHandle): boolean {
     return (beginTsOf(txn) ?? 0n) >= this.idLimitTs;
   }
 
   /**
-   * Refuses a transaction whose id lies far in the future, because garbage collection would not remove its records (invariant
-   * `every-record-expires`).
+   * Rejects a transaction whose id contains a timestamp far in the future. Garbage collection would not remove the records of such a
+   * transaction (invariant `every-record-expires`).
    * @throws {SynodError} `invalid-argument`
    */
   async checkNotFromFuture(txn: TxnHandle): Promise<void> {
@@ -105,8 +108,8 @@ export class FloorRequests {
   }
 
   /**
-   * Reports whether raising the garbage-collection horizon would free nothing. Also looks for transaction records, because an abort writes
-   * a record without raising `highestTs`.
+   * Reports whether all of the shard's writes and transaction records are older than the garbage-collection horizon. Checking `highestTs`
+   * is not enough, because an abort writes a record without raising `highestTs`.
    */
   private async isIdle(): Promise<boolean> {
     const { limits, highestTs, rows } = this.state;

@@ -1,21 +1,24 @@
 import type { Timestamp } from '@synod/two-phase-commit';
 
 /**
- * Garbage-collection budget: the number of versions that may be scanned per write. With 4, a scan starts when about a quarter of the
- * history is garbage.
+ * Number of versions that each write adds to the garbage collector's scan budget. With a value of 4, a scan starts when about a quarter of
+ * the stored versions are garbage.
  */
 const VISITS_PER_WRITE = 4;
 /**
- * Rate at which the budget for garbage searches grows, in versions per second. Ensures that even a rarely written shard is eventually
- * searched.
+ * Rate, in versions per second, at which the garbage collector's scan budget grows over time. This growth ensures that even a shard with
+ * few writes is eventually scanned.
  */
 const VISITS_PER_SECOND = 200;
-/** Maximum number of entries in the `young` queue. While the queue is full, new writes are left for a later entry to count. */
+/**
+ * Maximum length of `young`, the queue of write counts. Writes that occur while the queue is full are counted in the next entry that is
+ * added.
+ */
 const YOUNG_MAX = 4_096;
 
 /**
- * Decides when a shard may have enough obsolete versions to make a search for them worthwhile. Counts only writes older than the
- * garbage-collection floor, because newer writes have not made any version obsolete yet.
+ * Decides when a shard probably has enough obsolete versions to justify a garbage scan, by counting writes. A write is counted only after
+ * the garbage-collection floor has passed it, because the overwritten version must stay readable until then.
  * Source: the threshold of PostgreSQL's autovacuum.
  */
 export class SearchSchedule {
@@ -30,7 +33,7 @@ export class SearchSchedule {
   private last: { readonly kept: number; readonly atUs: number } | undefined;
 
   /**
-   * Updates the count of writes that the garbage-collection floor has passed.
+   * Updates the number of writes that are older than the garbage-collection floor.
    * @param written total number of writes so far
    */
   advance(floor: Timestamp, highestTs: Timestamp, written: number): void {

@@ -27,7 +27,7 @@ export async function checkLog(disk: Disk): Promise<void> {
 /**
  * Moves the contents of a corrupt data folder to quarantine. The node then starts as if its disk were blank.
  *
- * Invariant `last-copy-stays`: no file is moved until each of the node's shards confirms that its other replicas form a majority.
+ * Invariant `last-copy-stays`: files are moved only after each of the node's shards has confirmed that it has a majority without this node.
  * @throws {SynodError} `corrupt` if the other nodes cannot replace the data
  */
 export async function recoverDisk(corruption: SynodError, options: DiskRecoveryOptions): Promise<void> {
@@ -79,8 +79,8 @@ async function waitForMajorities(
 }
 
 /**
- * Reports whether a shard has a working majority without this corrupt node. Checks this with a read-index request while this node's
- * replicas are stopped.
+ * Reports whether a shard has a working majority without this corrupt node. The local replicas are stopped, so a read-index request
+ * succeeds only if the other replicas form a majority.
  */
 function hasMajority(router: ShardRouter, shard: number): Promise<boolean> {
   return router.request(shard, { kind: 'read-index', shard }).then(

@@ -21,8 +21,8 @@ import type { Sequencer } from './sequencer';
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
 
 /**
- * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: an arriving read waits for every write that has already
- * requested a timestamp. It never waits for later writes, so writers cannot starve it.
+ * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: if a write requested its timestamp before a read arrived, the
+ * read waits for that write. A read never waits for later writes, so writers cannot starve readers.
  */
 export class ShardReads {
   constructor(
@@ -79,11 +79,13 @@ export class ShardReads {
   }
 
   /**
-   * Returns the first `limit` key-value pairs of a range, or fewer. If the response sets `more`, resume the scan after the last returned
-   * key. An empty `end` means no upper bound. Only a scan that starts among the rows of jobs returns such rows.
+   * Returns up to `limit` key-value pairs from the start of a range. An empty `end` means no upper bound. If the response sets `more`,
+   * resume the scan after the last returned key.
    *
-   * A packed scan never returns the rows of jobs. It answers even with an empty page, because a long run of deleted or newer keys would
-   * outlast the time limit of every request.
+   * The internal rows of MapReduce jobs are normally left out. Only an unpacked scan that starts at the key of such a row returns them.
+   *
+   * A packed scan may return an empty page even though more rows follow. This avoids a request timeout when the scan has to skip many keys
+   * that are deleted or newer than the snapshot.
    */
   async scan({ start, end, limit, readTs, packed }: Request<'scan'>): Promise<StorageResponse> {
     const stop = end.length === 0 ? undefined : end;
@@ -100,7 +102,7 @@ export class ShardReads {
     }
   }
 
-  /** Divides a range into pieces. The sizes are estimates, so a survey waits for no write. */
+  /** Divides a key range into pieces and estimates their sizes. Does not wait for pending writes, because the sizes need not be exact. */
   async survey({ start, end, limit, pieceBytes }: Request<'survey'>): Promise<StorageResponse> {
     this.leadership.current();
     const options = { start, end: end.length === 0 ? undefined : end, limit, pieceBytes };
@@ -132,7 +134,7 @@ export class ShardReads {
   }
 
   /**
-   * Waits until this replica has applied every write that a read must see, even writes by other leaders.
+   * Waits until this replica has applied every write that a read must see, including writes accepted by other leaders.
    * @param overlaps reports whether the read touches any key in the in-flight write batch
    */
   private async catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean): Promise<void> {

@@ -15,8 +15,8 @@ type Group = ReconfigurableGroup<unknown>;
 /** Interval between two checks of a learner's progress. */
 const POLL_US = 100_000;
 /**
- * Minimum time before a newly elected leader transfers leadership to the planner's preferred node. The delay is needed because the
- * preferred node may be shutting down.
+ * Minimum time that a new leader waits before it transfers leadership to the planner's preferred node. The preferred node may have just
+ * given up leadership in order to shut down, and must not get it straight back.
  */
 const TENURE_MIN_US = 2_000_000;
 /** Pause after a failed leadership transfer. Each failure blocks the shard's writes for up to an election timeout. */
@@ -60,7 +60,9 @@ export class Mover implements BackgroundTask {
     else this.yieldAtUs.delete(shard);
   }
 
-  /** Stops the task, and transfers every leadership of this node to another voter. Takes at most one election timeout. */
+  /**
+   * Stops the task, and transfers the leadership of every shard that this node leads to another voter. Takes at most one election timeout.
+   */
   async resign(): Promise<void> {
     this.stop();
     await Promise.all(this.replicas.led().flatMap(([shard, group]) => this.handOver(shard, group) ?? []));
@@ -100,7 +102,10 @@ export class Mover implements BackgroundTask {
     await group.change(next);
   }
 
-  /** Compares the voters, and then changes the members. Gives up if the leader, the members or the order change, or a voter is lost. */
+  /**
+   * Checks that all voters have equal data, and then changes the shard's members. Gives up if a voter is lost during the check, or if the
+   * leader, the member list or the planned move changes.
+   */
   private async changeIfEqual(shard: ShardId, group: Group, leaving: number, next: GroupConfiguration): Promise<void> {
     const isWanted = (): boolean =>
       !this.stopped &&
@@ -112,7 +117,7 @@ export class Mover implements BackgroundTask {
     if (!this.stopped) this.pollLater();
   }
 
-  /** Returns the other voters that the planner considers lost or replaced. */
+  /** Returns the voters, other than this replica, that the planner considers lost or replaced. */
   private lostVoters(group: Group): GroupMember[] {
     return (group.configuration.members as readonly ShardMember[]).filter((member) => {
       const record = this.routing.store.node(member.nodeId);

@@ -37,7 +37,7 @@ export type ShardCommand =
       readonly kind: 'mutate';
       readonly batch: MutationBatch;
       readonly firstTs: Timestamp;
-      /** Expiry threshold for idle sessions. The leader puts it into the log, so that replicas need no clock. */
+      /** Timestamp below which idle sessions expire. The leader writes this timestamp into the log, so that replicas need no clock. */
       readonly sessionFloor: Timestamp;
     }
   /** Deletes those of `keys` that have expired by the timestamp `ts`. */
@@ -70,9 +70,9 @@ const KIND = {
   collect: 14,
   expire: 15,
 } as const satisfies Record<ShardCommand['kind'], number>;
-/** Tag of a `mutate` command from a user. The command stores the owner of the session after the mutations. */
+/** Tag of a `mutate` command from a user. In the encoded command, the session's owner follows the mutations. */
 const OWNED_MUTATE_KIND = 11;
-/** Tag of a `raise-floor` command that ends with a cutover. */
+/** Tag of a `raise-floor` command whose last field is the cutover timestamp (the time of the switch to store version 3). */
 const CUTOVER_KIND = 24;
 /** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
 export const DIGEST_KIND = 19;
@@ -83,12 +83,14 @@ const MUTATION_KIND = { put: 1, 'compare-and-set': 2, increment: 3, append: 4 } 
 const VERSION_KINDS = ['linked', 'plain', 'copy'] as const;
 /** Tag byte that precedes an encoded mutation with a time to live. */
 const TTL_KIND = 5;
-/** Offset of the mutations in an encoded `mutate` command. They follow the kind, three timestamps and the sequence number. */
+/**
+ * Offset of the mutations in an encoded `mutate` command. The mutations come after the tag byte, three timestamps and the sequence number.
+ */
 const MUTATIONS_OFFSET = 1 + 3 * 8 + 4;
 
 /**
- * Reports whether release 0.1 wrote this command. That release could log commands out of timestamp order, so replay must accept them in any
- * order.
+ * Reports whether release 0.1 wrote this command. That release could log commands out of timestamp order, so log replay must accept its
+ * commands in any order.
  */
 export function isUnordered(command: Uint8Array): boolean {
   return (command[0] ?? 0) <= UNORDERED_KIND.resolve;

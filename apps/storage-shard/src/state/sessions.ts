@@ -8,7 +8,7 @@ import type { Timestamp } from '@synod/two-phase-commit';
  */
 export interface SessionName {
   readonly id: Timestamp;
-  /** Hash of the user's name; undefined for a node, and in a cluster without users. */
+  /** Hash of the owning user's name. Undefined if the owner is a node, or if the cluster has no users. */
   readonly owner: bigint | undefined;
 }
 
@@ -26,9 +26,12 @@ export type SessionRefusal = 'expired' | 'superseded' | 'other-content' | 'table
 const SESSION_BYTES = 256;
 const RESULT_BYTES = 48;
 const TABLE_BYTES_MAX = 32 << 20;
-/** Maximum bytes of the session table for one user, so that no user can fill the table and block other users' writes. */
+/**
+ * Maximum space that one user may take in the session table, in bytes. Prevents a user from filling the table and blocking other users'
+ * writes.
+ */
 const OWNER_BYTES_MAX = TABLE_BYTES_MAX / 2;
-/** Maximum number of sessions that a batch of mutations removes. */
+/** Maximum number of expired sessions that are removed while one batch of mutations is applied. */
 const COLLECTED_MAX = 16;
 
 /**
@@ -37,7 +40,7 @@ const COLLECTED_MAX = 16;
  * Source: Ongaro, "Consensus: Bridging Theory and Practice", 2014, §6.3.
  */
 export class Sessions {
-  /** Sessions by `keyOf`, least recently used first. */
+  /** Client sessions, least recently used first. `keyOf` computes the map's keys. */
   private readonly sessions = new Map<bigint, Session>();
   private readonly bytesByOwner = new Map<bigint, number>();
   private bytes = 0;
@@ -54,7 +57,7 @@ export class Sessions {
     return this.floor_;
   }
 
-  /** Time of the last batch of the least recently used session; undefined without sessions. */
+  /** Time at which the least recently used session ran its last batch; undefined if there are no sessions. */
   get oldestTs(): Timestamp | undefined {
     const [oldest] = this.sessions.values();
     return oldest?.firstTs;
@@ -87,7 +90,7 @@ export class Sessions {
   }
 
   /**
-   * Marks sessions older than `floor` as expired, and removes a limited number of them.
+   * Expires the sessions that were last used before `floor`, and removes up to `countMax` of them.
    * @returns the removed sessions
    */
   collect(floor: Timestamp, countMax = COLLECTED_MAX): SessionName[] {

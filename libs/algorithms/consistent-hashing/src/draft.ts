@@ -5,7 +5,7 @@ import { Ring, type RingNode, tokenOfShard } from './ring';
 
 /** Node that is part of a plan. */
 export interface PlanNode extends RingNode {
-  /** Whether the node is closed to new replicas for now. Placement uses a closed node only as a last resort. */
+  /** Whether the node should get no new replicas for now. The planner places a replica on such a node only as a last resort. */
   readonly closed?: boolean;
 }
 
@@ -18,7 +18,7 @@ interface Holder extends LoadBounds {
   /** Nodes of the same zone, this node included. */
   readonly zone: readonly Holder[];
   readonly shards: Set<number>;
-  /** Shards that the plan adds to this node. Their data is not copied yet, so the plan can still reassign them at no cost. */
+  /** Shards newly assigned to this node. Their data is not copied yet, so reassigning them costs nothing. */
   readonly planned: Set<number>;
   load: number;
 }
@@ -104,8 +104,8 @@ export class Draft {
   }
 
   /**
-   * Returns the first suitable node on the ring that has less than its fair share of replicas. If there is none, returns the first suitable
-   * node.
+   * Chooses a node for a new replica of a shard. Walks the hash ring, and returns the first suitable node that has less than its fair share
+   * of replicas. If there is no such node, falls back to the first suitable node.
    */
   private propose(shard: number): Holder {
     this.ring ??= new Ring(this.nodes);
@@ -126,7 +126,7 @@ export class Draft {
 
   /**
    * Yields the possible transfers of a node's planned replicas to other nodes.
-   * @param unlisted zones to search for receivers; a zone is removed from this set once it has no new receivers to offer
+   * @param unlisted zones to search for target nodes; this method removes each zone that it has exhausted
    */
   private *plannedTransfers(from: Holder, unlisted: Set<readonly Holder[]>): Generator<Transfer<Holder>> {
     for (const shard of from.planned) {
@@ -140,8 +140,8 @@ export class Draft {
   }
 
   /**
-   * Finds a replica transfer from a node above its maximum load, or to a node below its minimum load. `givers` and `takers` must list the
-   * most urgent node first.
+   * Finds a replica transfer that relieves a node above its maximum load, or that fills a node below its minimum load.
+   * `givers` (source nodes) and `takers` (target nodes) must each list the most urgent node first.
    */
   private neededTransfer(givers: readonly Holder[], takers: readonly Holder[]): Transfer<Holder> | undefined {
     for (const from of givers) {

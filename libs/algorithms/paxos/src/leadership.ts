@@ -43,7 +43,7 @@ interface Proposal {
 
 const LARGE_VALUE_BYTES = 128 << 10;
 /**
- * Multiplier of the retransmission timeout for large values. With the default limits, a value is still resent once before the election
+ * Multiplier for the retransmission timeout of large values. With the default limits, one retransmission still fits within the election
  * timeout.
  */
 const LARGE_VALUE_PATIENCE = 3;
@@ -76,7 +76,9 @@ export class Leadership {
   private settledThrough: Instance;
   /** Last chosen instance that this leader has announced to all members. -1 before the first announcement. */
   private announcedThrough: Instance = -1;
-  /** Last instance that must be announced as soon as it is chosen, even if the leader normally delays announcements to save messages. */
+  /**
+   * Last instance that the leader must announce as soon as it is chosen. Announcements of later instances may be delayed to save messages.
+   */
   private urgentThrough: Instance;
   private readonly progress = new Map<ReplicaId, Instance>();
   private readonly reads: ReadIndex;
@@ -85,7 +87,10 @@ export class Leadership {
   private pendingTransfer: LeadershipTransfer | undefined;
   /** Instance of the configuration change that is proposed but not yet delivered. */
   private changeAt: Instance | undefined;
-  /** Configuration version known at this leader's election. It advances only when this leader itself proposes a change. */
+  /**
+   * Highest configuration version for which this leader's phase 1 is valid.
+   * It starts as the version under which the leader was elected, and increases only when this leader itself proposes a change.
+   */
   private preparedVersion: number;
   private readonly floor: Instance;
   /** Age of the pending request to remove a voter, in ticks. */
@@ -114,21 +119,21 @@ export class Leadership {
   }
 
   /**
-   * Whether this leader has finished recovery and may serve clients. Recovery delivers all values found in phase 1, followed by a no-op
-   * (invariant `serves-after-recovery`).
+   * Whether this leader has finished recovery and may serve clients (invariant `serves-after-recovery`). Recovery is finished once the
+   * leader has delivered all values found in phase 1 and its own initial no-op.
    */
   get recovered(): boolean {
     return this.parts.learner.chosenThrough >= this.firstOwnInstance;
   }
 
-  /** Upper bound for this leader's catch-up from peers. Instances above it may hold values from a newer leader. */
+  /** Last instance that this leader may fetch from peers during catch-up. Later instances may hold values from a newer leader. */
   get catchUpThrough(): Instance {
     return this.found.floor;
   }
 
   /**
-   * Whether this leader may propose values. A leader must repeat phase 1 if it discovers an earlier leader's membership change (decision
-   * 0010).
+   * Whether this leader's phase 1 is still valid. The leader may propose values only while this is true. It becomes false when the leader
+   * discovers a membership change made by an earlier leader, and phase 1 must then run again (decision 0010).
    */
   get isPrepared(): boolean {
     return this.parts.membership.version <= this.preparedVersion;
@@ -361,7 +366,10 @@ export class Leadership {
     return waits;
   }
 
-  /** Reports whether a voter's removal must wait for a quorum of the remaining voters to catch up (invariant `removed-is-not-needed`). */
+  /**
+   * Reports whether the removal of a voter must wait. It waits until a majority of the remaining voters has caught up with the log
+   * (invariant `removed-is-not-needed`).
+   */
   private removalMustWait(value: Value): boolean {
     const { membership, learner, outbox } = this.parts;
     const change = changeIn(value);
@@ -375,7 +383,7 @@ export class Leadership {
     return waits;
   }
 
-  /** Rejects a voter removal that has blocked other proposals for too long. */
+  /** Rejects a pending request to remove a voter if the request has blocked other proposals for too long. */
   private rejectStalledRemoval(): void {
     const { requests, limits, outbox } = this.parts;
     const first = this.recovered && this.proposals.size === 0 ? requests.firstProposal : undefined;
@@ -443,7 +451,7 @@ export class Leadership {
     }
   }
 
-  /** Returns the members that may be behind this leader. */
+  /** Returns the members that have not confirmed delivering all instances that this leader has delivered. */
   private laggingMembers(): ReplicaId[] {
     const { learner, membership } = this.parts;
     return membership.current.others.filter((id) => (this.progress.get(id) ?? -1) < learner.chosenThrough);

@@ -41,7 +41,7 @@ export class Learner {
   private truncatedThrough_: Instance = 0;
   /** Total size in bytes of the delivered values that are still in memory. */
   private tailBytes = 0;
-  /** Last instance of the chosen log prefix known to be durable on this replica. */
+  /** Last instance up to which all chosen values are known to be on this replica's disk. */
   private loggedThrough: Instance = 0;
   /** Instances that were recovered from the log as already chosen. */
   private readonly replayed = new Set<Instance>();
@@ -75,7 +75,7 @@ export class Learner {
   }
 
   /**
-   * Learns chosen values from a peer. Ignores values after a gap; a later request fetches them again.
+   * Stores chosen values received from a peer. Values after a gap in the log are ignored, and a later catch-up request fetches them again.
    * @param through last instance whose value may be learned
    * @returns true if any value was new
    */
@@ -96,7 +96,10 @@ export class Learner {
     return true;
   }
 
-  /** Marks values up to instance `through` as durable. The replica triggers this after a disk sync, by sending itself a `chosen-reply`. */
+  /**
+   * Marks the values up to instance `through` as durable. After a disk sync, the replica sends itself a `chosen-reply` message, which
+   * triggers this call.
+   */
   synced(through: Instance): void {
     this.loggedThrough = Math.max(this.loggedThrough, through);
   }
@@ -204,10 +207,10 @@ export class Learner {
   }
 
   /**
-   * Finishes recovery after log replay by reloading the values that are applied but not yet truncated.
+   * Finishes recovery after log replay. Reloads the values that the store has applied and that are still in the log.
    *
    * Each value comes from a `learned` record or from this replica's latest vote (invariant `applied-is-logged`). The latest vote is safe to
-   * use, because higher ballots always carry the chosen value (P2c in Lamport, "Paxos Made Simple").
+   * use: once a value is chosen, every higher ballot proposes the same value (P2c in Lamport, "Paxos Made Simple").
    * @param term fencing ballot saved in the store with `appliedThrough`
    */
   restored(appliedThrough: Instance, snapshotThrough: Instance, term: Ballot): void {
@@ -235,8 +238,8 @@ export class Learner {
   /**
    * Returns the chosen value of an instance, or `undefined` if this replica does not know the value.
    *
-   * A leader announces chosen instances without their values. The replica therefore takes the value from its own vote in that leader's
-   * ballot. A vote in another ballot may hold a different value.
+   * A leader announces which instances are chosen, but does not send their values. The replica therefore takes the value from its own vote.
+   * The vote must be in the announcing leader's ballot, because a vote in another ballot may hold a different value.
    */
   private announcedValue(instance: Instance): Value | undefined {
     if (instance > this.announced.through) return undefined;

@@ -17,7 +17,10 @@ export interface ChosenEntry {
   readonly value: Value;
 }
 
-/** Leases released for a leadership transfer, identified by the old leader's ballot and its latest read-index round. */
+/**
+ * Leases that the old leader gave up for a leadership transfer. They are identified by that leader's ballot and its latest read-index
+ * round.
+ */
 export interface ReleasedLeases {
   readonly ballot: Ballot;
   readonly round: number;
@@ -95,8 +98,8 @@ export type Message =
    */
   | { readonly kind: 'confirmed'; readonly ballot: Ballot; readonly round: number; readonly leaseGranted?: true }
   /**
-   * Leadership transfer request (TimeoutNow in Raft). The receiver campaigns immediately, without a pre-vote. `round` is the sender's
-   * latest read-index round; the sender gives up the leader leases that it obtained up to that round.
+   * Leadership transfer request (TimeoutNow in Raft). The receiver starts an election immediately, without a pre-vote.
+   * The sender releases all leader leases that it obtained up to `round`, its latest read-index round.
    */
   | { readonly kind: 'take-over'; readonly ballot: Ballot; readonly round?: number }
   /** Requests the chosen values from `firstInstance` on. */

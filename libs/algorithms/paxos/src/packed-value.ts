@@ -1,9 +1,9 @@
-/** Number of commands from which a packed value is cheaper than an array. */
+/** Minimum number of commands for a packed value. For fewer commands, a plain array is cheaper. */
 const PACKED_COMMANDS_MIN = 8;
 
 /**
- * List of commands that share one buffer. Saves the garbage collector from copying one long-lived object for each command. Packing changes
- * neither the messages nor the log records.
+ * List of commands that share one buffer. This reduces garbage-collection work, because the commands need no separate long-lived objects.
+ * Packing does not affect the format of messages or log records.
  */
 export class PackedValue implements Iterable<Uint8Array> {
   /** Number of commands. */
@@ -40,7 +40,7 @@ export class PackedValue implements Iterable<Uint8Array> {
   }
 }
 
-/** Returns the value for a list of commands. Copies a long list into one buffer. */
+/** Builds a Paxos value from a list of commands. If the list is long, its commands are copied into a single buffer. */
 export function packed(commands: readonly Uint8Array[]): readonly Uint8Array[] | PackedValue {
   if (commands.length < PACKED_COMMANDS_MIN) return commands;
   const bytes = Buffer.allocUnsafe(commands.reduce((sum, { length }) => sum + length, 0));
@@ -54,7 +54,7 @@ export function packed(commands: readonly Uint8Array[]): readonly Uint8Array[] |
 }
 
 /**
- * Returns the value for commands that already share a buffer. Copies nothing.
+ * Builds a Paxos value from commands that already share a buffer, without copying them.
  * @param bounds start and end offset of each command in `bytes`
  */
 export function valueWithin(bytes: Uint8Array, bounds: readonly number[]): readonly Uint8Array[] | PackedValue {

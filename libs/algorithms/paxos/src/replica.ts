@@ -51,11 +51,11 @@ export class Replica {
   private current: Role = FOLLOWER;
   /** Ballot of the current leader, or of a candidate that may become the leader. `undefined` if none is known. */
   private leader: Ballot | undefined;
-  /** Configuration version when `configurationChanged` was last called. */
+  /** Configuration version for which this replica last re-evaluated its role (see `configurationChanged`). */
   private roleConfigurationVersion: number;
   /** Highest ballot seen in any message. The next campaign of this replica uses a higher one. */
   private highestSeen: Ballot = NO_BALLOT;
-  /** Ballot of the leader to which this replica owes a `chosen-reply` message. */
+  /** Ballot of the leader that is waiting for a `chosen-reply` message from this replica. */
   private watermarkReplyDue: Ballot | undefined;
   /** Current time of the host's monotonic clock. Known only while `needsTime` is true. */
   private nowUs: number | undefined;
@@ -214,8 +214,8 @@ export class Replica {
   }
 
   /**
-   * Whether this replica is the leader and is ready for reads and proposals. A new leader is ready after delivering the values recovered in
-   * phase 1, followed by its own no-op.
+   * Whether this replica is the leader and is ready for reads and proposals. A new leader becomes ready once it has delivered the values
+   * recovered in phase 1 and its own initial no-op.
    */
   get leads(): boolean {
     return this.current.kind === 'leading' && this.current.recovered;
@@ -241,8 +241,8 @@ export class Replica {
   }
 
   /**
-   * Reports whether to accept a message from this sender. Removed replicas are ignored, except for a leadership transfer from a leader that
-   * removed itself.
+   * Reports whether to accept a message from this sender. Messages from removed replicas are ignored, except for leadership transfer
+   * requests: a leader that removes itself from the group still has to name a successor.
    */
   private acceptsMessage(from: ReplicaId, message: Message): boolean {
     if (this.membership.acceptsFrom(from)) return true;
@@ -521,8 +521,8 @@ export class Replica {
   }
 
   /**
-   * Re-evaluates this replica's role after a configuration change. Steps down if it may no longer lead. Reruns phase 1 if its promises no
-   * longer suffice.
+   * Re-evaluates this replica's role after a configuration change. Steps down if this replica is no longer eligible to lead. Repeats phase
+   * 1 if the promises collected so far do not cover the new configuration.
    */
   private configurationChanged(): void {
     const { current, membership } = this;

@@ -2,7 +2,10 @@ import { type ErrorResponse, mayResend, type RequestProtocol, RequestStream, Syn
 import { Backoff } from './backoff';
 import type { ClientPorts } from './ports';
 
-/** Logical destination of a request: a shard, the timestamp oracle or the transaction coordinators. It may map to several nodes. */
+/**
+ * Logical destination of a request: a shard, the timestamp oracle or the transaction coordinators. One destination may map to several
+ * nodes.
+ */
 export interface Target {
   /** Name of the destination in error messages, such as `shard 17`. */
   readonly name: string;
@@ -17,7 +20,7 @@ export interface Target {
 export interface AskOptions {
   /** Time limit for the whole request, including retries. */
   readonly timeoutUs: number;
-  /** Per-node timeout before the client tries the next node. It doubles once all nodes have failed. */
+  /** Timeout for one node's answer, after which the client tries the next node. The timeout doubles once all nodes have failed. */
   readonly tryTimeoutUs: number;
   /** Whether it is safe to send the request twice. If true, the client sends the request again after a lost answer. */
   readonly idempotent: boolean;
@@ -39,7 +42,7 @@ const LOGINS_MAX = 3;
  */
 export class FailoverClient<Req, Res extends { readonly kind: string }> {
   private readonly streams = new Map<string, RequestStream<Req, Res>>();
-  /** Old streams that still use a previous access token. Each stays open until its pending requests are answered. */
+  /** Streams that were opened with a previous access token. Each stream stays open until its pending requests are answered. */
   private readonly retired = new Set<RequestStream<Req, Res>>();
   /** Time of the last connection failure, by node. */
   private readonly broken = new Map<string, number>();
@@ -48,7 +51,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
   constructor(
     private readonly ports: ClientPorts,
     private readonly protocol: RequestProtocol<Req, Res>,
-    /** Returns the id of the only cluster that may run this client's requests. */
+    /** Returns the id of the cluster that this client belongs to. Nodes of other clusters must not execute the client's requests. */
     private readonly clusterId?: () => string | undefined,
   ) {}
 
@@ -108,7 +111,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
 
   /**
    * Logs in again after a node has rejected a token. Reports whether there is a new token to try.
-   * @param lost error of an earlier attempt with an unknown outcome; thrown if the login service is unavailable
+   * @param lost error to throw if the login service is unavailable; set if an earlier attempt of the request has an unknown outcome
    */
   private async renewToken(rejected: string | undefined, lost: SynodError | undefined): Promise<boolean> {
     try {
@@ -130,7 +133,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     return (usable.length > 0 ? usable : candidates).find((address) => !tried.has(address));
   }
 
-  /** Returns the time since the connection to a node broke, in microseconds. Returns infinity if no break is known. */
+  /** Returns the time since the connection to a node last broke, in microseconds. Returns infinity if no failure is recorded. */
   private brokenForUs(address: string): number {
     return this.ports.clock.monotonicUs() - (this.broken.get(address) ?? -Infinity);
   }

@@ -5,7 +5,9 @@ interface Entry {
   /** Value as a Latin-1 string. The cache avoids Buffers: they are mutable, and a small slice can keep a whole network message in memory. */
   readonly text: string | undefined;
   readonly version: Timestamp;
-  /** Time at which the value was known to be current, on the client's clock. The value reflects every write that finished earlier. */
+  /**
+   * Time on the client's clock at which the value was known to be current. The value reflects every write that finished before this time.
+   */
   readonly currentAtUs: number;
   readonly bytes: number;
 }
@@ -30,7 +32,7 @@ export class ValueCache {
 
   constructor(private readonly bytesMax: number) {}
 
-  /** Returns a cached value if the value was current at `sinceUs` or later. */
+  /** Returns a key's cached value, but only if the value is known to have been up to date at time `sinceUs` or later. */
   get(key: Buffer, sinceUs: number): VersionedValue | undefined {
     const entry = this.entries.get(key.toString('latin1'));
     if (entry === undefined || entry.currentAtUs < sinceUs) {
@@ -59,8 +61,8 @@ export class ValueCache {
   }
 
   /**
-   * Evicts entries until `bytes` fit with 1 % of the cache to spare. The spare room makes calls rare. Each call is slow, because a new Map
-   * iterator must first skip the deleted entries.
+   * Evicts entries until the cache has room for `bytes` more bytes, plus 1 % of its capacity. The extra room lets this slow method run less
+   * often. The method is slow because a new Map iterator must first skip all deleted entries.
    */
   private makeRoom(bytes: number): void {
     for (const name of this.entries.keys()) {

@@ -30,7 +30,7 @@ export const ORACLE_DEFAULTS: OracleOptions = { windowMs: 3_000, waitingMax: 16_
 /** Minimum pause between attempts to become the active timestamp oracle. */
 const RETAKE_MIN_US = 100_000;
 const RETAKE_SPREAD_US = 200_000;
-/** Warning threshold for clock skew. The oracle logs a warning if its timestamps are further ahead of the wall clock than this. */
+/** Warning threshold for clock skew. The oracle logs a warning if its timestamps run ahead of the wall clock by more than this amount. */
 const SKEW_WARN_MS = 5_000;
 
 interface Request {
@@ -48,7 +48,7 @@ interface OracleTerm {
   bound: bigint;
   /** Revision of the oracle's record in the coordination store. */
   modRevision: bigint;
-  /** Exclusive lower bound for new timestamps. Invariant `timestamps-strictly-increase`. */
+  /** Last timestamp issued or skipped. Every new timestamp must be higher (invariant `timestamps-strictly-increase`). */
   last: bigint;
 }
 
@@ -70,8 +70,8 @@ export class TimestampOracle {
     private readonly ports: {
       readonly coordination: Coordination;
       /**
-       * Reads the oracle's record after a majority has confirmed that the read is current. Invariant `tenure-by-quorum`: the read must not
-       * rely on a leader lease, or a wrong clock could make timestamps go back.
+       * Reads the oracle's record with a quorum read: a majority confirms that the result is current. Invariant `tenure-by-quorum`: the
+       * read must not rely on a leader lease. With a lease, a wrong clock could make timestamps go backwards.
        */
       readonly readByQuorum: () => Promise<CoordinationEntry | undefined>;
       readonly clock: Clock;
@@ -131,7 +131,7 @@ export class TimestampOracle {
 
   /**
    * Confirms that this process is still the active timestamp oracle, and then answers all waiting requests. Requests that arrive during the
-   * confirmation wait for the next one.
+   * confirmation wait for the next confirmation.
    */
   private async serve(): Promise<void> {
     const batch = this.waiting;
@@ -179,8 +179,8 @@ export class TimestampOracle {
   }
 
   /**
-   * Tries to reserve more timestamps.
-   * @returns the oracle's record in the store
+   * Tries to reserve more timestamps by raising the oracle's upper bound in the coordination store.
+   * @returns the oracle's stored record
    */
   private async extend(term: OracleTerm, count: number): Promise<OracleRecord> {
     const key = oracleKey();
@@ -282,7 +282,7 @@ export class TimestampOracle {
   }
 }
 
-/** Reserves `count` timestamps, beginning with `first`. */
+/** Issues `count` timestamps from the reserved range, beginning with `first`. */
 function allot(term: OracleTerm, first: bigint, count: number): TimestampRange {
   const last = first + BigInt(count) - 1n;
   invariant(first > term.last, 'timestamps-strictly-increase', () => `${first} after ${term.last}`);

@@ -14,8 +14,8 @@ export interface Identity {
 type Login = { readonly [Name in 'user' | 'password' | 'token']?: string | undefined };
 
 /**
- * Returns the identity for `connect`. The login (user, password or token) comes from the options. If they have no login and TLS is on, it
- * comes from environment variables.
+ * Returns the certificates and credentials for `connect`. The login (user, password or token) comes from the options. If the options
+ * contain no login and TLS is on, the login comes from environment variables.
  * @throws {SynodError} `invalid-argument` if the settings contradict each other or are incomplete
  */
 export function identityOf(options: ConnectOptions, environment: NodeJS.ProcessEnv): Identity {
@@ -36,8 +36,8 @@ export function identityOf(options: ConnectOptions, environment: NodeJS.ProcessE
 }
 
 /**
- * Returns the login from the options; undefined if they contain none. An empty login is an error, so that a missing secret cannot cause a
- * fallback to root.
+ * Returns the login from the options; undefined if they contain no `user`, `password` or `token` property. Throws if such a property exists
+ * but neither a user nor a token has a value. This check keeps an unset secret from silently connecting the client as root.
  */
 function loginIn(options: ConnectOptions): Login | undefined {
   const login = { ...options, ...options.credentials };
@@ -62,7 +62,7 @@ function certsDirOf({ certsDir, endpoints }: ConnectOptions, environment: NodeJS
   return isSecure(folder) ? path.join(folder, 'certs') : undefined;
 }
 
-/** Reports whether `synod up` has recorded a secure cluster in a data folder. A missing or unreadable record counts as no cluster. */
+/** Reports whether a data folder of `synod up` belongs to a secure cluster. Returns false if `cluster.json` is missing or unreadable. */
 function isSecure(folder: string): boolean {
   try {
     return 'security' in (JSON.parse(readFileSync(path.join(folder, 'cluster.json'), 'utf8')) as object);

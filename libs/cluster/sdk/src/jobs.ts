@@ -88,7 +88,10 @@ export class ClusterJobs implements Jobs {
   }
 }
 
-/** Runs a call like `bounded`, and stops the call when the caller has given up. An abandoned call must not start a job seconds later. */
+/**
+ * Runs a call with the timeout and abort signal of `options`, as `bounded` does. Also cancels the call on timeout or abort, so that an
+ * abandoned call cannot start a job seconds later.
+ */
 function stoppable<T>(
   options: CallOptions,
   kind: 'unavailable' | 'outcome-unknown',

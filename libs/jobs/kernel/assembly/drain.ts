@@ -7,12 +7,12 @@ import { prefetch, PREFETCH_COUNT } from './prefetch';
 import { countUpTo, Item, ITEM_BYTES, itemAt, rankFrom, setItem, sortByBytes, sortByRank } from './sort';
 import { keyCount, slotAt, slotCount, Value } from './table';
 
-/** Items of all keys. The rank is the key's partition, and the payload is the key's list of values. */
+/** Sort items, one for each key. An item's rank is the key's partition, and its payload is the key's list of values. */
 let keys = changetype<Region>(0);
-/** Items of the current key's values. The payload is the number of repeats. */
+/** Sort items, one for each value of the current key. Each item's payload is the value's repeat count. */
 let values = changetype<Region>(0);
 let scratch = changetype<Region>(0);
-/** Offsets of the next items to write. */
+/** Offsets of the next key and the next value to write, in `keys` and `values`. */
 let nextKey: usize = 0;
 let nextValue: usize = 0;
 
@@ -23,7 +23,10 @@ export function orderByKey(): void {
   for (let at = keys.start; at < keys.start + keys.size; at += ITEM_BYTES) itemAt(at).rank = 0;
 }
 
-/** Partitions by range if `input` contains a block with the boundaries as keys. Partitions by hash if `input` is empty. */
+/**
+ * Assigns the keys to partitions. If the `input` buffer is empty, partitions by hash. Otherwise partitions by range, using the keys of the
+ * block in `input` as the boundaries.
+ */
 export function orderByPartition(count: u32): void {
   const boundaries = Region.create();
   const reader = BlockReader.create();
@@ -69,7 +72,7 @@ function listKeys(): void {
   }
 }
 
-/** Prefetches a batch of keys and their slots, if `offset` is the start of a batch. */
+/** Prefetches the next batch of keys and their hash-table slots. Does nothing unless `offset` is the start of a batch. */
 function prefetchKeys(offset: usize): void {
   const batchBytes: usize = PREFETCH_COUNT * ITEM_BYTES;
   if (offset % batchBytes != 0) return;
@@ -83,7 +86,7 @@ function prefetchKeys(offset: usize): void {
   }
 }
 
-/** Fills `values` in byte order. Starts from the order of arrival, which is often sorted already. */
+/** Fills `values` with a key's values, sorted by their bytes. The sort starts from insertion order, which is often sorted already. */
 function listValues(newest: Value): void {
   let size: usize = 0;
   for (let value: Value | null = newest; value != null; value = value.next) size += ITEM_BYTES;
@@ -96,7 +99,7 @@ function listValues(newest: Value): void {
   if (size > ITEM_BYTES) sortByBytes(values, scratch);
 }
 
-/** Writes the next value of a key. Equal strings become one pair. */
+/** Writes the next value of a key. Equal string values are merged into one pair with a repeat count. */
 function writeNextValue(key: Item): void {
   const value = itemAt(values.start + nextValue);
   let repeats = value.payload;

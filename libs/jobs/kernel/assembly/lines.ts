@@ -3,7 +3,7 @@ import { BLOCK_BYTES, BlockReader } from './block';
 import { equal } from './bytes';
 import { input, output, Region, resetMemory } from './memory';
 
-/** Same order as `LAYOUTS` in `../src/lines.ts`. */
+/** Formats of the output lines. The order must match `LAYOUTS` in `../src/lines.ts`. */
 const enum Layout {
   Pairs,
   Keys,
@@ -17,11 +17,11 @@ const COMMA: u8 = 0x2c;
 
 let layout = Layout.Pairs;
 let pair = changetype<BlockReader>(0);
-/** Copies of the current key and value. The pairs of one key may span several blocks. */
+/** Copies of the current key and value. Copies are needed because the pairs of one key may span several blocks. */
 let key = changetype<Region>(0);
 let value = changetype<Region>(0);
 let pairsOfKey: u64 = 0;
-/** Number of lines that remain to be written for the current pair. */
+/** Number of output lines still to write for the current pair. Each repeat of a pair gets its own line. */
 let linesDue: u32 = 0;
 let lines: u32 = 0;
 let keys: u32 = 0;
@@ -37,12 +37,12 @@ export function startLines(newLayout: Layout): void {
   linesDue = 0;
 }
 
-/** Makes the block in `input` the source for `formatLines`. */
+/** Starts reading the block in the `input` buffer. Later calls of `formatLines` format its pairs. */
 export function openBlock(): void {
   pair.open(input);
 }
 
-/** Writes the next piece of text to `output`. Returns false if the block is used up. */
+/** Writes the next piece of text to `output`. Returns false once all pairs of the input block are formatted. */
 export function formatLines(): bool {
   startPiece();
   while (output.size < 2 * BLOCK_BYTES) {

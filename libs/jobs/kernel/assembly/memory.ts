@@ -1,16 +1,19 @@
 // A bump allocator. Nothing is freed until `resetMemory` frees everything.
 import { growMemory } from './host';
 
-/** Readable bytes after every allocation. SIMD code may load a whole vector at the last byte of a string. */
+/**
+ * Number of padding bytes that are safe to read after every allocation. SIMD code needs them, because a vector load may start at the last
+ * byte of a string.
+ */
 export const SLACK: usize = 64;
 
 let top: usize = 0;
 let limit: usize = 0;
-/** Unused part of the memory that was last passed to `recycle`. */
+/** Start and size of the space that is still free in the most recently recycled allocation. */
 let spare: usize = 0;
 let spareSize: usize = 0;
 
-/** Byte array that grows at its end. Growth moves the bytes. */
+/** Growable byte array. Growing it may move the bytes to a new address. */
 @unmanaged
 export class Region {
   start: usize;
@@ -53,9 +56,9 @@ export class Region {
   }
 }
 
-/** Bytes from JavaScript for the next call. */
+/** Input buffer, which JavaScript fills before it calls the kernel. */
 export const input = changetype<Region>(memory.data(offsetof<Region>()));
-/** Bytes for JavaScript from the last call. */
+/** Output buffer, which JavaScript reads after a call to the kernel. */
 export const output = changetype<Region>(memory.data(offsetof<Region>()));
 
 export function resetMemory(): void {

@@ -13,11 +13,11 @@ const LONG_KEY: u8 = 0xff;
 export class Value {
   start: usize;
   size: usize;
-  /** Number of times that the value occurs. 0 marks the empty list of a new key. */
+  /** Number of times that the value occurs. 0 means that the key is new and has no value yet. */
   repeats: u32;
   next: Value | null;
 
-  /** Numeric value, stored in the memory of `start` and `size`. */
+  /** Numeric value. It occupies the same bytes as the fields `start` and `size`, as in a C union. */
   @inline get number(): f64 {
     return load<f64>(changetype<usize>(this));
   }
@@ -28,8 +28,8 @@ export class Value {
 }
 
 /**
- * Entry of the table: 16 bytes for the key, then the first `Value`. A short key lies in the slot itself, in place of the three fields of a
- * long key. Counting a word therefore takes one vector comparison, and touches one cache line.
+ * Slot of the hash table: 16 bytes for the key, followed by the key's first `Value`. For a long key, the 16 bytes hold its address, size
+ * and hash. A short key is stored inline instead, so counting a short word takes one SIMD comparison and touches one cache line.
  */
 @unmanaged
 export class Slot {
@@ -37,7 +37,7 @@ export class Slot {
   longSize: usize;
   longHash: u32;
 
-  /** Last byte of the key's vector: `FREE`, `LONG_KEY`, or the size of a short key plus one. */
+  /** Tag in the last of the slot's 16 key bytes: `FREE`, `LONG_KEY`, or the size of a short key plus one. */
   @inline get tag(): u8 {
     return load<u8>(changetype<usize>(this), 15);
   }
@@ -129,7 +129,10 @@ function valuesOfLongKey(key: usize, size: usize, hash: u32): Value {
   }
 }
 
-/** Returns the index at which probing starts. The high bits decide, so `grow` writes the new table from front to back. */
+/**
+ * Returns the slot index at which probing starts. The index comes from the high bits of the hash, so `grow` fills the new table
+ * sequentially.
+ */
 function firstIndex(hash: u32): u32 {
   return u32((u64(hash * multiplier) * slotCount) >> 32);
 }

@@ -27,7 +27,10 @@ export function addWhitespaceWords(): void {
   addWords(Rule.Whitespace);
 }
 
-/** Adds the words of all ASCII tokens. Writes each other token and a newline to `output`, for `Intl.Segmenter`. */
+/**
+ * Adds the words of all ASCII tokens. Writes the remaining tokens to `output`, one per line, so that JavaScript can split them with
+ * `Intl.Segmenter`.
+ */
 export function addUnicodeWords(): void {
   output.size = 0;
   addWords(Rule.Unicode);
@@ -51,7 +54,7 @@ function addWords(rule: Rule): void {
   foldQueue();
 }
 
-/** Writes newlines after the text, so that the last word needs no special case. Returns the end of the text. */
+/** Pads the input text with newlines, so that the last word needs no special case. Returns the end address of the unpadded text. */
 function padInput(): usize {
   memory.fill(input.start + input.size, NEWLINE, SLACK);
   return input.start + input.size;
@@ -81,7 +84,10 @@ const COLON: u8 = 0x3a;
 const SEMICOLON: u8 = 0x3b;
 const UNDERSCORE: u8 = 0x5f;
 
-/** Adds the words of a token. Source: Unicode Standard Annex 29, §4.1.1, rules WB5 to WB13b. */
+/**
+ * Splits a whitespace-delimited token into words, and adds them as keys. A token that needs `Intl.Segmenter` goes to `output` instead.
+ * Source: Unicode Standard Annex 29, §4.1.1, rules WB5 to WB13b.
+ */
 function segment(start: usize, end: usize): void {
   if (needsSegmenter(start, end)) {
     output.append(start, end - start);
@@ -96,7 +102,9 @@ function segment(start: usize, end: usize): void {
   }
 }
 
-/** Returns whether a token has a byte outside ASCII, or a colon between letters. Releases of ICU disagree about such a colon. */
+/**
+ * Returns whether a token has a non-ASCII byte, or a colon between letters. ICU versions disagree on whether such a colon separates words.
+ */
 function needsSegmenter(start: usize, end: usize): bool {
   for (let at = start; at < end; at++) {
     const byte = load<u8>(at);

@@ -39,12 +39,14 @@ declare const WebAssembly: {
 };
 
 const PAGE_BYTES = 64 * 1024;
-/** Limit on the memory of an instance. Every address then fits into a signed 32-bit integer. */
+/** Maximum memory of one WebAssembly instance. The limit ensures that every address fits into a signed 32-bit integer. */
 const MEMORY_BYTES_MAX = 2 ** 31;
-/** Limit on the memory that a pool keeps for later tasks. WebAssembly memory cannot shrink. */
+/**
+ * Maximum memory that a pool keeps in idle kernel instances for later tasks. The limit is needed because WebAssembly memory never shrinks.
+ */
 const IDLE_BYTES_MAX = 384 * 1024 * 1024;
 
-/** Error for pairs that are too large to sort on any machine. */
+/** Error thrown when pairs exceed the kernel's memory limit. The same error would occur on every machine. */
 export class MemoryLimitError extends RangeError {}
 
 let compiled: object | undefined;
@@ -96,7 +98,7 @@ export class Instance {
   }
 }
 
-/** Idle instances. A task that reuses an instance allocates nothing and causes no page faults. */
+/** Pool of idle kernel instances. A task that reuses an instance allocates nothing and causes no page faults. */
 export class InstancePool {
   private readonly idle: Instance[] = [];
 

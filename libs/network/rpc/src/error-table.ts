@@ -2,7 +2,7 @@ import { InvariantViolation } from '@synod/invariant';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { status, type Metadata, type StatusObject } from '@grpc/grpc-js';
 
-/** gRPC status of each error kind. The program does not compile if a kind is missing here. */
+/** gRPC status for each error kind. A missing kind causes a compile error. */
 const STATUS_OF = {
   'invalid-argument': status.INVALID_ARGUMENT,
   'not-found': status.NOT_FOUND,
@@ -49,7 +49,9 @@ export interface FailedStatus {
   readonly bug: boolean;
 }
 
-/** Returns the status for an error. For a bug, the client receives only the trace id: no stack trace and no internal text. */
+/**
+ * Returns the gRPC status for an error. If the error is a bug, the status contains the trace id, but no stack trace or internal details.
+ */
 export function failedStatus(error: unknown, traceId: string): FailedStatus {
   if (error instanceof StatusError) return { code: error.code, details: error.details, metadata: {}, bug: false };
   if (!(error instanceof SynodError)) {
@@ -82,7 +84,7 @@ export function failureOf(error: unknown, { idempotent }: CallKind): RequestFail
   return { code, details, kind: kindOfStatus(code, details, idempotent) };
 }
 
-/** Error texts of grpc-js for calls that were certainly never sent. */
+/** Pattern of the grpc-js error messages which prove that a call was never sent. */
 const NEVER_SENT = /^(No connection established|Name resolution failed|Failed to connect|The channel has been closed)/;
 
 export interface CallKind {

@@ -46,7 +46,7 @@ export interface GrpcServerOptions {
   readonly tracing?: Tracing;
   /** Answers HTTP requests that are not gRPC calls, on the same ports. If this function is missing, the server rejects such requests. */
   readonly pages?: PageHandler;
-  /** Access restrictions for HTTP requests that are not gRPC calls. By default, there are none. */
+  /** Access restrictions for non-gRPC HTTP requests. Unrestricted by default. */
   readonly access?: HttpAccess;
   /** HTTP/2 implementation; defaults to the built-in one. With `grpc-js`, non-gRPC endpoints support only HTTP/1.1. */
   readonly engine?: GrpcEngine;
@@ -58,11 +58,11 @@ export interface ServiceOptions {
    * example for a lock.
    */
   readonly deadlineMsMax?: number;
-  /** Maximum size of a request message. By default, the limit of the server applies. */
+  /** Maximum size of a request message. Defaults to the server-wide limit. */
   readonly messageBytesMax?: number;
   /** Custom error factory for malformed requests. Used by APIs that prescribe the error, such as etcd's. */
   readonly undecodable?: Undecodable;
-  /** Function that authenticates the caller before a large request is decoded. Not used for methods with a request stream. */
+  /** Function that authenticates the caller before the server decodes a large request. Not used for client-streaming methods. */
   readonly identify?: Identify;
 }
 
@@ -179,7 +179,7 @@ export class GrpcServer {
     return this.listener.listen(address, tls);
   }
 
-  /** Bytes exchanged with all clients since the start. */
+  /** Number of bytes sent to and received from all clients since the server started. */
   get traffic(): Traffic {
     return this.listener.traffic;
   }

@@ -2,18 +2,19 @@ import { SynodError } from '@synod/runtime';
 import type { IncomingCall, MessageSink } from './incoming-call';
 
 /**
- * Time limit for identifying a caller. The server sends nothing meanwhile, so the limit must be shorter than the client's timeout for a
- * silent server.
+ * Time limit for authenticating the caller of a stream. Must be shorter than the client's timeout for an unresponsive server, because the
+ * server sends nothing during authentication.
  */
 const IDENTIFY_MS_MAX = 750;
-/** Minimum number of bytes charged for each buffered message. This limits the number of empty messages in the buffer. */
+/** Minimum size that each buffered message counts for, in bytes. Without a minimum, the buffer could hold any number of empty messages. */
 const HELD_MESSAGE_BYTES_MIN = 1_024;
-/** Status text of a stream that the server has ended without handling any message. */
+/** Pattern of the gRPC status text with which a server rejects a stream before handling any of its messages. */
 const REJECTION = /^stream rejected as (unauthenticated|unavailable|overloaded): (.*)$/s;
 
 /**
- * Delivers the messages of a call after its caller is identified. Until then, buffers up to `heldBytesMax` bytes without decoding them.
- * @throws {SynodError} if the identification fails; no message reaches `sink` in this case
+ * Authenticates the caller, and then delivers the call's messages to `sink`. During authentication, buffers up to `heldBytesMax` bytes
+ * without decoding them.
+ * @throws {SynodError} if authentication fails; no message reaches `sink` in this case
  */
 export async function receiveIdentified(
   call: IncomingCall,
@@ -31,7 +32,10 @@ export async function receiveIdentified(
   }
 }
 
-/** Parses a gRPC status text into the error that `receiveIdentified` threw. Returns undefined if the stream ended for another reason. */
+/**
+ * Parses a stream's gRPC status text back into the error that `receiveIdentified` threw on the server. Returns undefined if the stream
+ * ended for another reason.
+ */
 export function rejectionIn(details: string): SynodError | undefined {
   const [, kind, message = ''] = REJECTION.exec(details) ?? [];
   return kind === undefined ? undefined : new SynodError(kind as SynodError['kind'], message);

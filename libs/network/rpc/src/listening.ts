@@ -3,12 +3,12 @@ import { parseAddress } from './address';
 
 /** Time limit for a connection attempt. Needed because a powered-off machine never answers. */
 const CONNECT_MS = 1_000;
-/** Extra time to wait for the other addresses, once one address has accepted a connection. */
+/** Extra time to wait for the remaining addresses after the first address has accepted a connection. */
 const OTHERS_MS = 50;
 
 /**
- * Returns the addresses that accept a connection. Returns immediately if all connections are refused, as happens when no cluster is
- * running.
+ * Returns those addresses that accept a connection. If every address refuses the connection, for example because no cluster is running, the
+ * function returns immediately.
  */
 export async function listening(addresses: readonly string[]): Promise<string[]> {
   const open = new Set<string>();

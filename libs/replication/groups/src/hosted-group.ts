@@ -33,7 +33,9 @@ type Resolve<T> = (result: T) => void;
  */
 interface OpenBatch<R> {
   readonly commands: Uint8Array[];
-  /** Completion callbacks, one per proposer. Each extracts its own results from the outcome of the whole batch. */
+  /**
+   * Callbacks of the callers that added commands to this batch. Each callback extracts its caller's results from the outcome of the batch.
+   */
   readonly proposers: Resolve<ProposeResult<readonly R[]>>[];
   bytes: number;
 }
@@ -53,7 +55,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   private readonly transfers = new Map<number, Resolve<TransferResult>>();
   /** Results of the commands applied in this event-loop turn, by instance. Deleted once the callers have received them. */
   private results = new Map<number, R[]>();
-  /** Last instance whose effects are durable in the store. */
+  /** Last Paxos instance whose effects are durable in the store. */
   flushedThrough = 0;
   /**
    * Whether this replica ignores new log entries during a snapshot transfer. The snapshot's sender keeps these entries for the replica to

@@ -38,7 +38,10 @@ export interface ProcessPlan {
 /** Plan of a whole cluster on one machine. */
 export interface ClusterPlan {
   readonly processes: readonly ProcessPlan[];
-  /** Folders below which jobs may use files if the cluster is not secure. Not saved. By default, the masters choose the folders. */
+  /**
+   * Folders that jobs may access when secure mode is off. This field is not saved with the plan. If it is absent, the MapReduce masters use
+   * their own default.
+   */
   readonly jobFolders?: readonly string[] | undefined;
   /** Settings of secure mode, from `securePlan`. Absent for a cluster without TLS and users. */
   readonly security?: {
@@ -57,7 +60,7 @@ const HTTP_OFFSET = 1000;
 /** Function that assigns ports to a process. `index` is the process's 0-based index within its service. */
 export type PortAllocator = (service: Service, index: number) => Ports;
 
-/** Returns an allocator that gives each service its default ports, shifted by `base - 2379`. */
+/** Returns a port allocator that uses each service's default ports, plus the offset `base - 2379`. */
 export function fixedPorts(base: number): PortAllocator {
   const shift = base - DEFAULT_PORT_BASE;
   const ports = (client: number, peer?: number): Ports => ({

@@ -36,7 +36,7 @@ export interface SupervisorOptions {
   readonly folder: string;
   /** Folder that contains the program of each service as `<service>/main.js`. */
   readonly programs: string;
-  /** Whether to restart processes that end by themselves. */
+  /** Whether to restart processes that exit on their own. */
   readonly restart: boolean;
   readonly environment?: Readonly<Record<string, string>>;
   readonly report: (event: SupervisorEvent) => void;
@@ -44,7 +44,7 @@ export interface SupervisorOptions {
 
 /** Pause before a process is restarted. The pause begins at `first` and doubles with each restart, up to `most`. */
 const RESTART_PAUSE_MS = { first: 300, most: 5_000 };
-/** Minimum uptime for a process to count as stable. Reaching it resets the restart backoff. */
+/** Uptime after which a process counts as stable, and its restart backoff is reset. */
 const STEADY_MS = 10_000;
 /** Polling interval for the readiness of a starting process. */
 const READY_POLL_MS = 100;
@@ -183,7 +183,7 @@ export class Supervisor {
     await this.start(ids);
   }
 
-  /** Stops all processes within 5 s. Sends SIGTERM first, and then SIGKILL to the processes that have not ended in time. */
+  /** Stops all processes within 5 s. Sends SIGTERM first, and then SIGKILL to the processes that have not exited in time. */
   async stop(): Promise<void> {
     this.stopping = true;
     await Promise.all([...this.supervised.values()].map((supervised) => this.end(supervised, 'SIGTERM')));

@@ -7,15 +7,15 @@ const PORTS = { first: 10_000, end: 32_000 };
 const BLOCK = 2_000;
 /** Default offset from a service's client port to its HTTP port. */
 const HTTP_OFFSET = 1_000;
-/** Layout of the base ports (`synod up --port-base`) in a test's port block. `step` is the distance between them. */
+/** Layout of the `synod up --port-base` values in a test's port block: `count` values, `step` ports apart, starting at offset `at`. */
 const BASES = { at: 0, step: 30, count: 3 };
 const REACH = 540;
 /** Delay before a finished test file's port block can be reused. */
 const HELD_MS = 10_000;
-/** Part of a port block that is reserved for allocating one port at a time. */
+/** Offsets of the ports that are allocated one at a time, relative to the start of a test's port block. */
 const SINGLE = { at: 600, end: 600 + 380 };
 
-/** Block of ports reserved for one test file. The `guard` server holds the reservation by listening on the block's last port. */
+/** Block of ports reserved for one test file. To mark the block as reserved, the `guard` server listens on its last port. */
 class Block {
   private bases = 0;
   private singles = SINGLE.at;
@@ -68,7 +68,7 @@ class Block {
 /** Function that maps a base port to all the ports of a service. */
 export type PortsFrom = (base: number) => readonly number[];
 
-/** Port blocks reserved by this process. New ports are allocated from the last one. */
+/** Port blocks reserved by this process. New ports come from the last block in the list. */
 const blocks: Promise<Block>[] = [];
 
 // Jest accepts `afterAll` only before the first test begins. Outside Jest, the blocks are released when the process

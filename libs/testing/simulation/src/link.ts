@@ -43,13 +43,13 @@ export class Link {
     return this.delayMinUs + this.draws.exponential(this.delayMeanUs);
   }
 
-  /** Calls `run` after a random network delay. `run` must first call `holds()` to check whether the link is blocked. */
+  /** Calls `run` after a random network delay. The link may be blocked by then, so `run` must check `holds()` before it delivers anything. */
   carry(owner: Owner, run: () => void): void {
     this.time.schedule(this.drawDelayUs(), owner, run);
   }
 
   /**
-   * Defers `run` if the link is blocked. The link calls `run` once it is unblocked.
+   * If the link is blocked, queues `run` and calls it when the link is unblocked. Otherwise does nothing.
    * @returns whether `run` was deferred
    */
   holds(owner: Owner, run: () => void): boolean {

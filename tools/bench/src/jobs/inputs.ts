@@ -40,7 +40,7 @@ export function writeRecords(folder: string, bytes: number): Promise<void> {
   });
 }
 
-/** Copies the text of a folder into the store. Each value holds whole lines, and about `valueBytes`. */
+/** Copies the text files of a folder into the store. Each value contains whole lines and is about `valueBytes` long. */
 export async function storeText(synod: Synod, folder: string, prefix: string, valueBytes: number): Promise<void> {
   const inflight = Math.ceil(LOAD_INFLIGHT_BYTES / valueBytes);
   for (const file of await filesOf(folder)) {
@@ -70,7 +70,7 @@ async function writeFiles(folder: string, files: number, nextContent: () => Buff
     await writeFile(path.join(folder, `part-${index}`), nextContent(), { flush: true });
 }
 
-/** Returns a fast source of repeatable random bytes: the key stream of AES with a fixed key. */
+/** Returns a fast, deterministic generator of random bytes. The bytes are the keystream of AES-CTR with a fixed key. */
 function seededBytes(): (length: number) => Buffer {
   const cipher = createCipheriv('aes-128-ctr', Buffer.alloc(16, 1), Buffer.alloc(16));
   return (length) => cipher.update(Buffer.alloc(length));

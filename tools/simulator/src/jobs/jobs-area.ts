@@ -72,7 +72,10 @@ class JobsArea implements Site {
     if (this.climate === 'harsh' && this.world.strikes(8)) this.world.later(0, () => cancel(job, this.elect()));
   }
 
-  /** Sometimes injects a race: delays the order to delete a map output, makes the map's next attempt fail, and elects a new master. */
+  /**
+   * Sometimes provokes a race in three steps: delays the command to delete a map output, makes the next attempt of that map task fail, and
+   * elects a new master.
+   */
   discarding(output: AttemptId, session: SimSession): void {
     const name = parseAttemptId(output);
     if (name === undefined || this.climate === 'gentle' || !this.world.strikes(4)) return;
@@ -137,7 +140,7 @@ class JobsArea implements Site {
     this.workers.set(node, new SimWorker(this, node));
   }
 
-  /** Returns a master that answers requests. Clients cannot tell a deposed master from the leader. */
+  /** Returns a random running master, if any. It may be a deposed master, because clients cannot distinguish one from the leader. */
   private anyMaster(): SimMaster | undefined {
     const running = this.masters.filter(({ process }) => process.state === 'running');
     return running.length === 0 ? undefined : this.world.random.pick(running);
@@ -151,7 +154,7 @@ class JobsArea implements Site {
     this.world.later(RETRY_MS, () => this.submit(job));
   }
 
-  /** Schedules faults of a random subset of all kinds, so that some runs have many faults of one kind. */
+  /** Schedules random faults. Each run uses only a random subset of the fault kinds, so that some runs have many faults of one kind. */
   private scheduleFaults(): void {
     const { world } = this;
     const { random } = world;

@@ -2,7 +2,10 @@ import type { AttemptId, FenceRow, JobOutcome, JobPlan, JobView, TaskKind } from
 import { type JobWorld, promise } from './job-world';
 
 const SPLIT_RECORDS = 3;
-/** Split whose map can get stuck. Not among the first splits, because the scheduler queues maps only after it has measured their speed. */
+/**
+ * Index of the input split whose map task can get stuck. The test needs the scheduler to queue tasks on workers, which it does only after
+ * it has timed the first tasks. The stuck split is therefore not among the first.
+ */
 const STUCK_SPLIT = 8;
 
 /** Progress of a task. */
@@ -12,26 +15,38 @@ export interface Checkpoint {
   readonly skipped: readonly number[];
 }
 
-/** Bug in the user's code. The record behind a `crash` is known only in careful mode. A `hiccup` throws only once in the whole job. */
+/**
+ * Simulated bug in the user's code.
+ * - `throw`: the code throws on one record.
+ * - `hiccup`: like `throw`, but only once in the whole job.
+ * - `crash`: the executor crashes on one record. The attempt can report which record only in careful mode, where it notes each record
+ *   before processing it.
+ */
 interface Bug {
   readonly kind: 'throw' | 'crash' | 'hiccup';
   readonly task: TaskKind;
   readonly record: number;
 }
 
-/** A job as its user sees it. Records are numbers, and map and reduce pass them on, so the output must hold each record once. */
+/**
+ * Simulated job, from the user's point of view. The input records are numbers, and map and reduce pass them through unchanged. The output
+ * must therefore contain each record exactly once.
+ */
 export class SimJob {
   readonly plan: JobPlan;
   readonly target: 'files' | 'store';
-  /** Whether each map attempt partitions its records differently. Reduces that mix two attempts would lose or repeat records. */
+  /**
+   * Whether each attempt of a map task partitions its records differently. In such a job, all reduce tasks must read the output of the same
+   * attempt. Otherwise, records are lost or duplicated.
+   */
   readonly nondeterministic: boolean;
-  /** Longest time for one record on a healthy worker. */
+  /** Maximum time that a healthy worker needs to process one record. */
   readonly recordMsMax: number;
   bug: Bug | undefined;
   /** Files in the staging folder. */
   readonly staged = new Map<AttemptId, readonly number[]>();
   readonly fences = new Map<string, FenceRow<Checkpoint>>();
-  /** Whether a master has prepared the output. */
+  /** Whether a master has prepared the job's output for writing. */
   prepared = false;
   open = true;
   accepted = false;
@@ -84,7 +99,7 @@ export class SimJob {
     return Array.from({ length: SPLIT_RECORDS }, (_, offset) => index * SPLIT_RECORDS + offset);
   }
 
-  /** Makes the next attempt at a split throw once, if the job has never had a bug. */
+  /** Makes the next map attempt on a split throw an error once. Does nothing if a bug has already been planted in this job. */
   addHiccup(split: number): void {
     if (this.flawless) this.bug = { kind: 'hiccup', task: 'map', record: split * SPLIT_RECORDS };
     this.flawless = false;
@@ -94,20 +109,23 @@ export class SimJob {
     this.executions++;
   }
 
-  /** Reports whether a map must wait until all other maps have started. The job then hangs unless `no-task-waits-behind-a-stuck-one` holds. */
+  /**
+   * Reports whether a split's map task is currently stuck. A stuck task continues only after all other map tasks have started.
+   * The job therefore hangs if the scheduler queues another task behind the stuck one (invariant `no-task-waits-behind-a-stuck-one`).
+   */
   isStuck(split: number): boolean {
     const { splitBytes, mapsRunningMax } = this.plan;
     return mapsRunningMax === undefined && split === STUCK_SPLIT && this.executions < splitBytes.length;
   }
 
-  /** Makes results visible to the user. */
+  /** Adds records to the job's output, which makes them visible to the user. */
   publish(records: readonly number[]): void {
     promise(this.outcome === undefined, 'no-write-after-the-end', this.id);
     promise(!records.some((record) => this.output.includes(record)), 'results-are-written-once', [this.id, records]);
     this.output.push(...records);
   }
 
-  /** Publishes staged files. The file system knows no epochs, so a deposed master can commit, too. */
+  /** Publishes the job's staged output files. The file system does not check a master's epoch, so even a deposed master can commit. */
   commit(parts: readonly AttemptId[]): void {
     promise(this.prepared, 'output-opens-before-use', this.id);
     if (this.target === 'store') return;
@@ -117,13 +135,13 @@ export class SimJob {
     promise(this.committedParts === parts.join(), 'one-committed-attempt-per-task', [this.committedParts, parts]);
   }
 
-  /** Closes the output. The fence rows stay, because a real master removes them only in later transactions. */
+  /** Closes the job's output. Keeps the tasks' fencing rows, because a real master also deletes them only later, in separate transactions. */
   release(): void {
     this.open = false;
     this.staged.clear();
   }
 
-  /** Checks the final view that a master has given to the client. */
+  /** Checks the final job status that a master has reported to the client. */
   ended(view: JobView, skipped: readonly unknown[]): void {
     const { outcome } = view;
     if (outcome === undefined) return;

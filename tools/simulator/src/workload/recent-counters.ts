@@ -1,12 +1,12 @@
 import { type Anomaly, History, verdictOf } from '@synod/simulation';
 import { type ClientHost, recordFailure, type Workload, type WorkloadContext } from './workload';
 
-/** Keys of the counters. The keys are on different shards, so updating both in one transaction creates write intents. */
+/** Keys of the counters. They are on different shards, so a transaction that updates both uses two-phase commit and write intents. */
 const KEYS = ['counter/x', 'counter/y'] as const;
 const MAX_AGES_MS = [50, 100, 20, 200, 2];
 /**
- * Number of operations between two changes of the readers' `maxAgeMs`. The limits are not mixed, because reads with a low limit refresh the
- * cache and would hide stale entries.
+ * Number of operations after which the readers switch to another staleness limit (`maxAgeMs`).
+ * All readers switch together. With mixed limits, reads with a low limit would keep the cache fresh and hide staleness bugs.
  */
 const OPERATIONS_PER_LIMIT = 60;
 
@@ -15,8 +15,8 @@ type Input = { readonly f: 'increment' } | { readonly f: 'get'; readonly maxAgeM
 type Counts = Readonly<Record<string, number>>;
 
 /**
- * Workload that increments counters and reads them with bounded staleness. A read with a maximum age T must return at least the count that
- * any client had seen T earlier.
+ * Workload that increments counters and reads them with bounded staleness. A read that allows a staleness of T must return at least the
+ * highest count that any client had seen T before the read.
  */
 export class RecentCounters implements Workload {
   readonly name = 'recent counters';
@@ -30,7 +30,7 @@ export class RecentCounters implements Workload {
     this.history = new History(() => context.world.now);
   }
 
-  /** Half of the clients write. The others only read, so that a blocked write does not stop the gets. */
+  /** Runs one operation. Half of the clients write. The others only read, so that reads continue while a write is blocked. */
   step(host: ClientHost, client: number): Promise<void> {
     return client % 2 === 0 ? this.increment(host) : this.get(host);
   }

@@ -20,15 +20,16 @@ export type Authority =
   /** The member itself, acting for an internal task such as lease expiry. This caller has all permissions. */
   | { readonly kind: 'member' }
   /**
-   * User authenticated by a token or certificate at auth revision `revision`. After any change to users, roles or permissions, key access
-   * fails with `auth-old-revision`.
-   * `secure` selects the access rules of a secure cluster. This field is stored in the log entry, so that all members apply the same rules,
-   * whatever their own settings are.
+   * User who authenticated with a token or certificate. `revision` is the version of the users and roles at authentication. If users, roles
+   * or permissions change afterwards, key access fails with `auth-old-revision`.
+   *
+   * `secure` selects the access rules of a secure cluster. The flag is stored in the log entry, so that all members apply the same rules
+   * regardless of their own settings.
    */
   | { readonly kind: 'user'; readonly name: string; readonly revision: AuthRevision; readonly secure?: true }
   /** Node of a secure cluster. Its role and id determine its permissions. */
   | ({ readonly kind: 'node' } & NodeName)
-  /** Running job that the user `name` has submitted to a secure cluster. The job's only permission is to read the routing metadata. */
+  /** Running job in a secure cluster. `name` is the user who submitted the job. The job may only read the routing metadata. */
   | { readonly kind: 'job'; readonly name: string; readonly job: string };
 
 export const NOBODY: Authority = { kind: 'nobody' };
@@ -191,12 +192,15 @@ export class Authorities {
     return entry && jobTokenCodec.decode(entry);
   }
 
-  /** Reports whether a caller is exempt from permission checks. In a secure cluster, disabled authentication does not exempt a caller. */
+  /**
+   * Reports whether a caller is exempt from permission checks. The member itself is always exempt. Other callers are exempt while
+   * authentication is disabled, except in a secure cluster.
+   */
   private isExempt(reader: StoreReader, authority: Authority): boolean {
     return authority.kind === 'member' || (!this.meta(reader).enabled && !isSecure(authority));
   }
 
-  /** Returns the caller's permissions that apply to a key range. */
+  /** Returns the set of permissions to check when the caller accesses the given key range. */
   private grantsFor(reader: StoreReader, authority: Authority, key: Buffer, rangeEnd: Buffer): Grants | undefined {
     if (authority.kind === 'node') return grantsOfNode(authority);
     const grants = 'name' in authority ? this.grantsOf(reader, authority.name) : undefined;
@@ -207,8 +211,8 @@ export class Authorities {
   }
 
   /**
-   * Reports whether a lease belongs to the other kind of caller. Nodes must not use clients' leases, and clients must not use nodes'
-   * leases.
+   * Reports whether a lease belongs to the other kind of caller. A node may not use a client's lease, and a client may not use a node's
+   * lease.
    */
   private isForeignLease(reader: StoreReader, authority: Authority, lease: LeaseId): boolean {
     const { keySpaces } = this;
@@ -244,7 +248,7 @@ export class Authorities {
   }
 }
 
-/** Reports whether a member of a secure cluster has identified the caller. */
+/** Reports whether the caller was authenticated under the rules of a secure cluster. */
 export function isSecure(authority: Authority): boolean {
   return authority.kind === 'user' ? authority.secure === true : authority.kind === 'node' || authority.kind === 'job';
 }

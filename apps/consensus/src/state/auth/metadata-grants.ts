@@ -31,12 +31,12 @@ const ROUTING: readonly Permission[] = [
   { access: 'read', ...prefixRange(storePrefix()) },
 ];
 
-/** Permissions of every authenticated caller in a secure cluster: read access to the routing keys, which locate nodes and shards. */
+/** Permissions that every authenticated caller has in a secure cluster: read access to the keys that locate nodes and shards. */
 export const ROUTING_GRANTS = new Grants(false, ROUTING);
 
 /**
- * Reports whether a put from a node is acceptable. A node registration must have a lease, so that a forged registration cannot block a node
- * id forever.
+ * Reports whether a node may make this put. The value must be within the size limit, and a node registration must have a lease. Without a
+ * lease, a forged registration could block a node id forever.
  */
 export function isFitForNode({ key, value, lease }: PutRequest): boolean {
   const isRegistration = key.indexOf(nodesPrefix()) === 0;

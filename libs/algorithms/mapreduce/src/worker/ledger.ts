@@ -16,8 +16,8 @@ interface JobWork<Report> {
 }
 
 /**
- * The worker's side of the protocol with the masters, without I/O. Decides which master to obey, and remembers the work that a master
- * adopts after a broken session or a takeover.
+ * Worker side of the master-worker protocol, without I/O. Decides which master to obey. Also tracks the worker's attempts, map outputs and
+ * reports, so that a master can adopt them after a reconnect or a failover.
  */
 export class WorkerLedger<Session, Report> {
   /** Highest epoch of any master so far (invariant `workers-obey-the-newest-master`). */
@@ -25,12 +25,18 @@ export class WorkerLedger<Session, Report> {
   private current: Session | undefined;
   private readonly jobs = new Map<JobId, JobWork<Report>>();
 
-  /** Session of the newest master, which may have broken. The worker reports to this session, and ignores orders from any other. */
+  /**
+   * Session with the newest master; it may already be disconnected. The worker sends its reports to this session, and ignores commands from
+   * all other sessions.
+   */
   get session(): Session | undefined {
     return this.current;
   }
 
-  /** Switches to the session of a master, and returns the content of the registration. Returns undefined if the master is deposed. */
+  /**
+   * Switches to a master's session, and returns the state that the worker must report in its registration. Returns undefined if the worker
+   * has already seen a newer master.
+   */
   welcome(session: Session, epoch: number): Inventory<Report> | undefined {
     if (epoch < this.epoch) return undefined;
     this.epoch = epoch;
@@ -55,9 +61,9 @@ export class WorkerLedger<Session, Report> {
   }
 
   /**
-   * Keeps the report of an attempt until a master acknowledges it.
+   * Stores an attempt's final report until a master acknowledges it.
    * @param leaves data that the attempt leaves on this worker
-   * @returns true if the worker must send the report; false if the job is forgotten or the attempt has already ended
+   * @returns true if the worker must send the report; false if the worker has dropped the job or the attempt had already finished
    */
   ended(attempt: AttemptId, report: Report, leaves: 'map-output' | 'nothing'): boolean {
     const work = this.workOf(attempt);

@@ -14,7 +14,10 @@ import { MemoryShard } from '@synod/two-phase-commit/testing';
 type Value = Buffer | undefined;
 type Asked<K extends StorageRequest['kind']> = Extract<StorageRequest, { kind: K }>;
 
-/** Test double of a shard, without range locks. If a lock blocks a request, the request fails immediately with `unavailable` or `conflict`. */
+/**
+ * Test double of a shard. It supports no range locks. A request that meets a lock does not wait, but fails with `unavailable` or
+ * `conflict`.
+ */
 export class ShardDouble {
   readonly state: MemoryShard<Value>;
 
@@ -101,7 +104,7 @@ export class ShardDouble {
     return { kind: 'scan', rows, more: false };
   }
 
-  /** Returns one piece if the range fits into `pieceBytes`, and a piece for each row otherwise. */
+  /** Splits a key range into sub-ranges. Returns the whole range if it fits into `pieceBytes`, and one sub-range per row otherwise. */
   private survey(request: Asked<'survey'>): StorageResponse {
     const { rows } = this.scan({ ...request, kind: 'scan', readTs: this.nextTs() });
     const pieces = rows.map(({ key, value }, at) => ({

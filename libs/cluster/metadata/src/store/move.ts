@@ -1,21 +1,21 @@
 import type { NodeFolder, ShardMove } from './records';
 
-/** One change of a shard's members. A replica is always added as a learner. */
+/** One membership change of a shard. A new replica always joins as a learner. */
 export type MoveStep =
   | ({ readonly kind: 'add' } & NodeFolder)
   | { readonly kind: 'promote'; readonly replicaId: number }
   | { readonly kind: 'remove'; readonly replicaId: number };
 
-/** Members of a shard, from the shard's log or from a report. */
+/** Members of a shard, as recorded in the shard's log or in its leader's report. */
 interface Configuration {
   readonly version: number;
   readonly members: readonly ({ readonly replicaId: number; readonly learner: boolean } & Partial<NodeFolder>)[];
 }
 
 /**
- * Returns the next step of a replica move: add a learner, promote the learner, or remove the old replica.
- * The step is derived from the configuration version, so a new leader can continue the move. Any unrelated membership change cancels the
- * move (invariant `one-move-at-a-time`).
+ * Returns the next step of a replica move: add a learner, promote the learner, or remove the old replica. The step follows from the version
+ * of the shard's configuration, so a new leader can resume the move. Any unrelated membership change cancels the move (invariant
+ * `one-move-at-a-time`).
  * @returns undefined if the move is finished or does not match the configuration
  */
 export function nextStep({ version, members }: Configuration, move: ShardMove | undefined): MoveStep | undefined {

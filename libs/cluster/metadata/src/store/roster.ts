@@ -3,7 +3,7 @@ import { isSameFolder } from './move';
 import type { NodeFolder, ShardMember, ShardReport, StoreNode } from './records';
 import type { StoreState } from './store-state';
 
-/** Index of the storage nodes, for questions about the health of replicas. */
+/** Lookup table of the storage nodes. Used to check the health of replicas. */
 export class Roster {
   private readonly records: ReadonlyMap<string, StoreNode>;
   private readonly running: ReadonlyMap<string, NodeRegistration>;
@@ -17,7 +17,7 @@ export class Roster {
     return this.records.get(nodeId);
   }
 
-  /** Reports whether this data folder appears in its node's latest registration. */
+  /** Reports whether a data folder is the one with which its node last registered. */
   isCurrent(folder: NodeFolder): boolean {
     return isSameFolder(this.node(folder.nodeId), folder);
   }
@@ -35,7 +35,10 @@ export class Roster {
     return this.running.get(nodeId)?.full === true;
   }
 
-  /** Reports whether a data folder is permanently lost: its disk was replaced, its node has been down too long, or its node was removed. */
+  /**
+   * Reports whether a storage node's data folder is permanently lost. This is the case if the disk was replaced, or if the node is down and
+   * is marked as `gone` or `removed`.
+   */
   isLost(folder: NodeFolder): boolean {
     const node = this.node(folder.nodeId);
     return !this.isUp(folder) && (!this.isCurrent(folder) || node?.gone === true || node?.state === 'removed');

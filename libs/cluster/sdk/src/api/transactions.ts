@@ -33,11 +33,14 @@ export interface TransactionOptions extends CallOptions {
 
 /** Options of `Synod.snapshot`. */
 export interface SnapshotOptions extends CallOptions {
-  /** Value of `timestamp` from an earlier snapshot or transaction. By default, the snapshot shows the present. A timestamp older than the store's retention time may fail with `expired`. */
+  /**
+   * Timestamp at which to read; by default the present. Pass the `timestamp` of an earlier snapshot or transaction. Reads may fail with
+   * `expired` if the timestamp is older than the store's retention time.
+   */
   readonly at?: bigint;
 }
 
-/** Test of one key in a one-shot transaction. */
+/** Condition on one key in a one-shot transaction (see `Synod.execute`). */
 export type Condition =
   { readonly key: Bytes; readonly equals: Bytes } | { readonly key: Bytes; readonly exists: boolean };
 
@@ -56,7 +59,7 @@ export interface OneShot {
 
 /** Result of `Synod.execute`. */
 export interface OneShotResult {
-  /** Whether all conditions held. */
+  /** Whether all conditions were true. */
   readonly succeeded: boolean;
   /** One entry for each `get` that ran, in order; undefined for a key that does not exist. */
   readonly entries: readonly (KeyValue | undefined)[];

@@ -7,16 +7,16 @@ import { describeThrown } from '../user/errors';
 
 const HEAP_MB = 1_024;
 
-/** Default export of a program, in a form that can leave its thread. */
+/** Description of a program's default export, as plain data that can be sent to another thread. */
 interface Outline {
-  /** True for a result of `defineJob`. */
+  /** True if the program's default export was created with `defineJob`. */
   readonly defined: boolean;
-  /** Constructor name of each field that is a function, such as `AsyncFunction`. */
+  /** Constructor name, such as `AsyncFunction`, for each function-valued field of the default export. */
   readonly functions: Readonly<Record<string, string>>;
   readonly data: object;
 }
 
-/** Source code of the thread that loads a bundle and posts its outline. */
+/** Source code of the thread that loads a bundle and posts back an `Outline` of its default export. */
 const LOADER = `
 const { parentPort, workerData } = require('node:worker_threads');
 process.setSourceMapsEnabled(true);
@@ -39,7 +39,7 @@ const EMPTY_FUNCTIONS: Readonly<Record<string, unknown>> = {
 
 /**
  * Loads a bundle in a short-lived thread, so that the program's timers, loops and exits cannot affect the caller.
- * @returns a copy of the default export whose functions are empty
+ * @returns a copy of the default export, with each function replaced by an empty stub
  * @throws {SynodError} `invalid-argument` if the program throws, exits or exceeds the time limit
  */
 export async function outlineOf(bundle: Uint8Array, timeoutMs: number): Promise<unknown> {

@@ -72,8 +72,8 @@ function mapBlocks(add: (blocks: readonly Block[], collector: Collector) => void
 }
 
 /**
- * Returns a function that joins blocks into one text, so that many small rows of the store cost one call of the kernel. Each block starts
- * a new line. Each call overwrites the previous text.
+ * Returns a function that joins blocks into one text, so that many small rows of the store need only one call to the WebAssembly kernel.
+ * Each block starts on a new line. Each call of the function overwrites the text that the previous call returned.
  */
 function joiner(): (blocks: readonly Block[]) => Buffer {
   let text = Buffer.alloc(0);
@@ -93,8 +93,8 @@ function joiner(): (blocks: readonly Block[]) => Buffer {
 
 /**
  * Returns the reduce step of a built-in program.
- * @param layout form of the lines that the kernel writes into a text file
- * @param valueOf value of a key in every other kind of output
+ * @param layout line format to use if the output is a text file
+ * @param valueOf computes a key's result if the output is not a text file
  */
 function reduceTo(layout: Layout, valueOf: (group: Groups) => string | number): MapReduceProgram['reduce'] {
   return async (sorter, results, attempt) => {

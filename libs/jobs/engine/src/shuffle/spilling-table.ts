@@ -10,13 +10,16 @@ export interface SpillOptions {
   readonly fold: Fold;
   /** Path prefix of the temporary file. */
   readonly scratchPrefix: string;
-  /** Size of the table at which its content moves to disk. */
+  /** Memory size at which the table spills to disk, in bytes. */
   readonly memoryBytes?: number | undefined;
   /** Callback for each batch of work, so that a long task does not look stuck. */
   readonly progress?: (() => void) | undefined;
 }
 
-/** Kernel table with a memory limit. All spills go into one temporary file, so a task cannot run out of file descriptors. */
+/**
+ * Hash table of the WebAssembly kernel that spills to disk at a memory limit. All spills go into one temporary file, so a task cannot run
+ * out of file descriptors.
+ */
 export abstract class SpillingTable<Options extends SpillOptions> {
   /** Destination for emitted pairs. Adding a pair does no I/O and runs no user code. */
   readonly pairs = new BlockWriter();
@@ -33,7 +36,7 @@ export abstract class SpillingTable<Options extends SpillOptions> {
     this.memoryBytes = options.memoryBytes ?? MEMORY_BYTES;
   }
 
-  /** Keeps the pairs that were added since the last commit. May spill to disk. */
+  /** Commits the pairs added since the last commit, so that a rollback no longer drops them. May spill to disk. */
   commit(): void {
     if (this.pairs.size >= Math.min(BATCH_BYTES, this.memoryBytes)) this.addBlock(this.pairs.take());
     this.committedBytes = this.pairs.size;
@@ -59,7 +62,7 @@ export abstract class SpillingTable<Options extends SpillOptions> {
     this.inBatches(text, LINE_SEPARATORS, (batch) => this.table.addLines(batch));
   }
 
-  /** Removes the temporary file, and passes the memory on to the next task. */
+  /** Removes the temporary file, and releases the table's memory for reuse by the next task. */
   release(): void {
     this.table.release();
     this.file?.remove();

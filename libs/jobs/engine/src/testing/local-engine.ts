@@ -17,12 +17,12 @@ export interface LocalJob extends Pick<Order, 'skip' | 'placeFile'> {
   /** Location of the documents. The default is `files`. */
   readonly from?: 'files' | 'store';
   readonly splitBytes?: number;
-  /** Ranges to use in place of `splitBytes`. Each range is one split. */
+  /** Explicit file ranges, each of which becomes one split. They override `splitBytes`. */
   readonly ranges?: readonly FileRange[];
   readonly partitions?: ShuffleOrder['partitions'];
   /** Size at which tables spill to disk. */
   readonly memoryBytes?: number;
-  /** Opener of a store output. Without an opener, the results go into files. */
+  /** Factory for a sink that writes the results to the store. If absent, the results are written to files. */
   readonly openSink?: () => ResultSink;
   readonly report?: (report: ExecutorReport) => void;
 }
@@ -55,7 +55,7 @@ export function runLocally(job: LocalJob): Promise<LocalOutcome> {
   });
 }
 
-/** Runs a user's job with the settings that a client would read from it. `text` joins all output files. */
+/** Runs a user's job locally, with the settings from the job's definition. The result's `text` is the concatenation of all output files. */
 export async function runJob(
   job: unknown,
   documents: LocalJob['documents'],

@@ -3,26 +3,29 @@ import type { Place } from '../tasks/failure';
 import { asKey, type Encoded, type Encoder, shown } from './encoding';
 import type { Outbox } from './outboxes';
 
-/** Number of emitted bytes at which a running call flushes its pairs. A reducer can thus emit more for one key than fits in memory. */
+/**
+ * Size at which the pairs buffered for a user function are flushed before the function returns, in bytes. Flushing early lets a reducer
+ * emit more data for one key than fits in memory.
+ */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Record, batch or key on which user code runs. */
 export interface Subject {
   readonly id: string;
   place(): Place;
-  /** Error of the engine that passed through user code, such as a failed read of a key's values. */
+  /** Error that the engine raised while user code was running, such as a failed read of a key's values. */
   readonly fault?: Error | undefined;
 }
 
-/** Dependencies of a `Call`. */
+/** Dependencies of a `Call`, which represents one call of a user's function. */
 export interface CallContext {
   readonly encode: Encoder;
   readonly outbox: Outbox;
-  /** Handles an `emit` or `count` after the end of the call. */
+  /** Handles an `emit` or `count` that user code calls after its function has already finished. */
   late(subject: Subject): void;
   /** Throws if user code must not use a counter name. */
   checkCounter(name: string): void;
-  /** Commits the outbox in the middle of a call. */
+  /** Passes the pairs emitted so far to the next stage, before the call has finished. */
   overflow(subject: Subject): void;
 }
 
@@ -34,7 +37,7 @@ export class Call {
   thrown: { readonly error: unknown } | undefined = undefined;
   pairCount = 0;
   counts: Map<string, number> | undefined = undefined;
-  /** True if pairs left the outbox before the end of the call. Such a call cannot be undone. */
+  /** True if some pairs were passed to the next stage before the call finished. The call can then no longer be undone. */
   overflowed = false;
 
   constructor(

@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 /** Maximum length of an error text. Failures are journaled, so they must stay small. */
 const TEXT_CHARACTERS_MAX = 300;
 const FRAME = /^\s*at (?:async )?(?:.*? \()?(?:file:\/\/)?(.+):(\d+:\d+)\)?$/gm;
-/** Source files of the engine, as a source map names them. */
+/** Pattern that matches the paths of the engine's own source files in a source-mapped stack trace. */
 const ENGINE_SOURCE = /\/(libs\/jobs\/(engine|kernel)|apps\/mapreduce-worker)\/src\/(?!.*\.spec\.ts$)/;
 
 /** Returns the innermost position of user code in a stack trace, as `file:line:column`. Prefers the user's own files to packages. */
@@ -22,7 +22,7 @@ export function describeThrown(thrown: unknown): { text: string; source: string 
   return { text: oneLine(`${thrown.name}: ${thrown.message}${cause}`), source: userSource(String(thrown.stack)) };
 }
 
-/** Reports whether user code threw because a write found no space on a disk. */
+/** Reports whether user code threw because a disk is full. */
 export function isFullDisk(thrown: unknown): thrown is Error {
   return isError(thrown) && 'syscall' in thrown && 'code' in thrown && thrown.code === 'ENOSPC';
 }

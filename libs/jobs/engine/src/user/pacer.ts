@@ -1,7 +1,10 @@
-/** Maximum lag that later calls may recover by starting sooner. Without this allowance, late timers would prevent high rates. */
+/**
+ * Maximum lag that the rate limiter recovers by starting later calls early, in milliseconds. Timers often fire late, so high rates would be
+ * unreachable without catching up.
+ */
 const CATCH_UP_MS = 10;
 
-/** Spaces calls evenly in time. The first call waits too, so that consecutive tasks do not exceed the rate together. */
+/** Rate limiter that spaces calls evenly in time. Even the first call waits, so that the rate also holds across consecutive tasks. */
 export class Pacer {
   private readonly intervalMs: number;
   private nextMs: number;
@@ -11,7 +14,7 @@ export class Pacer {
     this.nextMs = nowMs + this.intervalMs;
   }
 
-  /** Returns 0 and counts a call if the call may start now. Otherwise returns the time to wait. */
+  /** Acquires a permit for one call. Returns 0 on success, or otherwise the time to wait, in milliseconds. */
   acquire(nowMs: number): number {
     if (nowMs < this.nextMs) return this.nextMs - nowMs;
     this.nextMs = Math.max(this.nextMs, nowMs - CATCH_UP_MS) + this.intervalMs;

@@ -28,7 +28,7 @@ const HTTP_STATUS: Readonly<Record<status, number>> = {
 };
 
 /**
- * Time limit for a client to send its first message, and also to finish reading the response. Long enough for large values on slow
+ * Time limit for a client to send its first message, and also for it to read the response. The limit allows for large values on slow
  * connections.
  */
 const PATIENCE_MS = 60_000;

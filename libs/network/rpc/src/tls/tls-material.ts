@@ -17,11 +17,11 @@ import { load, type Loaded, type TlsFiles, versionsOf } from './tls-files';
 
 /** Interval between checks for changed certificate files and for connections with expired certificates. */
 const LOOK_MS = 1_000;
-/** Time that a client has for its handshake. */
+/** Time limit for a client's TLS handshake. */
 const HANDSHAKE_MS = 10_000;
 const UNTRUSTED = 'the authority of the certificate is no longer trusted';
 
-/** Certificate chain at the other end of an open connection. */
+/** Certificate chain that the peer of an open connection has presented. */
 interface Presented {
   readonly chain: readonly X509Certificate[];
   readonly expiryMs: number;
@@ -33,7 +33,7 @@ interface Presented {
  */
 export class TlsMaterial {
   private current: Loaded;
-  /** Fingerprint of the files in use. */
+  /** Fingerprint of the TLS files that are currently loaded. */
   private loaded: string;
   /** Fingerprint of the files that last failed to load. Used to avoid repeating the same warning. */
   private unusable: string | undefined;
@@ -139,7 +139,7 @@ export class TlsMaterial {
     this.listeners.clear();
   }
 
-  /** Role that the other end must have on a peer port. */
+  /** Node role that a peer's certificate must have. Defined only for a peer port. */
   private get peerRole(): NodeRole | undefined {
     const { cluster } = this.files;
     return cluster?.port === 'peer' ? cluster.node?.role : undefined;
@@ -178,7 +178,8 @@ export class TlsMaterial {
   }
 
   /**
-   * Checks the name, role and revocation of a certificate that has passed the handshake. In a secure cluster, starts to watch the connection.
+   * Checks the name, role and revocation of a certificate that has passed the handshake. In a secure cluster, also tracks the connection,
+   * to close it when the certificate becomes invalid.
    * @returns the reason to refuse the certificate, or undefined if it is acceptable
    */
   private admit(

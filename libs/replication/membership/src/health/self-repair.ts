@@ -4,18 +4,21 @@ import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
 /** Polling interval while waiting until the cluster can run without this member. */
 const CHECK_US = 1_000_000;
 /**
- * Number of consecutive safety checks required before a self-repair restart. Each check must confirm that the cluster can run without this
- * member.
+ * Number of consecutive checks that must pass before a node restarts to repair itself. A check passes if the cluster can run without the
+ * node. The second node in the repair order needs twice this number, the third three times, and so on.
  */
 const SPARED_CHECKS = 5;
-/** Interval between repeated corruption warnings, counted in self-repair checks. */
+/** Interval at which the corruption error is logged again, as a number of self-repair checks. */
 const REMINDER_CHECKS = 30;
 
 /** Status of a node in its Paxos groups, used to decide when the node may repair itself. */
 export interface Standing {
   /** Whether each of the node's groups has a responsive majority without the node. */
   readonly canBeSpared: boolean;
-  /** Position of this node in the order in which nodes repair themselves; negative if the node was removed. */
+  /**
+   * Position of this node in the repair order: a node with a higher position waits longer before it repairs itself.
+   * Negative if the node was removed.
+   */
   readonly position: number;
 }
 

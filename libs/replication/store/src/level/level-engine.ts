@@ -32,7 +32,7 @@ const SETTINGS = {
 const CHECKSUM_BYTES = 4;
 /** Default amount of data that a range read fetches from LevelDB at a time, in bytes. */
 const READ_AHEAD_BYTES = 64 << 10;
-/** Extra bytes to read ahead per requested row, if a range read names a number of rows. */
+/** Extra bytes to read ahead for each requested row, when a range read has a row limit. */
 const READ_AHEAD_ROW_BYTES = 128;
 /** Maximum number of rows in one fetch. The event loop is blocked while the rows are verified. */
 const BATCH_ROWS_MAX = 1_024;
@@ -47,8 +47,9 @@ const EMPTY = Buffer.alloc(0);
  * Invariant `rows-are-checked`: every row ends with a checksum of its key and value, and every read verifies the checksum. LevelDB's own
  * block checksums are not enough: classic-level never verifies them, and a compaction gives damaged data a new, valid checksum.
  *
- * Invariant `store-is-a-prefix`: each batch writes a numbered marker row (watermark) and deletes the previous watermark, except watermark
- * 0. If a batch is lost, its deletion is lost too, so an extra watermark remains. If the first batch is lost, watermark 0 is missing.
+ * Invariant `store-is-a-prefix`: each batch writes a numbered marker row (watermark) and deletes the previous batch's watermark. Watermark
+ * 0 is never deleted. A lost batch is therefore detectable, because it fails to delete its predecessor's watermark. If the first batch is
+ * lost, watermark 0 is missing.
  */
 export class LevelEngine implements Engine {
   private readonly db: ClassicLevel<Uint8Array, Buffer>;
@@ -66,7 +67,7 @@ export class LevelEngine implements Engine {
     this.reclaimer = new SpaceReclaimer(this.db, WATERMARKS);
   }
 
-  /** Opens LevelDB, and checks that no batch before the last one is missing. */
+  /** Opens LevelDB, and checks that the stored write batches have no gap. Only the newest batches may be lost. */
   async open(): Promise<void> {
     try {
       await this.db.open();
@@ -93,7 +94,10 @@ export class LevelEngine implements Engine {
     }
   }
 
-  /** Yields the entries of a range in batches. Ignores the limit, because memtables may hide some entries. */
+  /**
+   * Yields the entries of a range in batches. Does not stop at the range's limit: the caller may need more entries, because deletions in
+   * the memtables can hide some.
+   */
   async *range(range: ForwardRange, snapshot?: Snapshot): AsyncGenerator<Entry[]> {
     const { start, end, limit = 0, expectedCount = limit } = range;
     const lt = WATERMARKS.compare(end) < 0 ? WATERMARKS : end;

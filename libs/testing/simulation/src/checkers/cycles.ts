@@ -5,8 +5,8 @@ import type { Anomaly } from './verdict';
 const { ww, wr, rw, process, realtime } = EDGE;
 
 /**
- * Kinds of dependency cycle, most severe first, with the names used by Adya and Elle. If the `one` flag is set, the cycle has exactly one
- * anti-dependency (`rw`) edge.
+ * Kinds of dependency cycle, most severe first. The names come from Adya's thesis and the Elle checker. A kind with `one: true` has exactly
+ * one anti-dependency (`rw`) edge in its cycle.
  */
 const KINDS = [
   { name: 'G0', mask: ww, one: false },
@@ -15,19 +15,22 @@ const KINDS = [
   { name: 'G2', mask: ww | wr | rw, one: false },
 ] as const;
 
-/** Extra edge kinds for each pass of `findCycles`: none, then process order, then both process and real-time order. */
+/**
+ * Additional edge kinds for each of the three passes of `findCycles`.
+ * The first pass adds no edges, the second adds process order, and the third adds both process order and real-time order.
+ */
 const TIMES = [
   { suffix: '', mask: 0 },
   { suffix: '-process', mask: process },
   { suffix: '-realtime', mask: process | realtime },
 ] as const;
 
-/** Maximum number of searches in one call of `anyCycle`. */
+/** Maximum number of start nodes from which `anyCycle` searches for a cycle. */
 const STARTS_MAX = 64;
 
 /**
  * Finds cycles in a dependency graph. For each strongly connected component, reports one short cycle that shows the most severe anomaly.
- * @param nodes operations, indexed by graph node. Graph nodes beyond this list are time barriers (see `addTimeEdges`).
+ * @param nodes operations, indexed by graph node. Graph nodes beyond this list are helper nodes for real-time order (see `addTimeEdges`).
  */
 export function findCycles(graph: DependencyGraph, nodes: readonly Operation<unknown, unknown>[]): Anomaly[] {
   const anomalies: Anomaly[] = [];

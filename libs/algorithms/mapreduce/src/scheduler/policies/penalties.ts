@@ -1,6 +1,6 @@
 import type { WorkerId } from '../../ids';
 
-/** Pause after a machine fault. Each further fault in a row doubles the pause. */
+/** Time for which a worker gets no tasks of a job after a machine fault. Each consecutive fault doubles the time. */
 const BACK_OFF = { firstMs: 50, maxMs: 5_000 };
 /** Time for which a job avoids a worker after a failed fetch from that worker. Each further failure doubles the time. */
 const AVOIDANCE = { firstMs: 1_000, maxMs: 3_600_000 };
@@ -10,17 +10,23 @@ interface Penalty {
   readonly untilMs: number;
 }
 
-/** Keeps the tasks of one job away from faulty workers. A worker with a full disk fails fast, and would otherwise attract every task. */
+/**
+ * Tracks faulty workers, so that a job stops assigning tasks to them. Without penalties, a worker with a full disk would attract every
+ * task, because its attempts fail quickly and free its slots.
+ */
 export class Penalties {
   private readonly paused = new Map<WorkerId, Penalty>();
-  /** Workers that could not fetch a map output. These workers pause too, but are probably healthy. */
+  /** Workers whose reduce attempts failed to fetch a map output. These workers are probably healthy, but get no tasks for a while. */
   private readonly waiting = new Map<WorkerId, Penalty>();
   /**
    * Workers whose map outputs could not be fetched. A successful map does not clear this penalty, because the output may still be
    * unreachable.
    */
   private readonly avoided = new Map<WorkerId, Penalty>();
-  /** Workers that could not open a file of the job. The penalty never ends, so a file that is missing everywhere is tried on every worker. */
+  /**
+   * Workers that could not open one of the job's files. Entries never expire, so the job tries a missing file on each worker in turn before
+   * it fails.
+   */
   private readonly withoutAccess = new Set<WorkerId>();
 
   faulted(worker: WorkerId, nowMs: number): void {
@@ -51,8 +57,8 @@ export class Penalties {
   }
 
   /**
-   * Returns the workers that may get a task now. If all healthy workers have a penalty for failed fetches, ignores the penalty that ends
-   * first.
+   * Returns the workers that may get a task now. A worker is excluded for a while after a failed fetch of its map outputs.
+   * If this would exclude all healthy workers, the one whose penalty expires first stays eligible.
    */
   eligible<W extends { readonly worker: WorkerId }>(workers: readonly W[], nowMs: number): readonly W[] {
     const { paused, waiting, avoided, withoutAccess } = this;

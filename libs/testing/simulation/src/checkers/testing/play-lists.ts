@@ -7,13 +7,13 @@ export type ListDefect =
   | 'stale-snapshot'
   /** Planted bug: one read in a transaction misses the last element of its list. The transaction's other reads are correct. */
   | 'fractured-read'
-  /** The writes of an acknowledged transaction are lost. */
+  /** Planted bug: the writes of an acknowledged transaction are lost. */
   | 'dropped-append'
-  /** An append appears twice, as after a retry. */
+  /** Planted bug: an appended value appears twice in its list, as after a retry. */
   | 'doubled-append'
   /** Planted bug: a read returns the last two elements of a list in the wrong order. */
   | 'swapped-appends'
-  /** A read returned a value that an aborted transaction had appended. */
+  /** Planted bug: a read returns a value that an aborted transaction has appended. */
   | 'aborted-append';
 
 export interface PlayListOptions {
@@ -111,8 +111,8 @@ function stepsWanted(draws: Draws, index: number, all: boolean): ListStep[] {
 
 /**
  * Executes a list-append transaction.
- * @param seen snapshot for reads; it differs from `now` only in a faulty history
- * @param now current state; appends go to a copy of it
+ * @param seen snapshot that the transaction reads. It equals `now`, unless an anomaly is being planted.
+ * @param now current state of the lists. The appends are applied to a copy.
  */
 function execute(wanted: readonly ListStep[], seen: Lists, now: Lists): { steps: ListStep[]; lists: Lists } {
   const lists = new Map(now);

@@ -28,7 +28,7 @@ export function playRegisters({ seed, clients, operations, unknownPercent, defec
   const history: RegisterOperation[] = [];
   const held = new Map<string, string>();
   const before = new Map<string, string>();
-  /** Keys with an unambiguous value: their last write had no concurrent operation on the same key. */
+  /** Keys whose value is known for certain, because no other operation on the key overlapped its last write. */
   const certain = new Set<string>();
   let revision = 0n;
   let planted = defect === undefined;
@@ -117,7 +117,7 @@ function apart(a: Plan, b: Plan): boolean {
   return end(a) < b.callAt || end(b) < a.callAt;
 }
 
-/** Reports whether the next operation on the key is a read that must see `write`. */
+/** Reports whether `write` is followed by a read of the same key, and that read must return the written value. */
 function nextIsRead(plans: readonly Plan[], write: Plan): boolean {
   const later = plans.filter((plan) => plan.input.key === write.input.key && plan.effectAt > write.effectAt);
   const [next] = later.sort((a, b) => a.effectAt - b.effectAt);
