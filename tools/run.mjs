@@ -15,7 +15,7 @@ const PROGRAMS = {
   sim: { build: ['tools/simulator'], main: 'dist/tools/simulator/main.js' },
   pictures: { build: ['apps', 'tools/playground'], main: 'tools/playground/pictures.mjs' },
   package: { build: ['apps', 'tools/playground'], main: 'tools/package/main.mjs' },
-  bench: { build: ['apps', 'tools/bench'], main: 'dist/tools/bench/main.js' },
+  bench: { build: ['apps', 'tools/bench', 'tools/playground'], main: 'dist/tools/bench/main.js' },
 };
 
 const [name, ...args] = process.argv.slice(2);

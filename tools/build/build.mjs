@@ -11,8 +11,8 @@ import { WORKSPACE } from './ensure.mjs';
 import { importNames, projectsBelow } from './projects.mjs';
 export { WORKSPACE };
 
-/** Packages that stay outside the bundle, because they look for native code next to their own files. */
-const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'lmdb'];
+/** Packages that stay outside the bundle, because they look for native code or data next to their own files. */
+const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'lmdb', 'playwright-core'];
 
 /** Returns the esbuild options of all bundles in this workspace. */
 export function bundleOptions(overrides) {

@@ -8,6 +8,7 @@ const LONGEST_FIRST = [
   'apps/cli/e2e/readme',
   'tools/package/e2e/package',
   'apps/cli/e2e/single',
+  'tools/playground/e2e/playground',
   'apps/cli/e2e/elastic',
   'apps/cli/e2e/secure-up',
   'apps/consensus/e2e/watchers',

@@ -1,6 +1,7 @@
 import { consensusArea } from './consensus/area';
 import { jobsArea } from './jobs/area';
 import { plannerArea } from './planner/area';
+import { playgroundArea } from './playground/area';
 import { rpcArea } from './rpc/area';
 import { elasticArea } from './store/elastic-area';
 import { secureArea } from './store/secure-area';
@@ -17,6 +18,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
   jobs: (say) => jobsArea(say, process.argv.slice(3)),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
+  playground: playgroundArea,
 };
 
 async function main(): Promise<void> {

@@ -46,7 +46,7 @@ export class InputSurvey {
   }
 
   /**
-   * Samples values from all parts of the largest shard, and returns the start of each value. One shard is representative, because keys are
+   * Returns the first bytes of some values, sampled evenly across the largest shard. One shard is representative, because keys are
    * assigned to shards by hash.
    */
   async sample(): Promise<Buffer[]> {

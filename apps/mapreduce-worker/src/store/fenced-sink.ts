@@ -6,8 +6,8 @@ import type { Clock, Entry } from '@synod/runtime';
 import { TaskFence } from './task-fence';
 
 /**
- * Size at which a batch of results is written to the store. The size is below the transaction size limit, because the results of the last
- * input record can take the batch past this size.
+ * Thresholds at which a batch of results is written to the store. One more record may overshoot them, so they are well below the limits of
+ * a transaction.
  */
 const BATCH = { pairs: 3_000, bytes: 1 << 20 } as const;
 /**

@@ -125,8 +125,8 @@ export class Draft {
   }
 
   /**
-   * Yields the possible transfers of a node's planned replicas to other nodes.
-   * @param unlisted zones to search for target nodes; this method removes each zone that it has exhausted
+   * Yields each way to hand one of a node's planned replicas to another node.
+   * @param unlisted set of the zones that may still offer a target; this method removes each zone that it has exhausted
    */
   private *plannedTransfers(from: Holder, unlisted: Set<readonly Holder[]>): Generator<Transfer<Holder>> {
     for (const shard of from.planned) {

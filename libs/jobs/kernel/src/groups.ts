@@ -4,7 +4,7 @@ import type { Fold } from './table';
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** Cursor over the keys in blocks from a table or a merge. The values of a key are streamed, and can be read only once. */
+/** Cursor that visits keys one by one. It reads the blocks that a table or a merge produces. The values of a key are streamed, and can be read only once. */
 export class Groups {
   /** Current key. The bytes stay valid after the cursor has moved on. */
   key = NO_BYTES;

@@ -45,9 +45,12 @@ export function drive(drain: Drain, step: () => boolean, onUnhandled: (reason: u
         if (!step()) finish(resolve);
       });
     };
+    // Many runs end after a few steps, so the first batches are small.
+    let steps = 8;
     const turn = (): void => {
       if (done) return;
-      for (let index = 0; index < STEPS_PER_TURN; index++) nextTurn(one);
+      for (let index = 0; index < steps; index++) nextTurn(one);
+      steps = Math.min(2 * steps, STEPS_PER_TURN);
       nextTurn(turn);
     };
     const freeze = (): void => {

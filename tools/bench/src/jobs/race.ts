@@ -24,7 +24,7 @@ export interface Race {
 }
 
 /**
- * Runs all runners in alternating rounds, and returns the median time of each. The first round is a warm-up.
+ * Lets the runners take turns for several rounds, and returns each runner's median time. The first round is a warm-up.
  * @throws if the output of any run differs from the first output
  */
 export async function runRace(
