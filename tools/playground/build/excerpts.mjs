@@ -16,9 +16,9 @@ export function excerptOf([file, name]) {
   return { file, line: first + 1, code: unwrapped(lines.map((line) => line.slice(indent)).join('\n')) };
 }
 
-/** Joins the lines of a sentence in a comment. The page is narrower than the source, and wraps the lines again. */
+/** Fits comments to the narrow page: joins the lines of a sentence, so that the page can wrap them again, and drops the tags. */
 function unwrapped(code) {
-  return code.replace(/^( *(?:\*|\/\/) .*[^.:\n])\n *(?:\*|\/\/) (?![-@])/gm, '$1 ');
+  return code.replace(/^( *(?:\*|\/\/) .*[^.:\n])\n *(?:\*|\/\/) (?![-@])/gm, '$1 ').replace(/^ *\* @.*\n/gm, '');
 }
 
 /** Returns the patch of a mutant, with the file and line that it changes. */

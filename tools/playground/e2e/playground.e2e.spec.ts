@@ -75,7 +75,7 @@ whereInstalled('chromium', 'the playground in a browser', () => {
       await visitor.button('Alice pays Bob and Carol').click();
       await visitor.page.getByLabel('Speed').selectOption('4');
       await visitor.page.locator('.requests .yes').waitFor();
-      await visitor.button('Next event').click();
+      await visitor.button('Previous event').click();
       await visitor.settled();
     } else expect(await visitor.text('.tour')).toContain(steps.at(-1)?.[1].replaceAll('`', ''));
 
@@ -104,6 +104,8 @@ whereInstalled('chromium', 'the playground in a browser', () => {
     await visitor.open('#chapter=majority&at=50&do=0:write:n1');
     await visitor.button('accept A, from n1 to n3').press('Enter');
     await visitor.button('Lose').press('Enter');
+    await page.locator('.actions:focus').waitFor();
+    await visitor.button('Play').press('Enter');
     await page.locator('.requests .yes').waitFor();
     await visitor.button('Previous event').press('Enter');
     await visitor.settled();
@@ -116,7 +118,9 @@ whereInstalled('chromium', 'the playground in a browser', () => {
     await friend.page.close();
 
     await page.getByRole('slider').press('Home');
-    await page.getByText(EN.labels.noEvents).waitFor();
+    await page.locator('.requests li').waitFor({ state: 'detached' });
+    await page.locator('.events .future').last().click();
+    await page.locator('.requests li').waitFor();
   });
 
   it.each([
@@ -155,6 +159,14 @@ whereInstalled('chromium', 'the playground in a browser', () => {
       if (IN_CAMPAIGN || chapter === SAMPLES[0]) expect(await phone.inaccessible()).toEqual([]);
     }
     expect(phone.complaints).toEqual([]);
+  });
+
+  it('the next event of an idle cluster uses up no time', async () => {
+    await visitor.open('#chapter=ring');
+    await visitor.button('Next event').click();
+    await visitor.page.getByText(EN.notices['no-more-events']).waitFor();
+    await visitor.settled();
+    expect(await visitor.text('.timeline')).toBe('0.00 s');
   });
 
   it('a page that was opened as a file says how to serve it', async () => {

@@ -26,12 +26,13 @@ export class Visitor {
   /** Opens a link that is relative to the playground, and waits for the picture. */
   async open(link: string): Promise<void> {
     await this.page.goto(new URL(link, this.address).href);
-    // A new fragment reaches the page in a later task.
-    await this.page.evaluate('new Promise(requestAnimationFrame)');
     await this.settled();
   }
 
+  /** Waits until the page has drawn the worker's last answer. */
   async settled(): Promise<void> {
+    // The page draws in the animation frame after an input, or after a new fragment has reached it.
+    await this.page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
     await this.page.locator('.stage[aria-busy=false]').waitFor();
   }
 

@@ -1,6 +1,7 @@
 import { serviceDefinition, type MessageShape, type MethodDefinition } from '@synod/messages';
 import { failureOf, type CallContext, type GrpcServer, type RequestFailure } from '@synod/rpc';
 import { SynodError, type Caller, type Channels, type Protocol, type Timers, type Transport } from '@synod/runtime';
+import { jsonProtocol } from '@synod/simulation';
 
 interface Ports {
   readonly transport: Transport;
@@ -175,14 +176,7 @@ class ServedCall {
 
 /** Returns the simulated transport protocol for a gRPC method. */
 function protocolOf(path: string): Protocol<Asked, Answered> {
-  return { name: path, up: json(), down: json() };
-}
-
-function json<T>(): Protocol<T, T>['up'] {
-  return {
-    encode: (batch) => Buffer.from(JSON.stringify(batch)),
-    decode: (bytes) => JSON.parse(Buffer.from(bytes).toString()) as T[],
-  };
+  return jsonProtocol(path);
 }
 
 function thrown(address: string, { kind, code, details }: RequestFailure): SynodError {

@@ -7,6 +7,7 @@ export { SimNode, type MakeHost, type NodeOptions, type NodePorts } from './sim-
 export { SeedFailure } from './failure';
 export { Draws } from './draw';
 export type { Direction, Network } from './network';
+export { jsonProtocol } from './json-protocol';
 export type { SimDisk } from './sim-disk';
 export { SimFile } from './sim-file';
 export type { SimStore } from './sim-store';

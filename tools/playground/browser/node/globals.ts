@@ -13,9 +13,10 @@ export function setImmediate(callback: () => void): void {
 
 const listeners = new Set<(reason: unknown) => void>();
 globalThis.addEventListener('unhandledrejection', (event) => {
-  // The code of a crashed node ends with this error, on purpose. A browser reports it late, perhaps after the simulation has paused.
-  if (listeners.size > 0 || (event.reason as Error | undefined)?.name === 'ProcessGone') event.preventDefault();
+  event.preventDefault();
   for (const listener of listeners) listener(event.reason);
+  // A browser reports a rejection late, perhaps after the simulation has paused. Only the code of a crashed node rejects on purpose.
+  if (listeners.size === 0 && (event.reason as Error | undefined)?.name !== 'ProcessGone') reportError(event.reason);
 });
 
 export const process = {

@@ -24,7 +24,7 @@ export function Actions({ playback, selection, select }: Props): JSX.Element {
     select(undefined);
   };
   return (
-    <div class="actions">
+    <div class="actions" tabIndex={-1}>
       {scene && node && <NodeActions scene={scene} node={node} give={give} />}
       {message && <MessageActions message={message} give={tamper} />}
       {!node && !message && scene?.nodes.length !== 0 && <p class="hint">{labels.hint}</p>}

@@ -9,6 +9,7 @@ import { Language, Prose, useUpdates } from './context';
 import { Controls, Sharing } from './controls';
 import { Diagram, type Selection } from './diagram';
 import { Events } from './events';
+import { useFocusKeeper } from './focus';
 import { ChapterMenu, Exercises, Introduction } from './lesson';
 import type { Playback } from './playback';
 import { Ring } from './ring';
@@ -37,6 +38,8 @@ export function App({ playback, updateAddress }: Props): JSX.Element {
     document.title = `${words.lessons[script.chapter].title} · ${words.labels.title}`;
   }, [language, script.chapter]);
 
+  const stage = useFocusKeeper();
+
   const switchLanguage = (): void => {
     history.replaceState(null, '', `?lang=${other}${location.hash}`);
     setLanguage(other);
@@ -64,7 +67,12 @@ export function App({ playback, updateAddress }: Props): JSX.Element {
           ))}
         </div>
         <Introduction chapter={script.chapter} />
-        <section class="stage" aria-label={words.labels.cluster} aria-busy={frame === undefined || playback.busy}>
+        <section
+          ref={stage}
+          class="stage"
+          aria-label={words.labels.cluster}
+          aria-busy={frame === undefined || playback.busy}
+        >
           <Tour playback={playback} />
           <div class="canvas">
             {ring !== undefined && <Ring board={ring} />}

@@ -84,9 +84,10 @@ function Requests({ requests }: RequestsBoard): JSX.Element | null {
 
 function Accounts({ accounts }: AccountsBoard): JSX.Element {
   const { labels, marks } = useWords();
+  const unsettled = accounts.some(({ locked }) => locked);
   return (
     <div class="board accounts">
-      <Table title={labels.accounts} columns={[labels.account, labels.node, labels.balance]}>
+      <Table title={labels.accounts} columns={[labels.account, labels.servedBy, labels.balance]}>
         {accounts.map(({ name, node, balance, locked }) => (
           <tr key={name}>
             <th scope="row">{name}</th>
@@ -96,9 +97,9 @@ function Accounts({ accounts }: AccountsBoard): JSX.Element {
             </td>
           </tr>
         ))}
-        <tr class="total">
+        <tr class={classes('total', unsettled && 'unsettled')}>
           <th scope="row" colSpan={2}>
-            {labels.total}
+            {unsettled ? labels.totalWhileLocked : labels.total}
           </th>
           <td>{accounts.reduce((sum, { balance }) => sum + balance, 0)}</td>
         </tr>

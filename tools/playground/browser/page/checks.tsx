@@ -25,7 +25,7 @@ export function Checks({ playback }: { readonly playback: Playback }): JSX.Eleme
                 {broken ? '✗' : '✓'}
               </b>
               <span>
-                {invariants[name]} {broken && <code class="violation">{violation.detail}</code>}
+                {invariants[name] ?? name} {broken && <code class="violation">{violation.detail}</code>}
               </span>
             </li>
           );

@@ -22,7 +22,7 @@ const ICONS = {
 /** Buttons and slider that move through time. */
 export function Controls({ playback }: { readonly playback: Playback }): JSX.Element {
   const { labels } = useWords();
-  const { script, frame, playing, furthestMs, speed } = playback;
+  const { script, frame, playing, furthest, speed } = playback;
   const atMs = frame?.atMs ?? 0;
   const time = fill(labels.seconds, { seconds: (atMs / 1_000).toFixed(2) });
   const button = (icon: keyof typeof ICONS, onClick: () => void): JSX.Element => (
@@ -58,7 +58,7 @@ export function Controls({ playback }: { readonly playback: Playback }): JSX.Ele
           type="range"
           aria-label={labels.time}
           aria-valuetext={time}
-          max={furthestMs}
+          max={furthest?.atMs ?? atMs}
           step={TICK_MS}
           value={atMs}
           onInput={(event) => playback.seek(event.currentTarget.valueAsNumber)}

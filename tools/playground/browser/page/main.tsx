@@ -1,18 +1,10 @@
-import { render } from 'preact';
+import { options, render } from 'preact';
 import { formatLink, parseLink } from '../../src/model/link';
 import { App } from './app';
 import { Playback } from './playback';
 
 /** Quiet time after which the address bar is updated. Browsers limit the rate of such updates. */
 const ADDRESS_DELAY_MS = 150;
-
-function startWorker(): Worker | undefined {
-  try {
-    return new Worker(WORKER_PATH, { type: 'module' });
-  } catch {
-    return undefined; // A page that was opened as a file may start no worker. The playback explains this to the reader.
-  }
-}
 
 function openLink(address: string): void {
   const { problems, ...bookmark } = parseLink(new URL(address).hash, RELEASE_ID);
@@ -25,7 +17,10 @@ function updateAddress(): void {
   if (frame !== undefined) history.replaceState(null, '', formatLink({ script, atMs: frame.atMs }, RELEASE_ID));
 }
 
-const playback = new Playback(startWorker());
+// Draw at most once for each picture of the screen, however fast the worker answers.
+options.debounceRendering = (draw) => requestAnimationFrame(draw);
+
+const playback = new Playback(() => new Worker(WORKER_PATH, { type: 'module' }));
 openLink(location.href);
 // `location` may be wrong by now, because `updateAddress` can run between the navigation and its event.
 addEventListener('hashchange', ({ newURL }) => {

@@ -9,6 +9,7 @@ import {
   STEP_MS_MAX,
   TICK_MS,
   tickOf,
+  type Verb,
   withCommand,
 } from '../../src/model/script';
 import type { Notice } from '../../src/text/words';
@@ -25,18 +26,20 @@ const REAL_STEP_MS_MAX = 100;
 /** Virtual time without any event after which the playback pauses. */
 const IDLE_MS_MAX = 10_000;
 
+const MESSAGE_VERBS: readonly Verb[] = ['lose', 'delay', 'repeat'];
+
 /** Reader's wish. It becomes a request when the worker is free, and then sees the newest frame. Undefined means that nothing is needed. */
 type Wish = (frame: Frame) => Omit<Seek, 'script'> | undefined;
 
 /** Clock and remote control of a run. Holds the script, asks the worker for frames, and notifies the page of changes. */
 export class Playback {
   script!: Script;
-  /** Latest frame; undefined while a chapter starts. */
+  /** Frame on the screen; undefined while a chapter starts. */
   frame: Frame | undefined;
   /** Virtual time on the screen. Unlike the time of a frame, it advances smoothly. */
   clockMs = 0;
-  /** Latest time that the current script has reached. */
-  furthestMs = 0;
+  /** Latest frame that the current script has reached. It differs from `frame` after the reader has gone back in time. */
+  furthest: Frame | undefined;
   playing = false;
   speed = 1;
   /** Whether the reader follows the tour, or looks at single events. */
@@ -46,13 +49,11 @@ export class Playback {
   private wishes: Wish[] = [];
   /** Request that the worker is answering. `playing` marks a request that only keeps up with the clock. */
   private pending: { readonly script: Script; readonly playing: boolean } | undefined;
+  private worker: Worker | undefined;
   private animation = 0;
   private playingSinceMs = 0;
 
-  constructor(private readonly worker: Worker | undefined) {
-    worker?.addEventListener('message', ({ data }: MessageEvent<Frame>) => this.received(data));
-    worker?.addEventListener('error', () => this.failed());
-  }
+  constructor(private readonly startWorker: () => Worker) {}
 
   /** Whether the reader is waiting for the worker. */
   get busy(): boolean {
@@ -66,13 +67,14 @@ export class Playback {
   }
 
   open({ script, atMs }: Bookmark, notices: readonly Notice[] = []): void {
-    Object.assign(this, { script, notices, frame: undefined, playing: false, focus: 'tour', wishes: [] });
-    this.clockMs = this.furthestMs = atMs;
-    if (this.worker === undefined) return this.failed();
+    // A replay can take seconds, and only the end of its worker stops it.
+    if (this.busy) this.stopWorker();
+    Object.assign(this, { script, notices, clockMs: atMs, playing: false, focus: 'tour', wishes: [] });
+    this.frame = this.furthest = undefined;
     this.proceed();
   }
 
-  /** Gives a command at the current time, and plays on. */
+  /** Gives a command at the current time. Plays on, unless the command concerns a message: the reader may want to catch the others, too. */
   command(command: Command): void {
     this.wish(({ atMs, violation, tour }) => {
       // A second click on the button of a step must not start the next step, too.
@@ -82,11 +84,11 @@ export class Playback {
       if (script.actions.length > ACTIONS_MAX) return this.notify(['too-many-actions']);
       Object.assign(this, {
         script,
-        furthestMs: atMs,
+        furthest: undefined,
         notices: [],
         focus: command.verb === 'next' ? 'tour' : 'events',
       });
-      this.play();
+      if (!MESSAGE_VERBS.includes(command.verb)) this.play();
       return { toMs: atMs + TICK_MS, pause: { at: 'step', afterMs: atMs } };
     });
   }
@@ -115,8 +117,18 @@ export class Playback {
     this.jump('events', () => ({ toMs }));
   }
 
+  /** Goes to the next event. Stays at the current time if no event comes soon. */
   nextEvent(): void {
-    this.jump('events', ({ atMs }) => ({ toMs: atMs + STEP_MS_MAX, pause: { at: 'note', afterMs: atMs } }));
+    if (this.busy) return;
+    this.jump('events', ({ atMs }) => {
+      const { furthest } = this;
+      this.wishes.unshift(({ paused }) => {
+        if (paused) return undefined;
+        Object.assign(this, { furthest, notices: ['no-more-events'] });
+        return { toMs: atMs };
+      });
+      return { toMs: atMs + IDLE_MS_MAX, pause: { at: 'note', afterMs: atMs } };
+    });
   }
 
   previousEvent(): void {
@@ -136,7 +148,7 @@ export class Playback {
 
   private jump(focus: Playback['focus'], wish: Wish): void {
     this.wish((frame) => {
-      Object.assign(this, { focus, playing: false });
+      Object.assign(this, { focus, playing: false, notices: [] });
       return wish(frame);
     });
   }
@@ -159,7 +171,24 @@ export class Playback {
   private request(seek: Omit<Seek, 'script'>, playing: boolean): void {
     const { script } = this;
     this.pending = { script, playing };
-    this.worker?.postMessage({ ...seek, script } satisfies Seek);
+    try {
+      (this.worker ??= this.connect()).postMessage({ ...seek, script } satisfies Seek);
+    } catch {
+      this.failed(); // A page that was opened as a file may start no worker.
+    }
+  }
+
+  private connect(): Worker {
+    const worker = this.startWorker();
+    worker.onmessage = ({ data }: MessageEvent<Frame>) => this.received(data);
+    worker.onerror = () => this.failed();
+    return worker;
+  }
+
+  private stopWorker(): void {
+    if (this.worker !== undefined) this.worker.onmessage = this.worker.onerror = null;
+    this.worker?.terminate();
+    this.worker = this.pending = undefined;
   }
 
   private received(frame: Frame): void {
@@ -167,7 +196,7 @@ export class Playback {
     this.pending = undefined;
     if (pending?.script === this.script) {
       this.frame = frame;
-      this.furthestMs = Math.max(this.furthestMs, frame.atMs);
+      if (frame.atMs >= (this.furthest?.atMs ?? 0)) this.furthest = frame;
       if (frame.paused) this.playing = false;
       if (frame.paused || !pending.playing) this.clockMs = frame.atMs;
       if (frame.atMs >= RUN_MS_MAX) this.notices = ['time-is-up'];
@@ -176,7 +205,8 @@ export class Playback {
   }
 
   private failed(): void {
-    Object.assign(this, { pending: undefined, playing: false, wishes: [] });
+    this.stopWorker();
+    Object.assign(this, { playing: false, wishes: [] });
     this.notify(['stopped']);
   }
 

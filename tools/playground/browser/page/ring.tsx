@@ -7,8 +7,8 @@ const ARC_RADIUS = 76;
 const LABEL_RADIUS = 90;
 /** Radii of the shards' dots. Neighbours alternate between them, so that close dots stay apart. */
 const SHARD_RADII = [66, 59, 52];
-/** Highest number of virtual nodes that get a label each. */
-const LABELLED_POINTS_MAX = 48;
+/** Highest number of virtual nodes that get a mark each. */
+const MARKED_POINTS_MAX = 48;
 
 interface Props {
   readonly board: RingBoard;
@@ -40,7 +40,7 @@ export function Ring({ board }: Props): JSX.Element {
           d={arcs.flatMap((arc) => (arc.node === node ? pathOf(arc) : [])).join('')}
         />
       ))}
-      {points.length <= LABELLED_POINTS_MAX &&
+      {points.length <= MARKED_POINTS_MAX &&
         points.map(({ position, node }) => {
           const [[x1, y1], [x2, y2], [x, y]] = [
             at(position, ARC_RADIUS - 4),
@@ -48,9 +48,9 @@ export function Ring({ board }: Props): JSX.Element {
             at(position, LABEL_RADIUS),
           ];
           return (
-            <g key={position} class={`point owner-${node}`} font-size={points.length > nodes.length ? 6 : 10}>
+            <g key={position} class={`point owner-${node}`}>
               <line {...{ x1, y1, x2, y2 }} />
-              <text {...{ x, y }}>{node}</text>
+              {points.length === nodes.length && <text {...{ x, y }}>{node}</text>}
             </g>
           );
         })}

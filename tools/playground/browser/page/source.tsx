@@ -40,9 +40,7 @@ function Listing(props: { title: string; file: string; line: number; children: C
   return (
     <section class="source">
       <h2>{props.title}</h2>
-      <p class="path">
-        {props.file}:{props.line}
-      </p>
+      <p class="path">{`${props.file}:${props.line}`.split(/(?<=\/)/).map((part) => [part, <wbr />])}</p>
       <pre tabIndex={0}>{props.children}</pre>
     </section>
   );

@@ -44,8 +44,10 @@ function Verdict({ playback, invariant }: { readonly playback: Playback; readonl
   return (
     <div class="tour verdict" role="alert">
       <p>
-        <strong>{playback.script.bug === undefined ? labels.unexpected : labels.caught}</strong> {labels.violated}{' '}
-        <em>{invariants[invariant] ?? invariant}</em> {labels.interleaving}
+        <strong>
+          {playback.script.bug === undefined || invariant === 'uncaught' ? labels.unexpected : labels.caught}
+        </strong>{' '}
+        {labels.violated} <em>{invariants[invariant] ?? invariant}</em> {labels.interleaving}
       </p>
     </div>
   );

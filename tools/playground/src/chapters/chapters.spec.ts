@@ -33,6 +33,20 @@ describe('the lessons tell the truth', () => {
     expect(marked((await after('two-proposers')).frame.scene, 'leader')).toEqual(['n3']);
   });
 
+  it('the promises to a dead candidate force a higher ballot', async () => {
+    const reader = await after('two-proposers', 1);
+    await reader.give('crash', 'n3');
+    await reader.wait(5_000);
+    const [leader] = marked(reader.frame.scene, 'leader');
+    expect(board(reader.frame.scene, 'logs')?.rows.find(({ node }) => node === leader)?.promised).toMatch(/^[2-9]\./);
+  });
+
+  it('a step whose command is impossible is not reported as a success', async () => {
+    const reader = await after('majority', 1);
+    await reader.give('crash', 'n1');
+    await expect(reader.takeSteps(1)).rejects.toThrow('step 2 is missed');
+  });
+
   it('a value that only the dead leader knew to be chosen stays in the log', async () => {
     const reader = await after('leader-dies', 1);
     const second = () => board(reader.frame.scene, 'logs')?.rows.map(({ entries }) => entries[1]);

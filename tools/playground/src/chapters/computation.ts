@@ -11,7 +11,7 @@ export const COMPUTATION = {
     steps: [
       { topic: 'assign-map', commands: submit, goal: noted('task-done', 3) },
       { topic: 'shuffle', goal: inFlight('shuffle', 3) },
-      { topic: 'job-done', goal: jobDone },
+      { topic: 'assign-reduce', goal: jobDone },
     ],
   },
   straggler: {
@@ -25,7 +25,7 @@ export const COMPUTATION = {
       },
       { topic: 'backup', goal: all(noted('backup'), inFlight('assign-map')) },
       { topic: 'stop', goal: noted('stop') },
-      { topic: 'job-done', commands: () => each('speed-up', 'worker-3'), goal: jobDone },
+      { topic: 'task-done', commands: () => each('speed-up', 'worker-3'), goal: jobDone },
     ],
   },
   'lost-worker': {
@@ -34,7 +34,7 @@ export const COMPUTATION = {
     steps: [
       { topic: 'task-done', commands: submit, goal: all(noted('task-done', 3), noted('assign-map', 6)) },
       { topic: 'output-lost', commands: () => each('crash', 'worker-1'), goal: all(noted('output-lost'), after(100)) },
-      { topic: 'job-done', goal: jobDone },
+      { topic: 'assign-map', goal: jobDone },
     ],
   },
 } satisfies Record<string, Chapter>;

@@ -7,7 +7,7 @@ const MAJORITY = ['n3', 'n4', 'n5'];
 const LINKS_ACROSS = MINORITY.flatMap((a) => MAJORITY.map((b) => linkName(a, b)));
 
 /** Returns a write at the leader. If two nodes believe that they lead, picks the one with the higher number. */
-const write = (scene: Scene): Command[] => each('write', ...marked(scene, 'leader').slice(-1));
+const write = (scene: Scene): Command[] => each('write', marked(scene, 'leader').at(-1) ?? 'nobody');
 const powerCycle = (node: string): Command[] => [...each('crash', node), ...each('restart', node)];
 
 /** Goal that all running nodes have the same log, with nothing but chosen values. */
@@ -58,7 +58,10 @@ export const CONSENSUS = {
       { topic: 'accepted', commands: write, goal: all(answered('yes'), inFlight('chosen')) },
       {
         topic: 'prepare',
-        commands: ({ flights }) => [...each('crash', 'n1'), ...each('lose', ...flights.map(({ id }) => id))],
+        commands: ({ flights }) => [
+          ...each('crash', 'n1'),
+          ...each('lose', ...flights.flatMap(({ id, verbs }) => (verbs.includes('lose') ? id : []))),
+        ],
         goal: inFlight('promise-with-votes'),
       },
       { topic: 'promise-with-votes', goal: all(noted('leads'), settled) },

@@ -6,6 +6,10 @@ const LEAVER = 'storage-4';
 const morePoints = (): Command[] => [{ verb: 'more-points' }];
 /** Goal of a step on the ring. The ring changes at once, and has no messages to wait for. */
 const drawn = after(100);
+const pointsEach =
+  (count: number): Goal =>
+  ({ scene }) =>
+    scene.boards.some((ring) => ring.kind === 'ring' && ring.points.length === count * ring.nodes.length);
 const emptied: Goal = ({ scene }) =>
   board(scene, 'placement')?.rows.some(
     ({ node, replicas }) => node === LEAVER && replicas.every((held) => held === null),
@@ -24,8 +28,8 @@ export const STORAGE = {
     stage: 'ring',
     bugs: [],
     steps: [
-      { topic: 'ring-points', commands: morePoints, goal: drawn },
-      { topic: 'ring-points', commands: () => [...morePoints(), ...morePoints()], goal: drawn },
+      { topic: 'ring-points', commands: morePoints, goal: all(drawn, pointsEach(8)) },
+      { topic: 'ring-points', commands: () => [...morePoints(), ...morePoints()], goal: all(drawn, pointsEach(256)) },
       { topic: 'ring-leave', commands: () => each('leave', 'B'), goal: drawn },
     ],
   },

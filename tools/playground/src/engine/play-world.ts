@@ -84,6 +84,7 @@ export class PlayWorld extends World {
     if (verb === 'cut') {
       this.cuts.add(link);
       this.network.cut(directions);
+      this.wire.cut(from, to);
     } else {
       this.cuts.delete(link);
       this.network.uncut(directions);

@@ -54,6 +54,10 @@ it('commands that are not on offer change nothing', async () => {
   expect([frame.scene, frame.notes]).toEqual([untouched.scene, untouched.notes]);
 });
 
+it('runs without any messages differ in their digests', async () => {
+  expect((await Reader.open('ring', 1)).frame.digest).not.toBe((await Reader.open('ring', 2)).frame.digest);
+});
+
 it('a run ends at its time limit', async () => {
   const frame = await new Player().seek({ script: emptyScript('ring'), toMs: 2 * RUN_MS_MAX });
   expect([frame.atMs, frame.paused]).toEqual([RUN_MS_MAX, true]);
@@ -76,6 +80,14 @@ describe('a message in flight', () => {
   });
 
   it('arrives twice once it is repeated', async () => expect(await arrivals('repeat', 2_000)).toBe(5));
+
+  it('is lost if its link is cut', async () => {
+    const reader = await Reader.open('plain-commit');
+    await reader.takeSteps(1);
+    await reader.give('cut', 'coordinator-1~storage-2');
+    await reader.wait(500);
+    expect(reader.count('plain-yes')).toBe(2);
+  });
 
   it('breaks its connection if it is lost from an ordered stream', async () => {
     const reader = await Reader.open('map-reduce');

@@ -1,3 +1,4 @@
+import { crc32 } from '@synod/runtime';
 import { SeedFailure } from '@synod/simulation';
 import type { Step } from '../chapters/tour';
 import type { Frame, Scene, TourState, Violation } from '../model/scene';
@@ -5,7 +6,7 @@ import { type Action, type Command, endsOf, linkName, RUN_MS_MAX, STEP_MS_MAX, T
 import type { Stage } from './stage';
 
 /** Number of notes in a frame. */
-const NOTES_SHOWN = 80;
+const NOTES_SHOWN = 150;
 
 /** Kind of event at which a run pauses: the end of a step of the tour, or any note. */
 export type Pause = 'never' | 'step' | 'note';
@@ -128,6 +129,7 @@ export class Run {
     // Most ticks change nothing. They share one scene.
     const json = JSON.stringify(fresh);
     const scene = (json === this.sceneJson && this.moments.at(-1)?.scene) || fresh;
+    if (scene === fresh) trace.mix(crc32(Buffer.from(json)));
     this.sceneJson = json;
     this.moments.push({ scene, noteCount: notes.length, tour: this.tour, digest: trace.digest() });
   }
@@ -137,7 +139,8 @@ export class Run {
     if (step === undefined) return;
     this.tour = { begun: this.tour.begun + 1, step: 'running' };
     this.stepBegan = { atMs: this.nowMs, noteCount: this.stage.world.notes.length };
-    for (const command of step.commands?.(this.scene()) ?? []) this.perform(command);
+    const performed = (step.commands?.(this.scene()) ?? []).map((command) => this.perform(command));
+    if (performed.includes(false)) this.tour = { ...this.tour, step: 'missed' };
   }
 
   private checkGoal(scene: Scene): void {
@@ -149,8 +152,11 @@ export class Run {
     else if (elapsedMs >= STEP_MS_MAX) this.tour = { ...this.tour, step: 'missed' };
   }
 
-  private perform(command: Command): void {
-    if (offers(this.scene(), command) && !this.stage.world.inject(command)) this.stage.perform(command);
+  /** Carries out a command. Returns false if the command is not on offer. */
+  private perform(command: Command): boolean {
+    if (!offers(this.scene(), command)) return false;
+    if (!this.stage.world.inject(command)) this.stage.perform(command);
+    return true;
   }
 }
 

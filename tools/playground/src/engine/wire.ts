@@ -1,7 +1,7 @@
 import type { Connection, ConnectionHandler, Protocol, Transport } from '@synod/runtime';
 import type { World } from '@synod/simulation';
 import { type Fact, type Flight, shareAt } from '../model/scene';
-import { tickOf, type Verb } from '../model/script';
+import { linkName, tickOf, type Verb } from '../model/script';
 
 /** Appearance of a message in the diagram. */
 export interface Sighting extends Fact {
@@ -107,9 +107,7 @@ export class Wire {
     this.note({ topic: verb, args: { label: flight.label, from: flight.from, to: flight.to } });
     switch (verb) {
       case 'lose':
-        for (const other of affected) this.drop(other, hopMs);
-        if (this.isOrdered(inlet)) inlet.reset();
-        return;
+        return this.lose(affected);
       case 'delay':
         for (const other of affected) this.postpone(other, other.dueMs + DELAY_HOPS * hopMs);
         return;
@@ -119,6 +117,15 @@ export class Wire {
         this.transits.push(copy);
       }
     }
+  }
+
+  /** Loses all messages in flight between two nodes. */
+  cut(a: string, b: string): void {
+    this.lose(
+      this.transits.filter(
+        ({ inlet, flight }) => flight?.lost === false && linkName(inlet.from, inlet.to) === linkName(a, b),
+      ),
+    );
   }
 
   /** Returns the wrappers for both directions of one end of a connection. */
@@ -214,18 +221,18 @@ export class Wire {
 
   private arrive({ inlet, flight, deliver }: Transit): void {
     if (!inlet.isOpen() || flight?.lost === true) return;
-    if (flight !== undefined) {
-      if (this.isBlocked(inlet)) return;
-      this.note({ topic: flight.topic, args: flight.args });
-    }
+    if (flight !== undefined) this.note({ topic: flight.topic, args: flight.args });
     deliver();
   }
 
-  /** Marks a message as lost. The message stays visible for a moment, at the place where it was lost. */
-  private drop(transit: Transit, lingerMs: number): void {
-    this.postpone(transit, this.clock.nowMs + lingerMs);
-    const { flight } = transit;
-    if (flight !== undefined) transit.flight = { ...flight, endShare: flight.startShare, lost: true, verbs: [] };
+  /** Marks messages as lost, and breaks the connections that tolerate no loss. A lost message stays visible for a moment. */
+  private lose(transits: readonly Transit[]): void {
+    for (const transit of transits) {
+      this.postpone(transit, this.clock.nowMs + (this.traffic?.hopMs ?? 0));
+      const { inlet, flight } = transit;
+      if (flight !== undefined) transit.flight = { ...flight, endShare: flight.startShare, lost: true, verbs: [] };
+      if (this.isOrdered(inlet)) inlet.reset();
+    }
   }
 
   private postpone(transit: Transit, dueMs: number): void {

@@ -169,7 +169,7 @@ export interface Frame {
   /** Invariants that the run watches. */
   readonly checks: readonly string[];
   readonly violation: Violation | undefined;
-  /** Hash of all events so far. Two runs have the same digest only if they are the same run. */
+  /** Hash of all events and scenes so far. Two runs have the same digest only if they are the same run. */
   readonly digest: string;
   /** Travel time of a visible message. The page slows time down so that the eye can follow a message. */
   readonly hopMs: number;

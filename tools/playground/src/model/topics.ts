@@ -96,7 +96,7 @@ export const TOPICS = {
   'fetch-failed': [`${SCHEDULER}/job/reports.ts`, 'loseSource'],
   stop: [`${SCHEDULER}/job/reports.ts`, 'complete'],
   'output-lost': [`${SCHEDULER}/job/adoption.ts`, 'rescheduleMissing'],
-  'job-done': [`${SCHEDULER}/job/job.ts`, 'endPhaseIfDone'],
+  'job-done': [`${SCHEDULER}/scheduler.ts`, 'end'],
 } as const satisfies Record<string, Source | undefined>;
 
 export type Topic = keyof typeof TOPICS;

@@ -34,8 +34,9 @@ export function checkTotal(accounts: readonly Account[]): void {
   invariant(total === expected, 'bank-total-constant', () => `${total} instead of ${expected}`);
 }
 
-/** Returns the names of the accounts on a node, and whether one of them is locked. */
+/** Returns the names of a node's locked accounts, or of all its accounts if none is locked. */
 export function accountsOn(accounts: readonly Account[], node: string): { detail: string; locked: boolean } {
   const own = accounts.filter((account) => account.node === node);
-  return { detail: own.map(({ name }) => name).join(', '), locked: own.some(({ locked }) => locked) };
+  const locked = own.filter((account) => account.locked);
+  return { detail: (locked.length > 0 ? locked : own).map(({ name }) => name).join(', '), locked: locked.length > 0 };
 }

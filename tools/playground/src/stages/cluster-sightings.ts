@@ -57,7 +57,7 @@ export function sightMove(protocol: string, outer: unknown): Sighting | undefine
   const shard = shardOfGroup(group);
   if (shard === undefined) return undefined;
   if (message?.kind === 'accept' && changeIn(message.value) !== undefined)
-    return seen('reconfigure', `members ${shard}`, { shard });
+    return seen('reconfigure', `shard ${shard}`, { shard });
   if (message?.kind === 'catch-up-reply' && message.entries.length > 0) return seen('copy', `copy ${shard}`, { shard });
   return undefined;
 }

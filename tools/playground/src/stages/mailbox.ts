@@ -1,13 +1,4 @@
-import type { Codec, Connection, Protocol, Transport } from '@synod/runtime';
-
-/** Returns a protocol whose messages travel as JSON. */
-export function jsonProtocol<Up, Down>(name: string): Protocol<Up, Down> {
-  const codec = <T>(): Codec<T> => ({
-    encode: (batch) => Buffer.from(JSON.stringify(batch)),
-    decode: (bytes) => JSON.parse(Buffer.from(bytes).toString()) as T[],
-  });
-  return { name, up: codec(), down: codec() };
-}
+import type { Connection, Protocol, Transport } from '@synod/runtime';
 
 /** Sends and receives one-way messages. A message to an unreachable node is lost. */
 export class Mailbox<M> {

@@ -183,7 +183,7 @@ export class PaxosStage implements Stage {
       ...(PLACES[node.name] as Point),
       marks: [...marks, ...machine.marks],
       detail: '',
-      verbs: node.host === undefined ? machine.verbs : ['write', ...machine.verbs],
+      verbs: node.host === undefined ? machine.verbs : [...machine.verbs, 'write'],
     };
   }
 

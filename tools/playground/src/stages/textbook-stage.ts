@@ -1,11 +1,11 @@
-import type { NodePorts } from '@synod/simulation';
+import { jsonProtocol, type NodePorts } from '@synod/simulation';
 import { PlayWorld } from '../engine/play-world';
 import type { Stage } from '../engine/stage';
 import type { Sighting, Traffic } from '../engine/wire';
 import type { Account, NodeView, Outcome } from '../model/scene';
 import type { Command } from '../model/script';
 import { accountsOn, BANK_PLACES, checkTotal, HOLDERS, HOMES, OPENING_BALANCE, PAYMENTS } from './bank';
-import { jsonProtocol, Mailbox } from './mailbox';
+import { Mailbox } from './mailbox';
 import { Requests } from './requests';
 import {
   COORDINATOR,

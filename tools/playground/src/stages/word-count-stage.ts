@@ -180,7 +180,11 @@ function sight(message: ToMaster | ToWorker | ShuffleMessage): Sighting | undefi
     case 'stop':
       return { topic: 'stop', label: 'stop', args: { task: titleOf(message.attempt) } };
     case 'pairs':
-      return { topic: 'shuffle', label: pairsText(reduce(message.pairs)), args: { task: titleOf(message.reader) } };
+      return {
+        topic: 'shuffle',
+        label: message.pairs.map(([word]) => word).join(' '),
+        args: { task: titleOf(message.reader) },
+      };
     case 'report': {
       const { kind, attempt } = message.report;
       const args = { task: titleOf(attempt) };

@@ -1,6 +1,6 @@
 // The job of the chapters on computation, and the messages between its master and its workers.
 import { type AttemptId, hashKey, partitionOf, type SchedulerEvent, type WorkerEffect } from '@synod/mapreduce';
-import { jsonProtocol } from './mailbox';
+import { jsonProtocol } from '@synod/simulation';
 
 /** Input of the job. Each line is the split of one map task. */
 export const LINES = ['the cat sat', 'the dog ran', 'a cat ran', 'the old dog', 'a dog sat', 'the old cat'];

@@ -5,7 +5,8 @@ export const LESSONS_EN: Words['lessons'] = {
     title: 'Why a majority',
     intro: [
       'Five nodes keep copies of one log. One of them, the leader, proposes a value for each position. A node that accepts the proposal writes its vote to disk, and then answers.',
-      'A value is chosen when three of the five have voted for it. Any two groups of three share a node, so every later majority includes a node that remembers the vote.',
+      'A value is chosen when three of the five have voted for the same proposal. Any two groups of three share a node, so every later majority includes a node that remembers the vote.',
+      'The table shows each node’s log. Position 1 holds ∅, an empty entry that every new leader writes. Ballots and promises come in the next chapter.',
     ],
     steps: [
       [
@@ -15,11 +16,11 @@ export const LESSONS_EN: Words['lessons'] = {
       ['Crash n4 and n5, write B', 'Three nodes are left, and three are enough. B is chosen just like A.'],
       [
         'Stop the disk of n3, write C',
-        'n3 still runs, but cannot store its vote, so it stays silent. Two votes are no majority. The leader gives up, and tells the client that the outcome is unknown.',
+        'n3 still runs, but cannot store its vote, so it stays silent. Two votes are no majority. The leader steps down, and tells the client that the outcome is unknown.',
       ],
       [
         'Restart n3, n4 and n5',
-        'A new leader asked a majority for their votes. If one of them reports C, the leader finishes that write. This is why the client heard “unknown” and not “failed”.',
+        'A new leader asked all nodes for their votes. If the first majority to answer reports C, the leader finishes that write. This is why the client heard “unknown” and not “failed”.',
       ],
     ],
     experiment:
@@ -31,38 +32,36 @@ export const LESSONS_EN: Words['lessons'] = {
   'two-proposers': {
     title: 'Two proposers compete',
     intro: [
-      'This group has no leader yet, and both n1 and n3 want to lead. Each picks a ballot: a round, followed by its own number. Ballot 1.3 is higher than ballot 1.1.',
+      'This group has no leader yet, and both n1 and n3 want to lead. Each picks a ballot: a counter, followed by its own node number. Ballot 1.3 is higher than 1.1, and 2.1 is higher than both.',
       'A candidate sends `prepare` with its ballot. A node answers with a promise never to accept a lower ballot. Whoever collects promises from a majority may propose values.',
     ],
     steps: [
       [
         'Start both campaigns',
-        'A pre-vote showed both candidates that nobody leads. Now `prepare 1.1` and `prepare 1.3` race to the same nodes.',
+        'Both candidates first asked whether anyone leads. That question is called a pre-vote, and nobody objected. Now `prepare 1.1` and `prepare 1.3` race to the same nodes.',
       ],
       [
         'Deliver the prepares',
-        'A node that got 1.1 first promised it, and then raised its promise to 1.3. A node that got 1.3 first rejects 1.1 with a `nack`. Either way, it ends at 1.3.',
+        'A node that has promised 1.3 rejects 1.1 with a `nack`. If 1.1 had arrived first, the node would have raised its promise later. Either way, it ends at 1.3.',
       ],
       [
         'Crash and restart n2',
         'n2 read its promise back from disk. A node that forgot a promise could help the lower ballot, too.',
       ],
-      [
-        'Finish the election',
-        'n3 leads. Its first entry is a no-op, an empty value that settles everything before it.',
-      ],
+      ['Finish the election', 'n3 leads. It has written ∅, a no-op, to prove that it can get a value chosen.'],
     ],
-    experiment: 'Restart the chapter and take step 1. Then lose every `prepare 1.3`, and see who wins.',
+    experiment:
+      'Restart the chapter and take step 1. Then crash n3. Can n1 win with ballot 1.1, or does it need a higher one?',
     question:
       'Suppose n1 collects a majority of promises for 1.1, just before n3 collects a majority for 1.3. Can n1 still get a new value chosen?',
     answer:
-      'No. The two majorities share a node. That node has since promised 1.3, so it rejects every `accept` with ballot 1.1, as does the rest of n3’s majority. Two nodes may believe that they lead, but only the higher ballot can get a majority of votes.',
+      'No. Any majority of votes would include a node from n3’s majority. That node has promised 1.3, so it rejects every `accept` with ballot 1.1. Two nodes may believe that they lead, but only the higher ballot can get a majority of votes.',
   },
   'leader-dies': {
     title: 'A leader dies',
     intro: [
       'The worst moment for a leader to die is just after it has told a client “done”. The other nodes have voted, but none of them knows that the value is chosen.',
-      'Paxos needs no last words from the leader. Each promise lists the votes of its sender, and a new leader must propose those values again before any of its own.',
+      'Paxos needs no last words from the leader. Each promise lists the votes of its sender, and a new leader must propose those values again before any of its own. If votes for one position differ, it takes the one with the highest ballot.',
     ],
     steps: [
       [
@@ -71,7 +70,7 @@ export const LESSONS_EN: Words['lessons'] = {
       ],
       [
         'Crash n1, lose its messages',
-        'The heartbeats of n1 stopped, and after a second the others began an election. Their promises carry their votes for A.',
+        'The others heard nothing from n1 for a second, and began an election. Their promises carry their votes for A.',
       ],
       [
         'Finish the election',
@@ -82,10 +81,10 @@ export const LESSONS_EN: Words['lessons'] = {
     experiment: 'Crash the new leader, too. Then crash a third node. What do the last two do?',
     question: 'A leader dies when only one other node has voted for its value X. Does X end up in the log?',
     answer:
-      'Maybe. If that node is in the majority that the new leader asks, X is proposed again and chosen. Otherwise X is dropped. Both results are correct, because no client was told that X had succeeded.',
+      'Maybe. If that node is in the first majority that answers the new leader, X is proposed again and chosen. Otherwise X is dropped. Both results are correct, because no client was told that X had succeeded.',
   },
   partition: {
-    title: 'A network parts',
+    title: 'The network splits',
     intro: [
       'A node cannot tell a dead neighbour from a broken cable. When the network splits, each side may think that the other side has died.',
       'If both sides accepted writes, there would be two histories. But only one side can hold a majority.',
@@ -97,9 +96,12 @@ export const LESSONS_EN: Words['lessons'] = {
       ],
       [
         'Wait',
-        'n1 has stepped down, and reported the outcome of A as unknown. The other side has three nodes, and has elected a leader.',
+        'No majority answered n1 for a second, so it stepped down, and reported the outcome of A as unknown. The other side has three nodes, and has elected a leader.',
       ],
-      ['Write B on the larger side', 'The majority works as usual. n1 and n2 still hold their votes for A.'],
+      [
+        'Write B on the larger side',
+        'The majority works as usual. It has filled position 2 with ∅, where n1 and n2 still hold their votes for A.',
+      ],
       [
         'Heal the network',
         'n1 and n2 have replaced A with the entries that the majority chose. All logs are equal again.',
@@ -108,13 +110,13 @@ export const LESSONS_EN: Words['lessons'] = {
     experiment: 'Click the lines to cut the group into parts of two, two and one. Can anyone write?',
     question: 'n1 and n2 had A on their disks, and A was thrown away. Has the system lost a write?',
     answer:
-      'No. A had two votes, so it was never chosen, and its client was never told that it had succeeded. Paxos promises to keep acknowledged writes only.',
+      'No. A had two votes, so it was never chosen, and its client was never told that it had succeeded. Paxos keeps every chosen value, and acknowledges only those.',
   },
   unanimity: {
     title: 'Why everyone must agree',
     intro: [
-      'Alice pays 10 each to Bob and Carol. The three accounts are on three shards, and either all change or none. A coordinator first asks the shards to prepare: to check their part, lock it, and vote.',
-      'In Paxos all nodes hold the same data, so a majority can speak for the rest. Here each shard holds different data, so every vote counts. Alice’s shard is the anchor: it votes last, and stores the decision.',
+      'Alice pays 10 each to Bob and Carol. The data are divided into parts called shards, and the three accounts are in three of them. Either all accounts change, or none. A coordinator first asks the shards to prepare: to check their part, lock it, and vote.',
+      'In Paxos all nodes hold the same data, so a majority can speak for the rest. Here each shard holds different data, so every vote counts. One shard of each transaction is its anchor, here Alice’s. The anchor checks its own part last, and stores the decision.',
     ],
     steps: [
       [
@@ -127,7 +129,7 @@ export const LESSONS_EN: Words['lessons'] = {
       ],
       [
         'Transfer again while Carol pays Dave',
-        'Carol’s payment arrived first, and changed the balance that the transfer had read. Her shard votes no. Bob’s shard votes yes.',
+        'Carol’s payment stays within one shard, needs no coordinator, and won the race. The balance that the transfer had read is now stale, so her shard votes no. Bob’s shard votes yes.',
       ],
       [
         'Abort',
@@ -144,13 +146,13 @@ export const LESSONS_EN: Words['lessons'] = {
     title: 'A coordinator dies: the textbook',
     intro: [
       'This chapter runs two-phase commit as textbooks teach it, not Synod’s code. The coordinator collects the votes, and stores the decision on its own disk.',
-      'A participant that has voted yes has given up its right to decide. It must keep its locks until it learns the outcome.',
+      'Each storage node is a participant. A participant that has voted yes has given up its right to decide. It must keep its locks until it learns the outcome.',
     ],
     steps: [
       ['Start a transfer', 'All three participants have locked their accounts. Their votes are on the way.'],
       [
         'Crash the coordinator, wait 8 seconds',
-        'The participants ask again and again, and nobody answers. The accounts stay locked, and would stay locked for ever.',
+        'The participants ask again and again, and nobody answers. The accounts stay locked, for as long as the coordinator is down.',
       ],
       [
         'Restart the coordinator',
@@ -166,7 +168,7 @@ export const LESSONS_EN: Words['lessons'] = {
   'synod-commit': {
     title: 'A coordinator dies: Synod',
     intro: [
-      'The same crash, now with Synod’s code. The coordinator stores nothing. The decision is one record at the anchor, Alice’s shard. Like every shard, the anchor is a Paxos group with a copy on each storage node.',
+      'The same crash, now with Synod’s code. The coordinator stores nothing. The decision is one record at the anchor, Alice’s shard. Like every shard, the anchor is a Paxos group with a copy on each storage node. The picture shows an account only at its shard’s leader.',
       'A shard that waits too long asks the anchor. After five seconds without a decision, it asks the anchor to abort. The first decision that reaches the record stands.',
     ],
     steps: [
@@ -177,11 +179,11 @@ export const LESSONS_EN: Words['lessons'] = {
       ],
       [
         'Restart the coordinator',
-        'The new process knows nothing. It read the outcome from the anchor, and told the client. Any other coordinator could have done the same.',
+        'The new process knows nothing. When the client asked for the outcome, the process read it from the anchor. Any other coordinator could have done the same.',
       ],
       [
         'Transfer again, up to the commit',
-        'The anchor has committed: Alice has paid. Bob and Carol are still locked, and have not got their money.',
+        'The anchor has committed: Alice has paid. The accounts of Bob and Carol are still locked, and the money has not arrived.',
       ],
       [
         'Crash the coordinator again',
@@ -198,7 +200,7 @@ export const LESSONS_EN: Words['lessons'] = {
   ring: {
     title: 'The ring',
     intro: [
-      'Which node stores which data? The simple rule, `hash mod n`, has a flaw: when n changes, nearly everything gets a new node.',
+      'Which node stores which data? The simple rule, `hash mod n`, has a flaw: when the number of nodes n changes, nearly everything gets a new node.',
       'Consistent hashing puts nodes and data on one circle, each at the position of its hash. Here the dots are 64 shards of data. A shard belongs to the next node clockwise.',
     ],
     steps: [
@@ -222,10 +224,13 @@ export const LESSONS_EN: Words['lessons'] = {
       'So each node takes many positions, called virtual nodes. Long and short arcs then average out. Synod gives each node 256.',
     ],
     steps: [
-      ['Give each node 8 positions', 'Each node now owns several arcs, all around the circle.'],
+      [
+        'Give each node 8 positions',
+        'Each node now owns several arcs, all around the circle. Eight are still too few for equal shares.',
+      ],
       [
         'Give each node 256 positions',
-        'Each node owns close to a quarter of the circle. The numbers of shards still differ, because 64 is a small sample. Synod’s planner evens out that rest.',
+        'Each node owns close to a quarter of the circle. The numbers of shards still differ, because 64 is a small sample. Synod therefore also caps the number of shards on each node.',
       ],
       ['Remove node B', 'B had many different neighbours, so all other nodes share its load.'],
     ],
@@ -238,14 +243,17 @@ export const LESSONS_EN: Words['lessons'] = {
     title: 'A node leaves',
     intro: [
       'The ring only says where data should be. In a running cluster, the data must also get there. Here four storage nodes hold four shards, and each shard is a Paxos group of three replicas.',
-      'A move changes the members of one group. The new replica starts as a learner, which copies the log but does not vote. The old replica leaves only after the new one votes.',
+      'A move changes the members of one group. The new replica starts as a learner, which copies the log but does not count towards a majority. The old replica leaves only after the new one votes.',
     ],
     steps: [
       [
         'Ask storage-4 to leave',
-        'The planner picked a new node for each replica on storage-4. The first shard has added its learner.',
+        'Synod picked a new node for each replica on storage-4. One shard has voted to add its learner.',
       ],
-      ['Copy the data', 'A learner has caught up, and has become a voter. For a moment its shard has four voters.'],
+      [
+        'Copy the data',
+        'A learner has caught up, and has become a voter. For a moment its shard has four voters, counting the leader.',
+      ],
       [
         'Finish the moves',
         'storage-4 is empty, and can be switched off. Only its replicas moved. No shard ever had fewer than three voters.',
@@ -285,8 +293,8 @@ export const LESSONS_EN: Words['lessons'] = {
   straggler: {
     title: 'A straggler',
     intro: [
-      'A job is as slow as its slowest task. A machine with a failing disk does not crash; it only crawls. Such a task is called a straggler.',
-      'The master compares each task with the usual pace. If one is far behind, the master starts a backup of it on an idle worker. The first to finish wins.',
+      'A job is as slow as its slowest task. A machine with a failing disk does not crash; it only crawls. A task on such a machine is called a straggler.',
+      'The master compares each running task with the tasks that have finished. If one is far behind, the master starts it a second time on an idle worker, as a backup. The first report to arrive wins.',
     ],
     steps: [
       [
@@ -306,13 +314,13 @@ export const LESSONS_EN: Words['lessons'] = {
     title: 'A lost worker',
     intro: [
       'MapReduce does not replicate the output of a map task. The output lies on one worker, and dies with that worker.',
-      'The input still exists, and the same input gives the same output. So the master repairs the loss by running the task again.',
+      'The job’s input and the output of reduce tasks lie in shared storage, which outlives any worker. The same input gives the same output, so the master repairs the loss by running the map task again.',
     ],
     steps: [
       ['Start the job', 'worker-1 has finished one map task, and is running a second.'],
       [
         'Crash worker-1',
-        'The master has given up on worker-1. Both of its tasks must run again, even the finished one.',
+        'worker-1 has not answered for a second, so the master has given up on it. Both of its tasks must run again, even the finished one.',
       ],
       [
         'Finish the job',
@@ -327,13 +335,13 @@ export const LESSONS_EN: Words['lessons'] = {
   free: {
     title: 'A cluster of your own',
     intro: [
-      'Here is the whole store: three consensus members, three storage nodes and a spare, two coordinators and two clients. The consensus members hand out timestamps, and plan where the shards go.',
-      'Start transfers, and break whatever you like. Without a planted bug, you can stop this cluster, but you should not be able to change the total of 400.',
+      'Here is the whole store: three consensus members, three storage nodes and a spare, two coordinators and two clients. The consensus members place the shards, and give every transaction its timestamp. Each shard has three replicas; the picture shows an account at its shard’s leader.',
+      'Start transfers, and break whatever you like. Without a planted bug, you can stop this cluster, but whenever nothing is locked, the total will be 400.',
     ],
     steps: [],
     experiment:
-      'Add storage-4, and crash another storage node while replicas move. Or start a transfer, and crash its coordinator after the votes.',
-    question: 'How few servers must stay down to stop Alice’s transfers for as long as you like?',
+      'Click storage-4 to add it, and crash another storage node while replicas move. Or start a transfer, and crash its coordinator after the votes.',
+    question: 'What is the smallest number of crashed servers that stops all of Alice’s transfers?',
     answer:
       'Two: two consensus members, two of the three storage nodes, or both coordinators. The first two cases leave a Paxos group without a majority. The cluster continues when one of the two returns.',
   },

@@ -14,7 +14,7 @@ export interface Lesson {
 }
 
 /** Reason for a notice at the top of the page. */
-export type Notice = LinkProblem | 'too-many-actions' | 'time-is-up' | 'stopped';
+export type Notice = LinkProblem | 'too-many-actions' | 'time-is-up' | 'no-more-events' | 'stopped';
 
 /** All words of the page in one language. Text between backticks is shown as code, and `{name}` is a placeholder. */
 export interface Words<Label extends string = string> {

@@ -1,19 +1,11 @@
-import type { Codec, Protocol } from '@synod/runtime';
 import { drawFaultPlan } from '../draw-plan';
 import type { Drain } from '../driver';
+import { jsonProtocol } from '../json-protocol';
 import { Nemesis } from '../nemesis';
 import type { NodePorts } from '../sim-node';
 import { World } from '../world';
 
-const json: Codec<{ readonly hop: number }> = {
-  encode: (batch) => Buffer.from(JSON.stringify(batch)),
-  decode: (bytes) => JSON.parse(Buffer.from(bytes).toString()) as { readonly hop: number }[],
-};
-const gossip: Protocol<{ readonly hop: number }, { readonly hop: number }> = {
-  name: '/test.Gossip/Exchange',
-  up: json,
-  down: json,
-};
+const gossip = jsonProtocol<{ readonly hop: number }, { readonly hop: number }>('/test.Gossip/Exchange');
 const HOPS_MAX = 40;
 const NAMES = ['a', 'b', 'c'];
 

@@ -1,4 +1,5 @@
-import type { Codec, Connection, ConnectionHandler, Protocol } from '@synod/runtime';
+import type { Connection, ConnectionHandler } from '@synod/runtime';
+import { jsonProtocol } from '../json-protocol';
 import type { SimNode } from '../sim-node';
 import type { World } from '../world';
 
@@ -6,13 +7,8 @@ export interface Note {
   readonly text: string;
 }
 
-const json: Codec<Note> = {
-  encode: (batch) => Buffer.from(JSON.stringify(batch)),
-  decode: (bytes) => JSON.parse(Buffer.from(bytes).toString()) as Note[],
-};
-
 /** Protocol of two nodes that exchange text notes. */
-export const notes: Protocol<Note, Note> = { name: '/test.Notes/Exchange', up: json, down: json };
+export const notes = jsonProtocol<Note, Note>('/test.Notes/Exchange');
 
 /** One end of a connection, with everything that it received. */
 export interface Seen {
