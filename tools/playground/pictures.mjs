@@ -31,7 +31,7 @@ try {
 }
 
 async function take(browser, address, name, { lang, chapter, steps }) {
-  const page = await browser.newPage({ viewport: { width: 1360, height: 880 }, deviceScaleFactor: 1.5 });
+  const page = await browser.newPage({ viewport: { width: 1400, height: 940 } });
   await page.goto(`${address}?lang=${lang}#chapter=${chapter}`);
   await page.locator('.stage[aria-busy=false]').waitFor();
   for (let step = 1; step <= steps; step++) {

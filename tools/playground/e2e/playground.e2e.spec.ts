@@ -134,10 +134,12 @@ whereInstalled('chromium', 'the playground in a browser', () => {
     await visitor.takeSteps(1);
   });
 
-  it('a thousand clicks on one button end with a notice and a working page', async () => {
+  const buttons = IN_CAMPAIGN ? ['Cut n2', 'Write a value'] : ['Cut n2'];
+
+  it.each(buttons)('a thousand clicks on "%s" end with a notice and a working page', async (name) => {
     await visitor.open('#chapter=majority');
     await visitor.button(/^n1/).click();
-    await visitor.button('Write a value').evaluate((button: { click(): void }) => {
+    await visitor.button(name).evaluate((button: { click(): void }) => {
       for (let click = 0; click < 1_000; click++) button.click();
     });
     await visitor.page.getByText(EN.notices['too-many-actions']).waitFor();
@@ -152,7 +154,7 @@ whereInstalled('chromium', 'the playground in a browser', () => {
       locale: 'zh-CN',
       colorScheme: 'dark',
     });
-    for (const chapter of IN_CAMPAIGN ? CHAPTER_IDS : SAMPLES) {
+    for (const chapter of IN_CAMPAIGN ? CHAPTER_IDS : SAMPLES.slice(0, 2)) {
       await phone.open(`#chapter=${chapter}`);
       await phone.takeSteps(IN_CAMPAIGN ? CHAPTERS[chapter].steps.length : Math.min(1, CHAPTERS[chapter].steps.length));
       expect([await phone.text('h1'), await phone.overflow()]).toEqual([ZH.lessons[chapter].title, 0]);

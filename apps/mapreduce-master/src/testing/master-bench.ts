@@ -1,4 +1,5 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type Guard, openGuard } from '@synod/access';
@@ -105,7 +106,8 @@ export class MasterBench {
   async close(): Promise<void> {
     for (const { election } of this.masters.values()) await election.stop();
     this.masters.clear();
-    rmSync(this.folder, { recursive: true, force: true });
+    // A file operation of a stopped master may still be in the thread pool, and add an entry to the folder.
+    await rm(this.folder, { recursive: true, force: true, maxRetries: 10 });
   }
 }
 
