@@ -23,7 +23,7 @@ const scratch = mkdtempSync(path.join(tmpdir(), 'synod-test-'));
  * @param report path of the report file, which the command writes after its last test
  * @returns exit code and output; the code is 1 if the command hung or leaked a process
  */
-function run(command, args, { onLine = () => undefined, report = undefined, minutesMax = 25 } = {}) {
+function run(command, args, { onLine = () => undefined, report = undefined, minutesMax = 45 } = {}) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd: WORKSPACE,

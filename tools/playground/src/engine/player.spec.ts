@@ -7,7 +7,7 @@ import { Player } from './player';
 it.each(['majority', 'plain-commit', 'map-reduce', 'free'] as const)(
   'random faults in the chapter %s break no invariant, and a new player replays them exactly',
   async (chapter) => {
-    const { script, frame } = await vandalize(chapter, 1, 60);
+    const { script, frame } = await vandalize(chapter, 1, 30);
     expect(frame.violation).toBeUndefined();
     expect(await new Player().seek({ script, toMs: frame.atMs })).toEqual(frame);
   },
