@@ -29,8 +29,12 @@ export class Withdrawal implements BackgroundTask, Standing {
 
   /**
    * Whether each of this node's shards would still have a responsive majority without this node. Shards with a single voter are ignored.
+   *
+   * False until this node sees its own corruption in the registry. Before that, two corrupt nodes may be unaware of each other, and both
+   * would restart first.
    */
   get canBeSpared(): boolean {
+    if (this.node.routing.find('storage-shard', this.node.nodeId)?.corrupt !== true) return false;
     return [...this.node.replicas.groups.values()].every((group) => {
       const { length } = votersOf(group);
       return length === 1 || this.responsiveOthers(group).length > length / 2;

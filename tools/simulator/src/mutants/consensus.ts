@@ -64,7 +64,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'return count >= this.majority;',
     replace: 'return count >= Math.min(2, this.majority);',
     killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 1,
+    seed: 7,
   },
   {
     name: 'coordination-read-without-confirmation',

@@ -22,6 +22,17 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     seed: 16,
   },
   {
+    name: 'withdraws-unannounced',
+    area: 'healing',
+    breaks:
+      'A corrupt node restarts only after the registry shows its corruption, so that two corrupt nodes take turns.',
+    file: 'apps/storage-shard/src/health/withdrawal.ts',
+    find: "if (this.node.routing.find('storage-shard', this.node.nodeId)?.corrupt !== true) return false;",
+    replace: '',
+    killedBy: ['corrupt-disk-heals'],
+    seed: 64,
+  },
+  {
     name: 'twin-is-admitted',
     area: 'healing',
     breaks: 'A node with the id of a running node is refused.',
