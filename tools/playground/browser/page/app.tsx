@@ -32,7 +32,7 @@ export function App({ playback, updateAddress }: Props): JSX.Element {
   const other = language === 'en' ? 'zh-CN' : 'en';
 
   const [selection, select] = useState<Selection | undefined>(undefined);
-  useLayoutEffect(() => select(undefined), [script.chapter, script.seed, script.bug]);
+  useLayoutEffect(() => select(undefined), [playback.openCount]);
   useLayoutEffect(() => {
     document.documentElement.lang = language;
     document.title = `${words.lessons[script.chapter].title} · ${words.labels.title}`;

@@ -40,6 +40,8 @@ export class Playback {
   clockMs = 0;
   /** Latest frame that the current script has reached. It differs from `frame` after the reader has gone back in time. */
   furthest: Frame | undefined;
+  /** Number of times that a chapter was opened or restarted. */
+  openCount = 0;
   playing = false;
   speed = 1;
   /** Whether the reader follows the tour, or looks at single events. */
@@ -71,6 +73,7 @@ export class Playback {
     if (this.busy) this.stopWorker();
     Object.assign(this, { script, notices, clockMs: atMs, playing: false, focus: 'tour', wishes: [] });
     this.frame = this.furthest = undefined;
+    this.openCount++;
     this.proceed();
   }
 
