@@ -1,4 +1,5 @@
 import { LOGICAL_BITS } from '@synod/metadata';
+import { SynodError } from '@synod/runtime';
 import { type Anomaly, verdictOf } from '@synod/simulation';
 import { type ClientHost, endOfFailure, pause, type Workload, type WorkloadContext } from '../workload/workload';
 
@@ -45,8 +46,11 @@ export class ExpiringKeys implements Workload {
   async finish(host: ClientHost): Promise<void> {
     const now = await host.timestamps.next();
     for (;;) {
-      const { rows } = await host.client.kv.scan({ prefix: PREFIX });
-      if (rows.every(({ deadline = now }) => deadline >= now)) return;
+      // A scan can wait on a connection to a crashed node until its snapshot is older than the shortened retention time.
+      const page = await host.client.kv.scan({ prefix: PREFIX }).catch((error: unknown) => {
+        if (!(error instanceof SynodError) || !['unavailable', 'expired'].includes(error.kind)) throw error;
+      });
+      if (page?.rows.every(({ deadline = now }) => deadline >= now) === true) return;
       await pause(host, 500_000);
     }
   }
