@@ -30,6 +30,8 @@ export class MemberWatcher implements LogListener {
   readonly configurations = new Map<GroupId, GroupConfiguration>();
   /** Lowest replication factor that the simulated operator has requested so far. */
   votersMin = 3;
+  /** Whether every shard has had three voters. Until then the cluster may be too small for three, and want a single voter. */
+  private hasGrown = false;
   /** Number of learners that have become voters. */
   promotions = 0;
   /** Votes for each log position. */
@@ -55,6 +57,7 @@ export class MemberWatcher implements LogListener {
     const after = changeIn<GroupMember>(value);
     if (after === undefined || after.version <= before.version) return;
     checkShardDigests(this.world); // The removal of an odd replica would otherwise be reported as a wrong move.
+    this.hasGrown ||= [...this.configurations.values()].every((each) => voters(each).length >= 3);
     this.checkChange(group, before, after);
     this.configurations.set(group, after);
     if (voters(after).length > voters(before).length) this.promotions++;
@@ -82,8 +85,7 @@ export class MemberWatcher implements LogListener {
     const nodeCount = new Set(after.members.map(({ nodeId }) => nodeId)).size;
     if (gained > 0 && voterCount % 2 === 0) invariant(nodeCount === voterCount, 'lost-voter-leaves-first', detail);
     if (gained < 0 && this.makesWay(before, after)) return;
-    // A shard may return from two voters to one, because a cluster of two nodes keeps only one replica.
-    invariant(gained >= 0 || voterCount >= this.votersMin || voterCount === 1, 'never-below-wanted-voters', detail);
+    invariant(gained >= 0 || voterCount >= this.votersMin || !this.hasGrown, 'never-below-wanted-voters', detail);
     invariant(gained === 0 || after.members.length === before.members.length, 'demoted-before-erased', detail);
   }
 

@@ -43,6 +43,15 @@ describe('a new node', () => {
     expect(held(store)).toEqual({ s1: 32, s2: 32, s3: 32 });
   });
 
+  it('turns a running move of a single replica into an addition if it is the third node', () => {
+    const store = aStore(1);
+    store.start(aStorageNode('s2'));
+    store.step();
+    store.start(aStorageNode('s3'));
+    store.settle(() => expect(held(store)['s1']).toBe(32));
+    expect(held(store)).toEqual({ s1: 32, s2: 32, s3: 32 });
+  });
+
   it.each<[string, (store: ModelStore) => unknown]>([
     ['moves are paused', (store) => (store.settings.paused = true)],
     ['the upgrade is not finalized', (store) => (store.settings.storeVersion = 1)],

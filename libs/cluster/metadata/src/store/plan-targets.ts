@@ -71,7 +71,7 @@ export function remainingMoves(state: StoreState): RemainingMove[] {
 function findGaps(state: StoreState, roster: Roster): Gap[] {
   const shards = state.shards.map(({ report, target }) => {
     const voters = votersOf(report);
-    const running = runningMove({ report, target }, roster);
+    const running = runningMove({ report, target }, roster, wantedReplicas(state));
     const staying = voters.filter(({ replicaId }) => replicaId !== running?.remove);
     const holders: NodeFolder[] = staying.filter(
       (voter) => roster.isCurrent(voter) && !isSameFolder(running?.add, voter),
@@ -98,11 +98,24 @@ function findGaps(state: StoreState, roster: Roster): Gap[] {
  * Returns the shard's current replica move if it can still succeed. Otherwise returns a move that removes a leftover learner, if there is
  * one.
  */
-function runningMove({ report, target }: ShardState, roster: Roster): ShardMove | undefined {
-  const move = target?.move;
+function runningMove({ report, target }: ShardState, roster: Roster, replicas: number): ShardMove | undefined {
+  const move = target?.move && keepingVoters(report, target.move, replicas);
   if (move !== undefined && canSucceed(report, move, roster)) return move;
   const learner = report.members.find((member) => member.learner);
   return learner && { version: report.version, remove: learner.replicaId };
+}
+
+/**
+ * Returns the move without its removal if the removal would leave too few voters (invariant `never-below-wanted-voters`). The wanted number
+ * can rise during a move, for example when a third node joins.
+ */
+function keepingVoters(report: ShardReport, move: ShardMove, replicas: number): ShardMove {
+  const { version, add, remove } = move;
+  const voters = votersOf(report);
+  const staying = voters.filter(({ replicaId }) => replicaId !== remove);
+  const isAdding = add !== undefined && !voters.some((voter) => isSameFolder(voter, add));
+  const leavesTooFew = staying.length < voters.length && staying.length + Number(isAdding) < replicas;
+  return leavesTooFew ? { version, add } : move;
 }
 
 function canSucceed(report: ShardReport, move: ShardMove, roster: Roster): boolean {
