@@ -290,23 +290,30 @@ it('a cluster at its quota rejects puts, accepts deletions, and recovers by itse
   });
   const status = await call(second, MAINTENANCE.Status, {});
   expect(status.dbSizeQuota).toBe(String(QUOTA));
-  const inUse = async (): Promise<number> => Number((await call(second, MAINTENANCE.Status, {})).dbSizeInUse);
+  const inUse = async (member: TestMember | undefined): Promise<number> =>
+    Number((await call(member, MAINTENANCE.Status, {})).dbSizeInUse);
   // Another member may have raised the alarm before this member has measured its own store.
-  await eventually('the second member to report its size', async () => (await inUse()) > QUOTA / 2);
+  await eventually('the second member to report its size', async () => (await inUse(second)) > QUOTA / 2);
   await call(first, KV.Range, ALL);
   const removed = await call(first, KV.DeleteRange, { key: bytes('big-'), rangeEnd: bytes('big.') });
   await call(first, KV.Compact, { revision: removed.header?.revision ?? '0', physical: true });
+  // Each member compacts and measures its store by itself. Until then, the member may still raise the alarm or reject a put.
+  for (const member of cluster.members) {
+    await call(member, KV.Range, ALL);
+    await eventually('the space to be given back', async () => (await inUse(member)) < QUOTA / 2);
+  }
   await eventually('a put to be accepted', async () => (await put(second, 0)) === 'done');
   const alarmsOf = async (): Promise<number> =>
     (await call(second, MAINTENANCE.Alarm, { action: 'GET' })).alarms.length;
   await eventually('the alarm to end', async () => (await alarmsOf()) === 0);
-  await eventually('the space to be given back', async () => (await inUse()) < QUOTA / 2);
 });
 
 it('a member with a corrupt store is detected and named', async () => {
   // Corrupt the first member in the list. Corrupt members recover in the order of the list, so the first one does not wait.
   const [wrong, , sound] = cluster.members;
-  await call(sound, KV.Put, { key: bytes('k-rotten'), value: bytes('sound') });
+  // A slow member may have raised the alarm of the previous test late, for a moment.
+  const rotten = { key: bytes('k-rotten'), value: bytes('sound') };
+  await eventually('a put', async () => (await outcomeOf(call(sound, KV.Put, rotten))) === 'done');
   await call(wrong, KV.Range, ALL);
   await wrong?.kill('SIGTERM');
   const store = await openStore({ folder: path.join(wrong?.folder ?? '', 'store') });
