@@ -107,14 +107,16 @@ whereInstalled('chromium', 'the playground in a browser', () => {
     await page.locator('.actions:focus').waitFor();
     await visitor.button('Play').press('Enter');
     await page.locator('.requests .yes').waitFor();
-    await visitor.button('Previous event').press('Enter');
+    for (let presses = 0; presses < 2; presses++) await visitor.button('Previous event').press('Enter');
     await visitor.settled();
     expect(await visitor.text('.events')).toContain('accept A from n1 to n3 is lost.');
 
     const friend = await Visitor.arrive(browser, address);
     await friend.open(await visitor.link());
-    for (const part of ['.digest', '.boards', '.events'])
-      expect(await friend.text(part)).toBe(await visitor.text(part));
+    // Only the visitor has been further ahead, and sees later events.
+    expect(await page.locator('.events .future').count()).toBeGreaterThan(0);
+    for (const part of ['.digest', '.boards', '.events button:not(.future)'])
+      expect(await friend.texts(part)).toEqual(await visitor.texts(part));
     await friend.page.close();
 
     await page.getByRole('slider').press('Home');

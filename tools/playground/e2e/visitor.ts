@@ -44,6 +44,10 @@ export class Visitor {
     return this.page.locator(selector).innerText();
   }
 
+  texts(selector: string): Promise<string[]> {
+    return this.page.locator(selector).allInnerTexts();
+  }
+
   /** Takes the next steps of the tour, and skips their animations. Stops at a broken invariant. */
   async takeSteps(count: number): Promise<void> {
     const { page } = this;

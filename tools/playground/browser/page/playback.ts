@@ -59,7 +59,7 @@ export class Playback {
 
   /** Whether the reader is waiting for the worker. */
   get busy(): boolean {
-    return this.pending?.playing === false;
+    return this.pending?.playing === false || this.wishes.length > 0;
   }
 
   /** Calls `listener` after each change of the state, or after each move of the clock. Returns the function that unsubscribes. */
