@@ -173,6 +173,20 @@ describe('one oracle', () => {
     const { first } = await bench.time.until(oracle.timestamps(1));
     expect(first).toBeGreaterThan(2_000_000_000_000n << LOGICAL_BITS);
   });
+
+  // Checks the invariant `time-keeps-moving`.
+  it('runs at half speed while it is far ahead of the wall clock, and then follows the wall clock', async () => {
+    const bench = new Bench();
+    const aheadMs = bench.time.wallMs() + 60_000;
+    bench.store.put(oracleKey(), oracleCodec.encode({ holder: 'hasty', bound: BigInt(aheadMs) << LOGICAL_BITS }));
+    const oracle = await bench.started();
+    const msAfter = async (seconds: number): Promise<number> => {
+      await bench.time.advance(seconds * 1_000_000);
+      return Number((await bench.time.until(oracle.timestamps(1))).first >> LOGICAL_BITS);
+    };
+    expect([await msAfter(5), await msAfter(20)]).toEqual([aheadMs, aheadMs + 10_000]);
+    expect(await msAfter(100)).toBe(bench.time.wallMs());
+  });
 });
 
 // Checks the invariants `timestamps-strictly-increase` and `below-logged-bound`.

@@ -30,8 +30,11 @@ export const ORACLE_DEFAULTS: OracleOptions = { windowMs: 3_000, waitingMax: 16_
 /** Minimum pause between attempts to become the active timestamp oracle. */
 const RETAKE_MIN_US = 100_000;
 const RETAKE_SPREAD_US = 200_000;
-/** Warning threshold for clock skew. The oracle logs a warning if its timestamps run ahead of the wall clock by more than this amount. */
-const SKEW_WARN_MS = 5_000;
+/**
+ * Largest lead of the timestamps over the wall clock that the oracle waits out. After a larger lead, the oracle logs a warning, and its time
+ * runs at half speed until the wall clock has caught up.
+ */
+const LEAD_MAX_MS = 5_000;
 
 interface Request {
   readonly count: number;
@@ -44,6 +47,8 @@ interface OracleTerm {
   readonly holder: string;
   readonly startedUs: number;
   readonly startedWallMs: number;
+  /** Physical part of the term's first timestamp. It is ahead of `startedWallMs` if the previous oracle had reserved that far. */
+  readonly baseMs: number;
   /** Exclusive upper bound for issued timestamps, persisted in the coordination store. Invariant `below-logged-bound`. */
   bound: bigint;
   /** Revision of the oracle's record in the coordination store. */
@@ -221,7 +226,10 @@ export class TimestampOracle {
   private next(term: OracleTerm): bigint {
     const elapsedMs = Math.floor((this.ports.clock.monotonicUs() - term.startedUs) / 1_000);
     // Add the elapsed time to the wall-clock time of the takeover. Later jumps of the wall clock then have no effect.
-    const physical = BigInt(term.startedWallMs + elapsedMs) << LOGICAL_BITS;
+    const wallMs = term.startedWallMs + elapsedMs;
+    // Invariant `time-keeps-moving`: keys must expire and garbage must go, even if an earlier oracle's clock was a day ahead.
+    const slowedMs = term.baseMs + Math.floor((elapsedMs - LEAD_MAX_MS) / 2);
+    const physical = BigInt(Math.max(wallMs, slowedMs)) << LOGICAL_BITS;
     return physical > term.last ? physical : term.last + 1n;
   }
 
@@ -257,9 +265,10 @@ export class TimestampOracle {
       if (this.run !== run) return;
       if (!result.succeeded) return this.retake();
       const skewMs = Number((base - wall) >> LOGICAL_BITS);
-      if (skewMs > SKEW_WARN_MS) log.warn('timestamps run ahead of the wall clock; check its setting', { skewMs });
+      if (skewMs > LEAD_MAX_MS) log.warn('timestamps run ahead of the wall clock; check its setting', { skewMs });
       const { revision: modRevision } = result;
-      this.term = { ...record, startedUs, startedWallMs, modRevision, last: base };
+      const baseMs = Number(base >> LOGICAL_BITS);
+      this.term = { ...record, startedUs, startedWallMs, baseMs, modRevision, last: base };
       log.info('took over the timestamp oracle', { holder: record.holder, base });
     } catch (error) {
       if (this.run !== run) return;

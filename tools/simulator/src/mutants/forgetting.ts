@@ -82,4 +82,15 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     killedBy: ['garbage-is-collected'],
     seed: 1,
   },
+  {
+    name: 'oracle-waits-for-the-wall-clock',
+    area: 'forgetting',
+    breaks: "The oracle's time keeps moving while it is far ahead of the wall clock.",
+    file: 'libs/cluster/metadata/src/oracle.ts',
+    find: 'Math.max(wallMs, slowedMs)',
+    replace: 'wallMs',
+    killedBy: ['garbage-is-collected'],
+    seed: 64,
+    campaignOnly: true,
+  },
 ];
