@@ -2,7 +2,7 @@
 // Bundles a project into dist/<project>/: an app's `src/main.ts` and every `*-main.ts`, or a library's `src/index.ts`.
 // Packages are included, because one file loads faster than hundreds. A project with its own `build.mjs` is built by that file.
 //   node tools/build/build.mjs apps/consensus [tools/demo …]     `apps` stands for all apps
-import { copyFileSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -14,6 +14,10 @@ export { WORKSPACE };
 /** Packages that stay outside the bundle, because they look for native code or data next to their own files. */
 const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'lmdb', 'playwright-core'];
 
+/** Module with the OpenTelemetry SDK. It is a bundle of its own, so that a program without tracing neither reads nor compiles it. */
+const TRACING = { source: 'libs/service/tracing/src/opentelemetry.ts', required: './opentelemetry' };
+let tracingBundle;
+
 /** Returns the esbuild options of all bundles in this workspace. */
 export function bundleOptions(overrides) {
   return {
@@ -22,7 +26,7 @@ export function bundleOptions(overrides) {
     platform: 'node',
     target: 'node20',
     format: 'cjs',
-    external: UNBUNDLED,
+    external: [...UNBUNDLED, TRACING.required],
     alias: importNames(),
     // Node's global `Buffer` is a getter, which costs a call at each use. A variable of the bundle costs nothing.
     banner: { js: '"use strict"; var Buffer = globalThis.Buffer;' },
@@ -48,6 +52,17 @@ export async function buildProject(project) {
   if (existsSync(ownBuild)) return (await import(ownBuild)).default();
   const options = bundleOptions({ entryPoints: entriesOf(project), outdir: path.join(WORKSPACE, 'dist', project) });
   await (project.startsWith('apps/') ? buildWithLoader(options) : build(options));
+  await addTracing(options.outdir);
+}
+
+/** Writes opentelemetry.js into a folder if one of the bundles there may load it. */
+export async function addTracing(folder) {
+  const loads = (name) => readFileSync(path.join(folder, name)).includes(`require("${TRACING.required}")`);
+  if (!readdirSync(folder).some((name) => /\.c?js$/.test(name) && loads(name))) return;
+  // The ES modules of OpenTelemetry let esbuild drop unused code.
+  const options = { entryPoints: [TRACING.source], mainFields: ['module', 'main'], sourcemap: false, write: false };
+  tracingBundle ??= build(bundleOptions(options));
+  writeFileSync(path.join(folder, `${TRACING.required}.js`), (await tracingBundle).outputFiles[0].contents);
 }
 
 /** Bundles each entry point into NAME.bundle.js. Also copies program-loader.cjs to NAME.js, which loads that bundle. */

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
-import { bundleOptions, WORKSPACE } from '../build/build.mjs';
+import { addTracing, bundleOptions, WORKSPACE } from '../build/build.mjs';
 import { declarations } from './declarations.mjs';
 
 const FOLDER = path.resolve(process.argv[2] ?? WORKSPACE);
@@ -46,6 +46,7 @@ mkdirSync(TARGET, { recursive: true });
 addPrograms();
 cpSync(path.join(WORKSPACE, 'dist/playground'), path.join(TARGET, 'playground'), { recursive: true });
 for (const [name, entry] of Object.entries(ENTRIES)) await addEntry(name, entry);
+await addTracing(TARGET);
 writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify(manifest(), undefined, 2)}\n`);
 for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE']) copy(file);
 pack();

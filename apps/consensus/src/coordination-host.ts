@@ -1,6 +1,6 @@
 import { invariant } from '@synod/invariant';
 import { DEFAULT_TIMES, type Group, type GroupConfiguration, type NodeId, type ReplicationTimes } from '@synod/groups';
-import type { Clock, Log, Probes, Random, Store, Timers } from '@synod/runtime';
+import type { Clock, Log, Probes, Random, Store, Timers, Tracer } from '@synod/runtime';
 import { identityOf, type Caller } from './auth/caller';
 import { Gatekeeper, type AccessCheck } from './auth/gatekeeper';
 import type { Security } from './auth/security';
@@ -59,6 +59,7 @@ export interface CoordinationHostOptions {
     readonly random: Random;
     readonly log: Log;
     readonly probes: Probes;
+    readonly tracer?: Tracer | undefined;
   };
   /** This member's replica of the coordination service's log. */
   readonly group: Group<ApplyResult>;
@@ -154,7 +155,7 @@ export class CoordinationHost {
 
     // A write passes through these parts on its way into the log.
     this.access = new LeaderAccess(ports, nodeId, group, this.leaderOperations, options.link, timeoutUs);
-    this.gate = new ReadGate(ports.timers, () => this.catchUpWithLeader());
+    this.gate = new ReadGate(ports.timers, () => this.catchUpWithLeader(), ports.tracer);
     const tokens = options.tokens ?? new SimpleTokens(ports);
     const identification = security ? 'secure' : options.certificatesName ? 'certificates' : 'tokens';
     this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification);

@@ -1,5 +1,5 @@
 import { formatUrl, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
-import type { RefusalLog, Transport } from '@synod/runtime';
+import type { RefusalLog, Tracer, Transport } from '@synod/runtime';
 import { type Metrics, type NodeTls, openTls, type ServiceLog, StatusServer } from '@synod/service-kit';
 import type { ConsensusConfig } from './config/config';
 import type { Listener } from './config/listeners';
@@ -20,6 +20,7 @@ interface ServerPorts {
   readonly log: ServiceLog;
   readonly metrics: Metrics;
   readonly refusals: RefusalLog;
+  readonly tracer: Tracer | undefined;
   /** Ends the process after a fatal error. */
   readonly fault: (error: unknown) => void;
 }
@@ -41,7 +42,7 @@ export class MemberServers {
     private readonly config: ConsensusConfig,
     private readonly ports: ServerPorts,
   ) {
-    const { log, metrics, fault } = ports;
+    const { log, metrics, fault, tracer } = ports;
     this.tls = openTls({ clients: config.clients.tls, peers: config.peers.tls }, ports);
     const peerTls =
       config.peers.advertised[0]?.scheme === 'https' && this.tls.peers ? { material: this.tls.peers } : undefined;
@@ -56,7 +57,7 @@ export class MemberServers {
     // Use explicit tracing: handlers get trace ids only through their context. Ambient tracing would slow down every promise of the
     // process.
     const clientLimits = { queueBytesMax: CLIENT_QUEUE_BYTES_MAX, connectionStreamsMax: config.clientStreamsMax };
-    const serving = { log, fault, observer: metrics.rpc, tracing: 'explicit' } as const;
+    const serving = { log, fault, observer: metrics.rpc, tracing: 'explicit', tracer } as const;
     this.peers = new GrpcServer(serving);
     this.clients = new GrpcServer({
       ...serving,

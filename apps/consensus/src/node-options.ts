@@ -1,5 +1,5 @@
 import type { LeaseOptions, LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
-import type { Clock, Disk, Log, Probes, Random, Store, Timers, Transport } from '@synod/runtime';
+import type { Clock, Disk, Log, Probes, Random, Store, Timers, Tracer, Transport } from '@synod/runtime';
 import type { Security } from './auth/security';
 import type { TokenProvider } from './auth/token-provider';
 import type { MaintenanceOptions } from './coordination-host';
@@ -39,6 +39,7 @@ export interface ConsensusNodeOptions {
     readonly disk: Disk;
     readonly log: Log;
     readonly probes: Probes;
+    readonly tracer?: Tracer | undefined;
   };
   readonly store: Store;
   /** Creates the provider of auth tokens. The default, `SimpleTokens`, replicates random tokens through the log. */

@@ -3,11 +3,12 @@ import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeTracing,
   notifySystemd,
+  RestartRequested,
   type Running,
   type ServiceContext,
   ServiceLog,
-  RestartRequested,
 } from '@synod/service-kit';
 import type { LmdbStore } from '@synod/store';
 import { reportQuarantine, Scrubber, SelfRepair } from '@synod/membership';
@@ -38,13 +39,14 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   const log = new ServiceLog(identity, config.log.level, outputs, config.log.format);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const data = await DataFolder.open({ folder: config.dataDir, nodeId: config.nodeId, ...DATA_FOLDER });
   const latencies = diskLatencies(metrics);
   const disk = timedDisk(openDisk(data.folder), systemClock, latencies.log);
-  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, disk, log, probes: noProbes };
+  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, disk, log, probes: noProbes, tracer };
   for (const served of [config.clients, config.peers]) await createCertificate(served);
-  const servers = new MemberServers(config, { log, metrics, refusals, fault: end });
+  const servers = new MemberServers(config, { log, metrics, refusals, tracer, fault: end });
   await servers.listen();
 
   const storage = new NodeStorage(data, config);
@@ -129,6 +131,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
       await servers.close();
       await closeStore(store, repair, log);
       await data.release();
+      await tracer?.close();
     },
   };
 }

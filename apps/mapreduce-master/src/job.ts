@@ -44,6 +44,8 @@ export interface AcceptedJob extends JobSpec {
   readonly readTs: string | undefined;
   /** Number of input files. */
   readonly documents: number;
+  /** W3C trace context of the submit call, if it was sampled. A later leader continues the same trace. */
+  readonly traceparent?: string | undefined;
 }
 
 /** Input of one map task, in the form of the message to the worker. Bytes are `Base64`. */

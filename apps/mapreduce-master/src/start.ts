@@ -6,6 +6,7 @@ import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
@@ -39,12 +40,13 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   const log = new ServiceLog(identity, config.logLevel, context.output);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
-  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log, fault: end };
-  const channels = new GrpcChannels({}, channelTls(tls.calls));
-  const server = new GrpcServer({ log, fault: end, observer: metrics.rpc, engine: config.grpcEngine });
+  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log, tracer, fault: end };
+  const channels = new GrpcChannels({}, channelTls(tls.calls), 'built-in', tracer);
+  const server = new GrpcServer({ log, fault: end, observer: metrics.rpc, engine: config.grpcEngine, tracer });
   const transport = grpcTransport({ channels, server, log, fault: end, observer: metrics.rpc });
 
   const cluster =
@@ -91,6 +93,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
       await status.stop();
       tls.close();
       await data.release();
+      await tracer?.close();
     },
   };
 }

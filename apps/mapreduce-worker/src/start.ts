@@ -7,6 +7,7 @@ import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
@@ -39,6 +40,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const log = new ServiceLog(identity, config.logLevel, context.output);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
@@ -76,6 +78,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const worker = new Worker(
     {
       ...ports,
+      tracer,
       pool,
       outputs,
       files: new JobFiles(scratch, log),
@@ -116,6 +119,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
       tls.close();
       await rm(scratch, { recursive: true, force: true, maxRetries: 3 });
       await data.release();
+      await tracer?.close();
     },
   };
 }

@@ -1,6 +1,6 @@
 import { type AttemptId, type JobId, WorkerLedger } from '@synod/mapreduce';
 import { type mapreduceV1, required } from '@synod/messages';
-import type { Cancel, Log, Timers } from '@synod/runtime';
+import type { Cancel, Log, Span, Timers, Tracer } from '@synod/runtime';
 import type { JobFiles } from './jobs/job-files';
 import { TaskLogs } from './jobs/task-logs';
 import type { MapOutputs } from './map-outputs';
@@ -14,6 +14,7 @@ import type { ExecutorPool } from './pool/executor-pool';
 export interface WorkerParts {
   readonly timers: Timers;
   readonly log: Log;
+  readonly tracer?: Tracer | undefined;
   readonly pool: Pick<ExecutorPool, 'run' | 'stop' | 'recall' | 'release' | 'progress' | 'queued'>;
   readonly outputs: MapOutputs;
   readonly files: JobFiles;
@@ -36,6 +37,8 @@ export interface WorkerIdentity {
 export class Worker {
   private readonly ledger = new WorkerLedger<Session, mapreduceV1.AttemptReport>();
   private readonly logs = new TaskLogs();
+  /** Spans of the running attempts of traced jobs. */
+  private readonly spans = new Map<AttemptId, Span>();
   private cancelHeartbeat: Cancel = () => undefined;
 
   constructor(
@@ -89,7 +92,11 @@ export class Worker {
   }
 
   private accept(task: Task, { master }: Session): void {
-    this.ledger.assigned(required(task.program, 'program').jobId, task.attempt);
+    const { jobId, traceparent } = required(task.program, 'program');
+    this.ledger.assigned(jobId, task.attempt);
+    const attributes = { 'synod.job': jobId, 'synod.attempt': task.attempt };
+    const span = this.parts.tracer?.resume(traceparent, 'sources' in task ? 'job.reduce' : 'job.map', attributes);
+    if (span !== undefined) this.spans.set(task.attempt, span);
     // A full disk or an unreachable master fails only the attempt, because another worker may succeed.
     this.run(task, master).catch((error: unknown) => this.report(task.attempt, machineFault(error)));
   }
@@ -100,7 +107,7 @@ export class Worker {
     const { jobId: job, bundleSha256 } = required(task.program, 'program');
     files.open(job);
     const bundle = bundleSha256 && (await files.bundle(job, () => fetchBundle(master, bundleSha256)));
-    if (!this.ledger.isRunning(attempt)) return;
+    if (!this.ledger.isRunning(attempt)) return this.endSpan(attempt, STOPPED);
     const order = orderOf(task, { bundle, outputs, runFile: files.runFile(job, attempt) });
     const end = await pool.run({ job, order, careful, print: (text) => this.logs.append(job, attempt, text) });
     const { output, token } = order;
@@ -115,6 +122,7 @@ export class Worker {
 
   /** Reports the outcome of an attempt. Ignores any further outcome of the same attempt. */
   private report(attempt: AttemptId, end: AttemptEnd): void {
+    this.endSpan(attempt, end);
     const report = reportOf(attempt, end);
     const leaves = this.parts.outputs.find(attempt) === undefined ? 'nothing' : 'map-output';
     if (!this.ledger.ended(attempt, report, leaves)) return;
@@ -122,6 +130,12 @@ export class Worker {
     if (end.kind === 'finished' && this.parts.pool.queued >= this.identity.slots)
       this.ledger.session?.sendSoon({ report });
     else this.ledger.session?.send({ report });
+  }
+
+  /** Ends the span of an attempt. A stopped attempt is no error: a backup attempt has usually finished first. */
+  private endSpan(attempt: AttemptId, end: AttemptEnd): void {
+    this.spans.get(attempt)?.end(end.kind === 'failed' ? end.failure.kind : undefined, { 'synod.outcome': end.kind });
+    this.spans.delete(attempt);
   }
 
   private halt(attempt: AttemptId): void {

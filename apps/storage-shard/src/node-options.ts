@@ -1,7 +1,7 @@
 import type { Guard } from '@synod/access';
 import type { LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
 import type { Coordination } from '@synod/metadata';
-import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Transport } from '@synod/runtime';
+import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
 import type { ShardHostOptions } from './host/options';
 
 export interface StorageNodeOptions {
@@ -31,6 +31,7 @@ export interface StorageNodeOptions {
     readonly disk: Disk;
     readonly log: Log;
     readonly probes: Probes;
+    readonly tracer?: Tracer | undefined;
   };
   readonly store: PointStore;
   /** Free space on the node's disk, and the number of bytes to keep free. If absent, the disk is never full. */

@@ -6,6 +6,7 @@ import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@sy
 import {
   countedRefusals,
   Metrics,
+  nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
@@ -34,6 +35,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const log = new ServiceLog(identity, config.logLevel, context.output);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
   const { dataDir: folder, nodeId, diskReserveBytes: reserveBytes, checkPeriodUs } = config;
@@ -46,6 +48,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     disk: openDisk(data.folder),
     log,
     probes: noProbes,
+    tracer,
   };
 
   // Peers and clients have separate servers and connections. Otherwise, a large scan or snapshot could delay heartbeats.
@@ -53,7 +56,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const bulkChannels = new GrpcChannels({}, channelTls(tls.peers));
   const channels = new GrpcChannels({}, channelTls(tls.calls));
   const peerServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit' });
-  const clientServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit' });
+  const clientServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit', tracer });
   const transport = { log, fault: end, observer: metrics.rpc };
   const coordination = new EtcdCoordination(
     { ...ports, channels },
@@ -135,6 +138,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       if (config.httpListen !== undefined) await status.stop();
       tls.close();
       await watch.close();
+      await tracer?.close();
     },
   };
 }

@@ -10,6 +10,7 @@ import {
   type Random,
   serveRequests,
   type Timers,
+  type Tracer,
   type Transport,
 } from '@synod/runtime';
 import { Commits } from './commits';
@@ -36,6 +37,7 @@ export interface CoordinatorParts {
     readonly coordination: Coordination;
     readonly log: Log;
     readonly probes: Probes;
+    readonly tracer?: Tracer | undefined;
   };
   readonly guard: Guard;
   /** Addresses of the consensus members, which issue timestamps. */

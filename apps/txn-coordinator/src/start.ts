@@ -6,6 +6,7 @@ import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
@@ -33,6 +34,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   const log = new ServiceLog(identity, config.logLevel, context.output);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
@@ -43,6 +45,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     fault: end,
     observer: metrics.rpc,
     tracing: 'explicit',
+    tracer,
     engine: config.grpcEngine,
   });
   const clocks = { clock: systemClock, timers: systemTimers, random: systemRandom };
@@ -60,7 +63,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
       address: config.advertise,
       ...(config.httpListen === undefined ? {} : { httpAddress: config.httpListen }),
     },
-    ports: { ...clocks, transport, coordination, log, probes: noProbes },
+    ports: { ...clocks, transport, coordination, log, probes: noProbes, tracer },
     guard,
     oracle: config.consensus,
     options: { inflightMax: config.inflightMax, sessionsMax: config.sessionsMax },
@@ -89,6 +92,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
       await status.stop();
       tls.close();
       await data.release();
+      await tracer?.close();
     },
   };
 }

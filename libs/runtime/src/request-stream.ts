@@ -2,6 +2,7 @@ import type { Caller, Identify, TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
 import type { Random } from './random';
+import type { Span, SpanAttributes, Tracer } from './tracer';
 import type { Connection, ConnectionHandler, Protocol, Transport } from './transport';
 
 /** Request or response tagged with a correlation id. Ids are unique per connection. */
@@ -10,6 +11,8 @@ export interface Numbered<T> {
   readonly body: T;
   /** Id of the cluster that must handle the request. If the id is absent, any cluster accepts the request. */
   readonly clusterId?: string | undefined;
+  /** W3C trace context of a request. Absent unless the request belongs to a sampled trace. */
+  readonly traceparent?: string | undefined;
 }
 
 /** Request-response protocol. The server sends exactly one response per request. */
@@ -62,6 +65,11 @@ const NO_REQUEST = 0;
 /** Maximum number of in-flight requests. Further requests fail with `overloaded`. */
 const INFLIGHT_MAX = 4_096;
 
+interface RequestOptions {
+  readonly timeoutUs: number;
+  readonly clusterId?: string | undefined;
+}
+
 interface Waiting<Res> {
   readonly resolve: (response: Res) => void;
   readonly reject: (error: SynodError) => void;
@@ -99,6 +107,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       readonly timers: Timers;
       readonly random: Random;
       readonly tokens?: TokenSource | undefined;
+      readonly tracer?: Tracer | undefined;
     },
     private readonly protocol: RequestProtocol<Req, Res>,
     readonly address: string,
@@ -125,10 +134,24 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
    * @throws {SynodError} the error that the server returned; `unavailable` or `overloaded` if the request was certainly not sent;
    * `outcome-unknown` if the connection broke or the timeout expired after the request was sent
    */
-  request(
-    body: Req,
-    options: { readonly timeoutUs: number; readonly clusterId?: string | undefined },
-  ): Promise<Exclude<Res, ErrorResponse>> {
+  request(body: Req, options: RequestOptions): Promise<Exclude<Res, ErrorResponse>> {
+    const parent = this.ports.tracer?.active();
+    return parent === undefined ? this.send(body, options) : this.sendTraced(body, options, parent);
+  }
+
+  close(): void {
+    this.closed = true;
+    this.connection?.close();
+    this.disconnect('this end closed');
+  }
+
+  private sendTraced(body: Req, options: RequestOptions, parent: Span): Promise<Exclude<Res, ErrorResponse>> {
+    const attributes = { ...spanAttributes(body), 'server.address': this.address };
+    const span = parent.child(spanName(this.protocol, body), attributes, 'client');
+    return span.during(() => this.send(body, options, span.traceparent));
+  }
+
+  private send(body: Req, options: RequestOptions, traceparent?: string): Promise<Exclude<Res, ErrorResponse>> {
     if (this.closed) return refuse('unavailable', `the stream to ${this.address} is closed`);
     if (this.waiting.size >= INFLIGHT_MAX) {
       return refuse('overloaded', `${INFLIGHT_MAX} requests to ${this.address} are in flight; back off`);
@@ -137,7 +160,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     if (connection === undefined)
       return refuse('unavailable', `${this.address} is not reachable: ${this.brokenReason}`);
     const id = this.nextId++;
-    if (!connection.send({ id, body, clusterId: options.clusterId }))
+    if (!connection.send({ id, body, clusterId: options.clusterId, traceparent }))
       return refuse('overloaded', `the queue to ${this.address} is full; back off`);
     return new Promise((resolve, reject) => {
       const cancelTimeout = this.ports.timers.after(options.timeoutUs, () => {
@@ -148,12 +171,6 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       this.unanswered = true;
       if (this.endsAtSilence) this.cancelCheck ??= this.checkLater();
     });
-  }
-
-  close(): void {
-    this.closed = true;
-    this.connection?.close();
-    this.disconnect('this end closed');
   }
 
   private connected(): Connection<Numbered<Req>> | undefined {
@@ -226,7 +243,11 @@ const SIGN_OF_LIFE = { kind: 'error', error: { kind: 'unavailable', message: '' 
  * @param options.failed called with every thrown error that is not a `SynodError`
  */
 export function serveRequests<Req, Res extends { readonly kind: string }>(
-  { transport, timers }: { readonly transport: Transport; readonly timers: Timers },
+  {
+    transport,
+    timers,
+    tracer,
+  }: { readonly transport: Transport; readonly timers: Timers; readonly tracer?: Tracer | undefined },
   protocol: RequestProtocol<Req, Res>,
   handle: (request: Req, caller: Caller | undefined) => Promise<Res | ErrorResponse>,
   options: {
@@ -237,6 +258,10 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
   },
 ): void {
   let inflight = 0;
+  const handleTraced = ({ body, traceparent }: Numbered<Req>, caller: Caller | undefined) => {
+    const span = tracer?.resume(traceparent, spanName(protocol, body), spanAttributes(body), 'server');
+    return span === undefined ? handle(body, caller) : span.during(() => handle(body, caller));
+  };
   const accept = (connection: Connection<Numbered<Res | ErrorResponse>>): ConnectionHandler<Numbered<Req>> => {
     /** Number of in-flight requests on this connection. */
     let handled = 0;
@@ -257,7 +282,8 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
       let body: Res | ErrorResponse;
       try {
         if (options.clusterId !== undefined) checkCluster(request.clusterId, options.clusterId());
-        body = await handle(request.body, connection.caller);
+        const { caller } = connection;
+        body = await (request.traceparent === undefined ? handle(request.body, caller) : handleTraced(request, caller));
       } catch (error) {
         if (!(error instanceof SynodError)) options.failed?.(error);
         body = { kind: 'error', error: remoteError(error) };
@@ -297,6 +323,15 @@ function checkCluster(wanted: string | undefined, own: string | undefined): void
     'unavailable',
     'the node belongs to another cluster than this client; if the cluster was restored or replaced, connect again',
   );
+}
+
+/** Returns the name of a request's span, such as `Storage/mutate`. */
+function spanName({ name }: { readonly name: string }, request: unknown): string {
+  return `${name.slice(name.lastIndexOf('.') + 1, name.lastIndexOf('/'))}/${(request as { kind?: string }).kind}`;
+}
+
+function spanAttributes(request: unknown): SpanAttributes {
+  return { 'synod.shard': (request as { shard?: number }).shard };
 }
 
 function isError(body: { readonly kind: string }): body is ErrorResponse {

@@ -1,5 +1,5 @@
 import type { Group, ProposeResult } from '@synod/groups';
-import type { StoreReader } from '@synod/runtime';
+import type { StoreReader, Traced } from '@synod/runtime';
 import type { Lessor } from './lessor';
 import type { MemberOperation } from '../membership/member-changes';
 import type { Membership } from '../membership/membership';
@@ -51,9 +51,12 @@ export class LeaderOperations {
   }
 
   /** Proposes a batch of client and service commands, and returns their results in order. */
-  propose(commands: readonly Uint8Array[]): Promise<ProposeResult<readonly ApplyResult[]>> {
+  propose(
+    commands: readonly Uint8Array[],
+    callers?: readonly Traced[],
+  ): Promise<ProposeResult<readonly ApplyResult[]>> {
     if (this.separation.comesFirst) return Promise.resolve({ kind: 'not-leader', leader: undefined });
-    return this.group.proposeAll(commands);
+    return this.group.proposeAll(commands, callers);
   }
 
   private async members(operation: MemberOperation): Promise<LeaderResponse> {

@@ -1,4 +1,4 @@
-import { type consensusV1, messageCodec, required } from '@synod/messages';
+import { type consensusV1, messageCodec, required, withTraceparent } from '@synod/messages';
 import { unreachable } from '@synod/invariant';
 import type { ErrorKind, ErrorResponse, Numbered, RemoteError, RequestProtocol } from '@synod/runtime';
 import type { Instance } from '@synod/paxos';
@@ -48,10 +48,11 @@ export type ForwardProtocol = RequestProtocol<LeaderRequest, LeaderResponse>;
 export function forwardProtocol(): ForwardProtocol {
   const up = messageCodec('synod.consensus.v1.ForwardExchangeRequest');
   const down = messageCodec('synod.consensus.v1.ForwardExchangeResponse');
+  const toWire = withTraceparent(requestToWire);
   return {
     name: '/synod.consensus.v1.Forward/Exchange',
     up: {
-      encode: (batch) => up.encode({ requests: batch.map(requestToWire) }),
+      encode: (batch) => up.encode({ requests: batch.map(toWire) }),
       decode: (bytes) => up.decode(bytes).requests.map(requestFromWire),
     },
     down: {
@@ -81,7 +82,7 @@ function requestToWire({ id, body }: Numbered<LeaderRequest>): consensusV1.Leade
 }
 
 function requestFromWire(message: consensusV1.LeaderRequest__Output): Numbered<LeaderRequest> {
-  return { id: message.id, body: requestBodyFromWire(message) };
+  return { id: message.id, body: requestBodyFromWire(message), traceparent: message.traceparent || undefined };
 }
 
 function requestBodyFromWire(message: consensusV1.LeaderRequest__Output): LeaderRequest {

@@ -1,5 +1,5 @@
 import { type Group, type NodeId, type ProposeResult, VALUE_BYTES_MAX } from '@synod/groups';
-import { type Clock, mayResend, type Random, SynodError, type Timers } from '@synod/runtime';
+import { type Clock, mayResend, type Random, SynodError, type Timers, type Traced, type Tracer } from '@synod/runtime';
 import { failure } from '../leader/failure';
 import type { LeaderOperations } from '../leader/leader-operations';
 import { LinkBroken, type LeaderLink } from './leader-link';
@@ -41,7 +41,7 @@ export interface Waiter {
 }
 
 /** Command that waits to be proposed. All commands from one event-loop turn are proposed as one batch. */
-interface Gathered {
+interface Gathered extends Traced {
   readonly command: Buffer;
   readonly waiter: Waiter;
 }
@@ -56,7 +56,12 @@ export class LeaderAccess {
   private gathered: Gathered[] = [];
 
   constructor(
-    private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly random: Random },
+    private readonly ports: {
+      readonly clock: Clock;
+      readonly timers: Timers;
+      readonly random: Random;
+      readonly tracer?: Tracer | undefined;
+    },
     private readonly self: NodeId,
     private readonly group: Group<ApplyResult>,
     private readonly leaderOperations: LeaderOperations,
@@ -95,7 +100,7 @@ export class LeaderAccess {
   /** Proposes a command like `propose`, but reports the outcome to `waiter`. */
   submit(command: Buffer, waiter: Waiter): void {
     if (this.gathered.length === 0) queueMicrotask(() => this.proposeGathered());
-    this.gathered.push({ command, waiter });
+    this.gathered.push({ command, waiter, span: this.ports.tracer?.active() });
     this.counts.pending++;
   }
 
@@ -121,7 +126,10 @@ export class LeaderAccess {
     try {
       proposed = await this.within(
         this.timeoutUs,
-        this.leaderOperations.propose(gathered.map(({ command }) => command)),
+        this.leaderOperations.propose(
+          gathered.map(({ command }) => command),
+          gathered,
+        ),
       );
       if (proposed.kind === 'unknown') throw asEtcdError(failure(proposed));
     } catch (error) {
@@ -132,7 +140,7 @@ export class LeaderAccess {
       const each = gathered[index] as Gathered;
       if (proposed.kind === 'applied') this.succeed(each, proposed.result[index] as ApplyResult);
       // This member does not lead, or has no room now. So send the command to the leader, or try again later.
-      else void this.proposeAlone(each);
+      else void (this.ports.tracer?.within(each.span, this.proposeAlone.bind(this, each)) ?? this.proposeAlone(each));
     }
   }
 

@@ -6,6 +6,7 @@ import {
   serveRequests,
   SynodError,
   type Timers,
+  type Tracer,
   type Transport,
 } from '@synod/runtime';
 import type { NodeId } from '@synod/groups';
@@ -40,6 +41,7 @@ interface LinkPorts {
   readonly timers: Timers;
   readonly random: Random;
   readonly log: Log;
+  readonly tracer?: Tracer | undefined;
 }
 
 /** Timeout for the probe request that verifies each new connection to the leader. */

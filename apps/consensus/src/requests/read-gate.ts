@@ -1,7 +1,7 @@
 import { invariant } from '@synod/invariant';
-import type { Timers } from '@synod/runtime';
+import type { Timers, Traced, Tracer } from '@synod/runtime';
 
-interface Waiter {
+interface Waiter extends Traced {
   /**
    * Number of the last read barrier (a round trip to the leader) that started before this read arrived. The read must wait for a later
    * barrier.
@@ -27,10 +27,13 @@ export class ReadGate {
      * call.
      */
     private readonly round: () => Promise<void>,
+    private readonly tracer?: Tracer,
   ) {}
 
   pass(): Promise<void> {
-    const passed = new Promise<void>((resolve, reject) => this.waiting.push({ after: this.rounds, resolve, reject }));
+    const passed = new Promise<void>((resolve, reject) =>
+      this.waiting.push({ after: this.rounds, resolve, reject, span: this.tracer?.active() }),
+    );
     this.runLater();
     return passed;
   }
@@ -46,7 +49,7 @@ export class ReadGate {
     this.waiting = [];
     const round = ++this.rounds;
     try {
-      await this.round();
+      await (this.tracer?.shared(group, this.round) ?? this.round());
       invariant(
         group.every(({ after }) => after < round),
         'read-after-its-round-began',

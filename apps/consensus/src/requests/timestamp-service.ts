@@ -10,6 +10,7 @@ import {
   serveRequests,
   SynodError,
   type Timers,
+  type Tracer,
   type Transport,
 } from '@synod/runtime';
 import type { TimestampGuard } from '../auth/timestamp-guard';
@@ -21,7 +22,13 @@ const INFLIGHT_MAX = 16_384;
 const FORWARDED_TIMEOUT_US = 5_000_000;
 
 export interface TimestampServiceOptions {
-  readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly random: Random; readonly log: Log };
+  readonly ports: {
+    readonly clock: Clock;
+    readonly timers: Timers;
+    readonly random: Random;
+    readonly log: Log;
+    readonly tracer?: Tracer | undefined;
+  };
   readonly coordination: LocalCoordination;
   readonly group: Pick<ReconfigurableGroup<unknown>, 'quorumBarrier'>;
   readonly clientTransport: Transport;

@@ -114,7 +114,9 @@ export class Admission {
     if (plan !== undefined) this.reserve(id, journalBytes(plan));
     if (output.kind === 'folder') await new OutputFolder(output.path, id).probe();
     const token = owner === '' ? undefined : createJobToken(this.ports.random);
-    return { job: { ...spec, owner, requestId, token, readTs, documents: files?.files.length ?? 0 }, plan };
+    const documents = files?.files.length ?? 0;
+    const traceparent = this.ports.tracer?.active()?.traceparent;
+    return { job: { ...spec, owner, requestId, token, readTs, documents, traceparent }, plan };
   }
 
   private refuseRival(folder: string, submitter: string): void {

@@ -9,7 +9,7 @@ import {
   type SchedulerEvent,
   TICK_MS,
 } from '@synod/mapreduce';
-import { type Cancel, SynodError } from '@synod/runtime';
+import { type Cancel, type Span, SynodError } from '@synod/runtime';
 import type { AcceptedJob, JobPayloads, Program } from '../job';
 import { deposed } from '../journal/fenced-writer';
 import type { Term } from '../leadership/term';
@@ -38,6 +38,8 @@ interface RunningJob {
   readonly accepted: Deferred;
   /** Controller that aborts at the end of the job or the term. */
   readonly over: AbortController;
+  /** Span of the job during this term; undefined if the job is not traced. */
+  readonly span: Span | undefined;
 }
 
 /** Host of the scheduler for one term. Passes events to the scheduler and carries out its effects. */
@@ -171,7 +173,9 @@ export class Leader {
 
   private track(id: JobId, job: AcceptedJob): RunningJob {
     const resources = new JobResources(this.parts, id, job, this.term);
-    const running = { job, resources, accepted: new Deferred(), over: sharedController() };
+    const attributes = { 'synod.job': id, 'synod.program': job.program.name, 'synod.epoch': this.term.epoch };
+    const span = this.parts.tracer?.resume(job.traceparent, 'job', attributes);
+    const running = { job, resources, accepted: new Deferred(), over: sharedController(), span };
     this.running.set(id, running);
     return running;
   }
@@ -189,27 +193,39 @@ export class Leader {
   }
 
   private obey(effect: SchedulerEffect<JobPayloads>): void {
-    if ('worker' in effect) return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler));
+    if ('worker' in effect) {
+      const span = 'job' in effect ? this.running.get(effect.job)?.span : undefined;
+      return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler, span?.traceparent));
+    }
     if (effect.kind === 'journal') return this.write(effect.write, effect.position);
     const id = effect.job;
     switch (effect.kind) {
       case 'accepted':
         return this.job(id).accepted.resolve();
       case 'plan':
-        return this.answer(
-          this.job(id).resources.plan(this.slots, (plan) => this.admission.reserve(id, journalBytes(plan))),
+        return this.perform(effect, (resources) =>
+          resources.plan(this.slots, (plan) => this.admission.reserve(id, journalBytes(plan))),
         );
       case 'open':
-        return this.answer(this.job(id).resources.open());
+        return this.perform(effect, (resources) => resources.open());
       case 'commit':
-        return this.answer(this.job(id).resources.commit(effect.parts));
+        return this.perform(effect, (resources) => resources.commit(effect.parts));
       case 'release':
-        return this.answer(this.job(id).resources.release(this.tokens));
+        return this.perform(effect, (resources) => resources.release(this.tokens));
       case 'ended':
         return this.end(id);
       case 'evicted':
         return void this.retryable.delete(id);
     }
+  }
+
+  /** Starts slow work on the input or output of a job. In a traced job, the work has a span. */
+  private perform(
+    { kind, job }: { readonly kind: string; readonly job: JobId },
+    work: (resources: JobResources) => Promise<SchedulerEvent<JobPayloads>>,
+  ): void {
+    const { resources, span } = this.job(job);
+    this.answer(span?.child(`job.${kind}`).during(() => work(resources)) ?? work(resources));
   }
 
   /** Passes the result of slow work to the scheduler. */
@@ -253,9 +269,10 @@ export class Leader {
   }
 
   private end(id: JobId): void {
-    const { job, over } = this.job(id);
+    const { job, over, span } = this.job(id);
     const outcome = this.scheduler.view(id)?.outcome?.kind;
-    this.parts.log.info('a job ended', { job: id, outcome });
+    this.parts.log.info('a job ended', { job: id, outcome, traceId: span?.traceId });
+    span?.end(outcome === 'succeeded' ? undefined : outcome);
     this.running.delete(id);
     this.admission.release(id);
     if (outcome !== 'succeeded') this.retryable.set(id, job.program);
@@ -275,7 +292,8 @@ export class Leader {
     this.parts.sessions.close();
     const cause = this.term.writer?.obstacle ?? 'this master stopped leading';
     const unknown = new SynodError('outcome-unknown', `${cause}; send the same request again`);
-    for (const { resources, accepted, over } of this.running.values()) {
+    for (const { resources, accepted, over, span } of this.running.values()) {
+      span?.end('not-leader');
       resources.abandon();
       accepted.reject(unknown);
       over.abort();

@@ -7,17 +7,20 @@ import type { MasterMessage } from './session-protocol';
 
 type Jobs = Pick<Scheduler<JobPayloads>, 'spec' | 'plan'>;
 
-/** Converts an effect of the scheduler into the message to the worker. */
-export function messageOf(effect: WorkerEffect<JobPayloads>, jobs: Jobs): MasterMessage {
+/**
+ * Converts an effect of the scheduler into the message to the worker.
+ * @param traceparent trace context of the job, if the job is traced
+ */
+export function messageOf(effect: WorkerEffect<JobPayloads>, jobs: Jobs, traceparent?: string): MasterMessage {
   switch (effect.kind) {
     case 'assign-map': {
-      const { common, plan, outputFile } = assignmentOf(effect, jobs);
+      const { common, plan, outputFile } = assignmentOf(effect, jobs, traceparent);
       const { splits, boundaries } = plan.input;
       const output = plan.partitions === 0 ? { outputFile } : { boundaries: [...boundaries] };
       return { runMap: { ...common, ...splits[effect.index], ...output } };
     }
     case 'assign-reduce': {
-      const { common, outputFile } = assignmentOf(effect, jobs);
+      const { common, outputFile } = assignmentOf(effect, jobs, traceparent);
       const { start: partition, end: partitionEnd } = effect.partitions;
       const sources = effect.sources.map(({ address, attempts }) => ({ address, attempts: [...attempts] }));
       return { runReduce: { ...common, partition, partitionEnd, sources, outputFile } };
@@ -56,10 +59,14 @@ export function reportOf(report: mapreduceV1.AttemptReport__Output): AttemptRepo
   return { attempt, kind: 'stopped' };
 }
 
-function assignmentOf({ job: jobId, attempt, careful, skip }: Assignment<JobPayloads>, jobs: Jobs) {
+function assignmentOf(
+  { job: jobId, attempt, careful, skip }: Assignment<JobPayloads>,
+  jobs: Jobs,
+  traceparent?: string,
+) {
   const [job, plan] = [jobs.spec(jobId), jobs.plan(jobId)];
   invariant(job !== undefined && plan !== undefined, 'effects-name-running-jobs', () => attempt);
-  const program = { jobId, partitions: plan.partitions, ...programOf(job) };
+  const program = { jobId, partitions: plan.partitions, ...programOf(job), ...(traceparent && { traceparent }) };
   const outputFile = job.output.kind === 'folder' ? new OutputFolder(job.output.path, jobId).partFile(attempt) : '';
   return { common: { attempt, program, careful, skip: skip.map(({ id }) => id) }, plan, outputFile };
 }

@@ -1,4 +1,4 @@
-import { type Probes, SynodError, type Timers } from '@synod/runtime';
+import { type Probes, SynodError, type Timers, type Traced, type Tracer } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../state/commands';
 import type { ShardResult } from '../state/shard-state-machine';
@@ -30,7 +30,7 @@ export interface Latch {
   readonly released: Promise<void>;
 }
 
-interface Queued {
+interface Queued extends Traced {
   readonly write: UnstampedWrite;
   readonly resolve: (result: ShardResult) => void;
   readonly reject: (error: unknown) => void;
@@ -55,7 +55,7 @@ export class Sequencer {
     private readonly leadership: Leadership,
     private readonly timestamps: TimestampSource,
     private readonly flow: WriteFlow,
-    private readonly ports: { readonly timers: Timers; readonly probes: Probes },
+    private readonly ports: { readonly timers: Timers; readonly probes: Probes; readonly tracer?: Tracer | undefined },
   ) {}
 
   /**
@@ -73,7 +73,7 @@ export class Sequencer {
   async submit(write: UnstampedWrite): Promise<ShardResult> {
     for (let stamps = 1; ; stamps++) {
       const result = await new Promise<ShardResult>((resolve, reject) => {
-        this.queue.push({ write, resolve, reject });
+        this.queue.push({ write, resolve, reject, span: this.ports.tracer?.active() });
         this.runSoon();
       });
       if (result.kind !== 'stale-timestamp') return result;
@@ -95,7 +95,7 @@ export class Sequencer {
       const batch = this.takeBatch();
       const bytes = batch.reduce((sum, { write }) => sum + write.bytes, 0);
       // The batch waits before it latches its keys, so reads do not wait with it.
-      this.flow.schedule(bytes, () => this.run(batch));
+      this.flow.schedule(bytes, () => this.ports.tracer?.shared(batch, () => this.run(batch)) ?? this.run(batch));
     });
   }
 
@@ -117,7 +117,8 @@ export class Sequencer {
       let ts = await this.timestamps.next(batch.reduce((sum, { write }) => sum + write.timestampCount, 0));
       const proposals: Promise<void>[] = [];
       for (const queued of batch) {
-        proposals.push(this.propose(queued, ts, term));
+        const traced = this.ports.tracer?.within(queued.span, this.propose.bind(this, queued, ts, term));
+        proposals.push(traced ?? this.propose(queued, ts, term));
         ts += BigInt(queued.write.timestampCount);
       }
       await Promise.all(proposals);

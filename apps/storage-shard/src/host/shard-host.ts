@@ -15,7 +15,7 @@ import {
 } from '@synod/messages';
 import type { Group, NodeId } from '@synod/groups';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { type Clock, type Log, type Probes, SynodError, type Timers } from '@synod/runtime';
+import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
 import { type Decision, type ShardId, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
 import { KeyExpiry } from '../expiry/key-expiry';
 import { DigestingMachine } from '../health/digesting-machine';
@@ -47,7 +47,13 @@ const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
 export interface ShardHostParts {
   readonly shard: ShardId;
   readonly shardCount: number;
-  readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log; readonly probes: Probes };
+  readonly ports: {
+    readonly clock: Clock;
+    readonly timers: Timers;
+    readonly log: Log;
+    readonly probes: Probes;
+    readonly tracer?: Tracer | undefined;
+  };
   readonly timestamps: TimestampSource;
   readonly flow: WriteFlow;
   readonly readBudget: ReadBudget;

@@ -1,6 +1,6 @@
 import { clusterKey, EtcdCoordination, type EtcdCredentials } from '@synod/metadata';
 import { channelTls, GrpcChannels, grpcTransport, type TlsFiles, TlsMaterial } from '@synod/rpc';
-import { type Log, silentLog, SynodError, systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { type Log, silentLog, SynodError, systemClock, systemRandom, systemTimers, type Tracer } from '@synod/runtime';
 import { checkOption } from './limits';
 import type { CacheOptions } from './recent-reader';
 import { SynodClient } from './synod-client';
@@ -19,6 +19,7 @@ export interface ConnectOptions extends CacheOptions {
    */
   readonly tls?: TlsFiles | undefined;
   readonly log?: Log;
+  readonly tracer?: Tracer | undefined;
 }
 
 const TIMEOUT_MS = 8_000;
@@ -37,11 +38,12 @@ export async function connect({
   tls,
   cacheBytes,
   log = silentLog,
+  tracer,
 }: ConnectOptions): Promise<SynodClient<EtcdCoordination>> {
   if (endpoints.length === 0) throw new SynodError('invalid-argument', 'no endpoint is given: name a consensus member');
   if (cacheBytes !== undefined) checkOption(cacheBytes, 'cacheBytes');
   const material = tls && new TlsMaterial(tls, log);
-  const channels = new GrpcChannels({}, channelTls(material));
+  const channels = new GrpcChannels({}, channelTls(material), 'built-in', tracer);
   const clocks = { clock: systemClock, timers: systemTimers, random: systemRandom };
   const coordination = new EtcdCoordination({ ...clocks, channels }, { endpoints, identity: 'client', credentials });
   const transport = grpcTransport({ channels, log, fault: crash });
@@ -62,7 +64,9 @@ export async function connect({
     release();
     throw error;
   }
-  return new SynodClient(coordination, () => endpoints, { ...clocks, transport, log, tokens }, release, { cacheBytes });
+  return new SynodClient(coordination, () => endpoints, { ...clocks, transport, log, tokens, tracer }, release, {
+    cacheBytes,
+  });
 }
 
 /**

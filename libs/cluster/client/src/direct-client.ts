@@ -36,7 +36,7 @@ export class DirectClient {
   private readonly idleSessions = new Map<ShardId, Session[]>();
 
   constructor(
-    private readonly ports: Pick<ClientPorts, 'clock' | 'timers'>,
+    private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'tracer'>,
     private readonly routing: Routing,
     private readonly router: ShardRouter,
     private readonly timestamps: TimestampClient,

@@ -1,4 +1,4 @@
-import type { Clock, Log, Random, Timers, TokenSource, Transport } from '@synod/runtime';
+import type { Clock, Log, Random, Timers, TokenSource, Tracer, Transport } from '@synod/runtime';
 
 /** Interfaces through which the client uses the clock, timers, random numbers, network and log. The simulation provides its own implementations. */
 export interface ClientPorts {
@@ -9,4 +9,5 @@ export interface ClientPorts {
   readonly log: Log;
   /** Provider of access tokens. Always set for a user of a secure cluster, even if the user authenticates with a certificate. */
   readonly tokens?: TokenSource | undefined;
+  readonly tracer?: Tracer | undefined;
 }

@@ -1,5 +1,5 @@
 import { BATCH_OPERATIONS_MAX } from '@synod/messages';
-import { type Clock, SynodError, type Timers } from '@synod/runtime';
+import { type Clock, SynodError, type Timers, type Traced, type Tracer } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { Routing } from './routing';
 import { Waves } from './waves';
@@ -16,7 +16,7 @@ export interface Batch<Op> {
 /** Sends a batch and returns its results in order. If there are fewer results than operations, the remaining operations did not run. */
 export type SendBatch<Op, Result> = (batch: Batch<Op>) => Promise<readonly (Result | 'locked')[]>;
 
-interface Call<Op, Result> {
+interface Call<Op, Result> extends Traced {
   readonly key: Buffer;
   readonly operation: Op;
   readonly bytes: number;
@@ -51,7 +51,7 @@ export class ShardBatcher<Op, Result> {
   private pendingCalls = 0;
 
   constructor(
-    private readonly ports: { readonly clock: Clock; readonly timers: Timers },
+    private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly tracer?: Tracer | undefined },
     private readonly routing: Routing,
     private readonly send: SendBatch<Op, Result>,
     /** Reports whether an operation needs free disk space. */
@@ -75,7 +75,8 @@ export class ShardBatcher<Op, Result> {
       const deadlineUs = this.ports.clock.monotonicUs() + timeoutUs;
       this.pendingBytes += bytes;
       this.pendingCalls++;
-      this.enqueue(shard, shard, { key, operation, bytes, deadlineUs, resolve, reject });
+      const span = this.ports.tracer?.active();
+      this.enqueue(shard, shard, { key, operation, bytes, deadlineUs, resolve, reject, span });
     });
   }
 
@@ -109,7 +110,8 @@ export class ShardBatcher<Op, Result> {
     if (calls.length === 0) return [];
     const timeoutUs = calls.reduce((latest, { deadlineUs }) => Math.max(latest, deadlineUs), 0) - nowUs;
     try {
-      const results = await this.send({ shard, operations: calls.map(({ operation }) => operation), wait, timeoutUs });
+      const batch = { shard, operations: calls.map(({ operation }) => operation), wait, timeoutUs };
+      const results = await (this.ports.tracer?.shared(calls, this.send.bind(this, batch)) ?? this.send(batch));
       results.forEach((result, index) => {
         const call = calls[index] as Call<Op, Result>;
         if (result === 'locked') this.enqueue(call.key.toString('latin1'), shard, call);

@@ -1,5 +1,5 @@
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
-import { type Cancel, failureOfRead, SynodError } from '@synod/runtime';
+import { type Cancel, failureOfRead, SynodError, type Traced } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
 import { FailoverClient, type Target } from './failover-client';
@@ -14,7 +14,7 @@ const TIMEOUT_US = 10_000_000;
  */
 const TRY_TIMEOUT_US = 300_000;
 
-interface Waiter {
+interface Waiter extends Traced {
   readonly count: number;
   readonly resolve: (first: Timestamp) => void;
   readonly reject: (error: unknown) => void;
@@ -51,7 +51,7 @@ export class TimestampClient {
    */
   next(count = 1): Promise<Timestamp> {
     return new Promise((resolve, reject) => {
-      this.waiting.push({ count, resolve, reject });
+      this.waiting.push({ count, resolve, reject, span: this.ports.tracer?.active() });
       this.flushSoon();
     });
   }
@@ -77,7 +77,7 @@ export class TimestampClient {
     if (batch.length === 0) return;
     this.asking = true;
     try {
-      await this.serve(batch);
+      await (this.ports.tracer?.shared(batch, this.serve.bind(this, batch)) ?? this.serve(batch));
     } finally {
       this.asking = false;
       if (this.waiting.length > 0) this.flushSoon();

@@ -87,7 +87,7 @@ export class TransactionClient {
       readonly committer: Pick<Committer, 'commit' | 'outcome'>;
     },
   ) {
-    this.waves = new Waves(ports.timers);
+    this.waves = new Waves(ports.timers, ports.tracer);
   }
 
   /**

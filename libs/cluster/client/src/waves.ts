@@ -1,4 +1,4 @@
-import type { Timers } from '@synod/runtime';
+import type { Timers, Tracer } from '@synod/runtime';
 
 /**
  * Maximum time that a wave (batch) of requests waits for the previous wave. The limit keeps an unavailable shard from blocking requests to
@@ -23,10 +23,14 @@ export class Waves {
   private skips = 0;
   private running = false;
 
-  constructor(private readonly timers: Timers) {}
+  constructor(
+    private readonly timers: Timers,
+    private readonly tracer?: Tracer,
+  ) {}
 
   /** Calls `send` when its wave (batch of requests) starts, and returns the result of `send`. */
   join<T>(send: () => Promise<T>, cost: Cost = 'normal'): Promise<T> {
+    if (this.tracer !== undefined) send = inCallersTrace(this.tracer, send);
     return new Promise((resolve, reject) => {
       this.waiting[cost].push(() => send().then(resolve, reject));
       if (!this.running) void this.run();
@@ -57,4 +61,10 @@ export class Waves {
       void answered.then(cancel).then(resolve);
     });
   }
+}
+
+/** Binds `send` to the active span. A wave would otherwise send all its requests in the trace of the caller that started it. */
+function inCallersTrace<T>(tracer: Tracer, send: () => T): () => T {
+  const span = tracer.active();
+  return () => tracer.within(span, send);
 }

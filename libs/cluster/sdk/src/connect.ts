@@ -9,6 +9,7 @@ import { identityOf } from './identity';
 import { ClusterJobs } from './jobs';
 import { StoredKeyValues } from './key-values';
 import { QueuedLocks } from './locks';
+import { clientTracing, traced } from './traced';
 import { runOneShot, runSnapshot, runTransaction } from './transactions';
 
 /** Addresses of the consensus members that `synod up` starts on this machine. */
@@ -22,6 +23,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
   const { timeoutMs, signal, cacheBytes } = options;
   const { credentials, tls } = identityOf(options, process.env);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
+  const tracer = options.tracing === false ? undefined : clientTracing();
   const client = await bounded(signal === undefined ? {} : { signal }, 'unavailable', () =>
     connectClient({
       endpoints,
@@ -29,15 +31,16 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
       cacheBytes,
       ...(timeoutMs === undefined ? {} : { timeoutMs }),
       tls,
+      tracer,
     }),
   );
-  const jobs = new ClusterJobs(client, tls);
+  const jobs = new ClusterJobs(client, tls, tracer);
   const close = (): Promise<void> => {
     jobs.close();
     client.close();
-    return Promise.resolve();
+    return tracer?.close() ?? Promise.resolve();
   };
-  return {
+  const synod: Synod = {
     kv: new StoredKeyValues(client),
     locks: new QueuedLocks(client.coordination),
     coordination: new CoordinationKeys(client.coordination),
@@ -58,6 +61,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Synod> {
     close,
     [Symbol.asyncDispose]: close,
   };
+  return tracer === undefined ? synod : traced(synod, tracer);
 }
 
 async function endpointsIn(environment: NodeJS.ProcessEnv): Promise<readonly string[]> {

@@ -7,7 +7,7 @@ import {
 } from '@synod/client';
 import type { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, type TlsFiles, TlsMaterial } from '@synod/rpc';
-import { silentLog } from '@synod/runtime';
+import { silentLog, type Tracer } from '@synod/runtime';
 import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from './api/jobs';
 import type { CallOptions } from './api/options';
 import { bounded } from './bounded';
@@ -21,9 +21,10 @@ export class ClusterJobs implements Jobs {
   constructor(
     private readonly synod: SynodClient<EtcdCoordination>,
     tls: TlsFiles | undefined,
+    tracer: Tracer | undefined,
   ) {
     this.material = tls?.cluster === undefined ? undefined : new TlsMaterial(tls, silentLog);
-    this.channels = new GrpcChannels({}, channelTls(this.material));
+    this.channels = new GrpcChannels({}, channelTls(this.material), 'built-in', tracer);
     this.client = new MapReduceClient(this.channels, () => this.masters(), this.material && synod.coordination);
   }
 

@@ -15,6 +15,7 @@ import {
   handleFromWire,
   outcomeFromWire,
   recordToWire,
+  withTraceparent,
 } from './wire';
 
 export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, CoordinatorResponse>;
@@ -23,13 +24,19 @@ export type CoordinatorProtocol = RequestProtocol<CoordinatorRequest, Coordinato
 export function coordinatorProtocol(): CoordinatorProtocol {
   const up = messageCodec('synod.txn.v1.ExchangeRequest');
   const down = messageCodec('synod.txn.v1.ExchangeResponse');
+  const toWire = withTraceparent(requestToWire);
   return {
     name: '/synod.txn.v1.TransactionCoordinator/Exchange',
     up: {
-      encode: (batch) => up.encode({ requests: batch.map(requestToWire), ...clusterToWire(batch) }),
+      encode: (batch) => up.encode({ requests: batch.map(toWire), ...clusterToWire(batch) }),
       decode: (bytes) => {
         const { requests, clusterId } = up.decode(bytes);
-        return requests.map((message) => ({ id: message.id, body: requestFromWire(message), clusterId }));
+        return requests.map((message) => ({
+          id: message.id,
+          body: requestFromWire(message),
+          clusterId,
+          traceparent: message.traceparent || undefined,
+        }));
       },
     },
     down: {

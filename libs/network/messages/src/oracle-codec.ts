@@ -4,7 +4,7 @@ import { required } from './required';
 import { unreachable } from '@synod/invariant';
 import type { TimestampRequest, TimestampResponse } from './oracle';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
-import { errorFromWire, errorToWire } from './wire';
+import { errorFromWire, errorToWire, withTraceparent } from './wire';
 import { wireInt64 } from './wire-int64';
 
 export type OracleProtocol = RequestProtocol<TimestampRequest, TimestampResponse>;
@@ -13,14 +13,21 @@ export type OracleProtocol = RequestProtocol<TimestampRequest, TimestampResponse
 export function oracleProtocol(): OracleProtocol {
   const up = messageCodec('synod.consensus.v1.ExchangeRequest');
   const down = messageCodec('synod.consensus.v1.ExchangeResponse');
+  const toWire = withTraceparent(({ id, body }: Numbered<TimestampRequest>) => ({ id, count: body.count }));
   return {
     name: '/synod.consensus.v1.TimestampOracle/Exchange',
     // Clients split their batches at this size.
     upBytesMax: 1024 * 1024,
     up: {
-      encode: (batch) => up.encode({ requests: batch.map(({ id, body }) => ({ id, count: body.count })) }),
+      encode: (batch) => up.encode({ requests: batch.map(toWire) }),
       decode: (bytes) =>
-        up.decode(bytes).requests.map(({ id, count }) => ({ id, body: { kind: 'timestamps', count } })),
+        up
+          .decode(bytes)
+          .requests.map(({ id, count, traceparent }) => ({
+            id,
+            body: { kind: 'timestamps', count },
+            traceparent: traceparent || undefined,
+          })),
     },
     down: {
       encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),

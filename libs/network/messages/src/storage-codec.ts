@@ -18,6 +18,7 @@ import {
   outcomeFromWire,
   recordFromWire,
   recordToWire,
+  withTraceparent,
 } from './wire';
 
 export type StorageProtocol = RequestProtocol<StorageRequest, StorageResponse>;
@@ -26,13 +27,19 @@ export type StorageProtocol = RequestProtocol<StorageRequest, StorageResponse>;
 export function storageProtocol(): StorageProtocol {
   const up = messageCodec('synod.storage.v1.ExchangeRequest');
   const down = messageCodec('synod.storage.v1.ExchangeResponse');
+  const toWire = withTraceparent(requestToWire);
   return {
     name: '/synod.storage.v1.Storage/Exchange',
     up: {
-      encode: (batch) => up.encode({ requests: batch.map(requestToWire), ...clusterToWire(batch) }),
+      encode: (batch) => up.encode({ requests: batch.map(toWire), ...clusterToWire(batch) }),
       decode: (bytes) => {
         const { requests, clusterId } = up.decode(bytes);
-        return requests.map((message) => ({ id: message.id, body: requestFromWire(message), clusterId }));
+        return requests.map((message) => ({
+          id: message.id,
+          body: requestFromWire(message),
+          clusterId,
+          traceparent: message.traceparent || undefined,
+        }));
       },
     },
     down: {

@@ -111,3 +111,13 @@ export function clusterToWire(batch: readonly Numbered<unknown>[]): { clusterId?
   const clusterId = batch.at(-1)?.clusterId;
   return clusterId === undefined ? {} : { clusterId };
 }
+
+/** Returns an encoder of requests that adds their trace context. An untraced request has the same bytes as without tracing. */
+export function withTraceparent<Body, Message>(
+  toWire: (request: Numbered<Body>) => Message,
+): (request: Numbered<Body>) => Message {
+  return (request) => {
+    const { traceparent } = request;
+    return traceparent === undefined ? toWire(request) : { ...toWire(request), traceparent };
+  };
+}

@@ -1,13 +1,13 @@
 import { performance } from 'node:perf_hooks';
 import { status } from '@grpc/grpc-js';
 import { InvariantViolation } from '@synod/invariant';
-import { type Log, SynodError } from '@synod/runtime';
+import { type Log, type Span, SynodError, type Tracer } from '@synod/runtime';
 import { CallContext } from './call-context';
 import { failedStatus, StatusError, type FailedStatus } from './error-table';
 import type { IncomingCall } from './incoming-call';
 import type { RpcLimits } from './limits';
 import type { RpcObserver } from './observer';
-import { TRACE_ID_KEY, traceIdFrom, withTraceId } from './trace';
+import { TRACE_ID_KEY, traceIdFrom, TRACEPARENT_KEY, withTraceId } from './trace';
 
 /** Admission policy for calls to one gRPC method. */
 export interface CallPolicy {
@@ -50,6 +50,7 @@ export class CallGate {
     /** Called when a handler has broken an invariant. The process must stop. */
     private readonly fault: (error: InvariantViolation) => void,
     private readonly tracing: Tracing,
+    private readonly tracer?: Tracer,
   ) {}
 
   /** Runs one call. The promise never rejects, because a failure is part of the result. */
@@ -59,14 +60,18 @@ export class CallGate {
     work: (context: CallContext) => Promise<T>,
   ): Promise<Outcome<T>> {
     const startedMs = performance.now();
-    const traceId = traceIdFrom(call.metadata(TRACE_ID_KEY));
+    const span = this.startSpan(call, policy);
+    const traceId = span?.traceId ?? traceIdFrom(call.metadata(TRACE_ID_KEY));
+    if (span !== undefined) work = this.inSpan(span, work);
     const context = new CallContext(call, policy.method, traceId, policy.deadlineMsMax);
     const outcome = await (this.tracing === 'ambient'
       ? withTraceId(traceId, () => this.admitted(context, policy, work))
       : this.admitted(context, policy, work));
     const code = outcome.kind === 'failed' ? outcome.status.code : status.OK;
     const seconds = (performance.now() - startedMs) / 1_000;
-    this.observer.callEnded(policy.method, call.cancelled ? 'CANCELLED' : (status[code] ?? String(code)), seconds);
+    const codeName = call.cancelled ? 'CANCELLED' : (status[code] ?? String(code));
+    this.observer.callEnded(policy.method, codeName, seconds);
+    span?.end(codeName === 'OK' ? undefined : codeName);
     return outcome;
   }
 
@@ -82,6 +87,18 @@ export class CallGate {
   /** Ends every stream with UNAVAILABLE. */
   endStreams(): void {
     for (const context of [...this.streams, ...this.probeStreams]) context.abort(stopping());
+  }
+
+  /** Starts the span of a call that continues a sampled trace. Streams have no span, because they may stay open for days. */
+  private startSpan(call: IncomingCall, { method, stream, exempt }: CallPolicy): Span | undefined {
+    if (this.tracer === undefined || stream || exempt) return undefined;
+    const traceparent = call.metadata(TRACEPARENT_KEY);
+    if (traceparent === undefined) return undefined;
+    return this.tracer.resume(traceparent, method.slice(1), { 'rpc.system': 'grpc' }, 'server');
+  }
+
+  private inSpan<T>(span: Span, work: (context: CallContext) => T): typeof work {
+    return (context) => (this.tracer as Tracer).within(span, () => work(context));
   }
 
   private async admitted<T>(

@@ -8,12 +8,14 @@ import {
   type StatusObject,
 } from '@grpc/grpc-js';
 import {
-  SynodError,
   type CalledMethod,
   type CallOptions,
   type Channels,
   type ClientStream,
+  type Span,
   type StreamHandler,
+  SynodError,
+  type Tracer,
 } from '@synod/runtime';
 import { parseAddress } from './address';
 import { callError, type CallKind } from './error-table';
@@ -27,7 +29,7 @@ import type { GrpcEngine } from './server-engine';
 import { RenewedChannelCredentials } from './tls/tls-credentials';
 import type { ChannelTls } from './tls/channel-tls';
 import type { TlsMaterial } from './tls/tls-material';
-import { currentTraceId, TRACE_ID_KEY } from './trace';
+import { currentTraceId, TRACE_ID_KEY, TRACEPARENT_KEY } from './trace';
 
 const untouched = (bytes: Buffer): Buffer => bytes;
 
@@ -41,18 +43,43 @@ export class GrpcChannels implements Channels {
    * Creates a set of gRPC client channels.
    * @param tls TLS settings; without them, calls are not encrypted
    * @param engine HTTP/2 implementation for the streams of a `Transport`. All other calls use grpc-js.
+   * @param tracer recorder of a span for each unary call of traced work
    */
   constructor(
     limits: Partial<RpcLimits> = {},
     private readonly tls?: ChannelTls,
     private readonly engine: GrpcEngine = 'built-in',
+    private readonly tracer?: Tracer,
   ) {
     quietGrpc();
     this.limits = { ...DEFAULT_RPC_LIMITS, ...limits };
     this.dialler = new Http2Dialler(this.limits);
   }
 
-  async callUnary<Request, Response>(
+  callUnary<Request, Response>(
+    address: string,
+    method: CalledMethod<Request, Response>,
+    request: NoInfer<Request>,
+    options: CallOptions & { readonly deadlineMs: number },
+  ): Promise<Response> {
+    const parent = this.tracer?.active();
+    if (parent === undefined) return this.sendUnary(address, method, request, options);
+    return this.sendTraced(address, method, request, options, parent);
+  }
+
+  private sendTraced<Request, Response>(
+    address: string,
+    method: CalledMethod<Request, Response>,
+    request: Request,
+    options: CallOptions & { readonly deadlineMs: number },
+    parent: Span,
+  ): Promise<Response> {
+    const span = parent.child(method.path.slice(1), { 'rpc.system': 'grpc', 'server.address': address }, 'client');
+    const metadata = { ...options.metadata, [TRACEPARENT_KEY]: span.traceparent };
+    return span.during(() => this.sendUnary(address, method, request, { ...options, metadata }));
+  }
+
+  private async sendUnary<Request, Response>(
     address: string,
     method: CalledMethod<Request, Response>,
     request: NoInfer<Request>,

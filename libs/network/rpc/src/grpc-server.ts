@@ -6,7 +6,7 @@ import {
   type ServiceName,
 } from '@synod/messages';
 import type { InvariantViolation } from '@synod/invariant';
-import type { Identify, Log, Traffic } from '@synod/runtime';
+import type { Identify, Log, Tracer, Traffic } from '@synod/runtime';
 import type { Address } from './address';
 import type { CallContext } from './call-context';
 import { CallGate, type CallPolicy, type Tracing } from './call-gate';
@@ -44,6 +44,8 @@ export interface GrpcServerOptions {
    * - `explicit`: the call context.
    */
   readonly tracing?: Tracing;
+  /** Recorder of a span for each unary call with a sampled `traceparent`. */
+  readonly tracer?: Tracer | undefined;
   /** Answers HTTP requests that are not gRPC calls, on the same ports. If this function is missing, the server rejects such requests. */
   readonly pages?: PageHandler;
   /** Access restrictions for non-gRPC HTTP requests. Unrestricted by default. */
@@ -94,7 +96,7 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
     const { log, observer = noObserver, fault, tracing = 'ambient' } = options;
-    this.gate = new CallGate(this.limits, log, observer, fault, tracing);
+    this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer);
     const pages = options.pages && new Pages(options.pages);
     const serveHttp =
       pages &&

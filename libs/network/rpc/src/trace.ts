@@ -4,6 +4,9 @@ import { randomBytes } from 'node:crypto';
 /** gRPC metadata key for the trace id, in both requests and responses. */
 export const TRACE_ID_KEY = 'x-trace-id';
 
+/** gRPC metadata key for the W3C trace context. */
+export const TRACEPARENT_KEY = 'traceparent';
+
 /** Pattern for a valid trace id. Ids sent by clients are validated because they are written to logs. */
 const TRACE_ID = /^[A-Za-z0-9_-]{1,64}$/;
 

@@ -1,5 +1,5 @@
 import type { Ballot, Configuration, ConfiguredMember, Instance, ReplicaId } from '@synod/paxos';
-import type { PointReader, PointStore, PointTransaction } from '@synod/runtime';
+import type { PointReader, PointStore, PointTransaction, Traced } from '@synod/runtime';
 
 /** Permanent id of a node (one process of a service). */
 export type NodeId = string;
@@ -148,8 +148,9 @@ export interface Group<R> {
   /**
    * Proposes several commands in one log instance, in order. Either all of them are proposed, or none is. The promise never rejects.
    * @param commands at most `VALUE_BYTES_MAX` bytes in total
+   * @param callers span of each command's caller; by default the active span
    */
-  proposeAll(commands: readonly Uint8Array[]): Promise<ProposeResult<readonly R[]>>;
+  proposeAll(commands: readonly Uint8Array[], callers?: readonly Traced[]): Promise<ProposeResult<readonly R[]>>;
   /** Waits until the local store is up to date for a linearizable read. Never rejects. */
   readBarrier(): Promise<BarrierResult>;
   /** Transfers leadership to the replica on another node. New proposals wait until the transfer succeeds or times out. The promise never rejects. */

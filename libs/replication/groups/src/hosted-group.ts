@@ -1,6 +1,6 @@
 import type { Delivery, Effects, Input, Instance, Replica, ReplicaId } from '@synod/paxos';
 import { invariant } from '@synod/invariant';
-import type { Clock, PointStore, PointTransaction } from '@synod/runtime';
+import type { Clock, PointStore, PointTransaction, Traced } from '@synod/runtime';
 import { VALUE_BYTES_MAX } from './api';
 import type {
   BarrierResult,
@@ -17,6 +17,7 @@ import type {
 } from './api';
 import { HostedGroupStatus } from './group-status';
 import { otherSlot, slotPrefix, type GroupState } from './group-states';
+import type { ReplicationSpans } from './replication-spans';
 import { SuspendDetector } from './suspend-detector';
 
 /** Size limit for the proposal queue, in bytes. Further proposals fail with `overloaded`, so that a slow leader does not run out of memory. */
@@ -75,6 +76,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     private state_: GroupState,
     private readonly wake: () => void,
     private readonly clock: Clock,
+    private readonly spans: ReplicationSpans | undefined,
   ) {
     this.suspendDetector = new SuspendDetector(clock);
     this.reportedConfiguration = this.configuration;
@@ -159,7 +161,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     if (refused !== undefined) return Promise.resolve(refused);
     const { commands, proposers } = this.batch;
     const index = commands.push(command) - 1;
-    return new Promise((resolve) => {
+    const result = new Promise<ProposeResult<R>>((resolve) => {
       proposers.push((outcome) =>
         resolve(
           outcome.kind === 'applied'
@@ -168,26 +170,32 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
         ),
       );
     });
+    this.spans?.proposed(this.bootstrap.group, [command], result);
+    return result;
   }
 
-  proposeAll(commands: readonly Uint8Array[]): Promise<ProposeResult<readonly R[]>> {
+  proposeAll(commands: readonly Uint8Array[], callers?: readonly Traced[]): Promise<ProposeResult<readonly R[]>> {
     const refused = this.reserveRoom(commands.reduce((sum, command) => sum + command.length, 0));
     if (refused !== undefined) return Promise.resolve(refused);
     const { commands: all, proposers } = this.batch;
     const first = all.length;
     for (const command of commands) all.push(command);
-    return new Promise((resolve) => {
+    const result = new Promise<ProposeResult<readonly R[]>>((resolve) => {
       proposers.push((outcome) => {
         if (outcome.kind !== 'applied') return resolve(outcome);
         resolve({ ...outcome, result: outcome.result.slice(first, first + commands.length) });
       });
     });
+    this.spans?.proposed(this.bootstrap.group, commands, result, callers);
+    return result;
   }
 
   readBarrier(): Promise<BarrierResult> {
     if (this.stopped || this.replica.role === 'follower') return Promise.resolve(this.notLeader());
     this.wake();
-    return new Promise((resolve) => this.readers.push(resolve));
+    const result = new Promise<BarrierResult>((resolve) => this.readers.push(resolve));
+    this.spans?.awaitsBarrier(this.bootstrap.group, result);
+    return result;
   }
 
   quorumBarrier(): Promise<BarrierResult> {

@@ -7,7 +7,7 @@ import {
   type Instance,
   type ReplicaRecord,
 } from '@synod/paxos';
-import type { Clock, Disk, Log, Probes, Random, PointStore, Timers, Transport } from '@synod/runtime';
+import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
 import type { GroupId, Member } from './api';
 import type { Identity, PeerProtocol } from './peer-link';
 import type { PeerRelease } from './peer-messages';
@@ -22,6 +22,7 @@ export interface ReplicaHostPorts {
   readonly bulkTransport?: Transport;
   readonly log: Log;
   readonly probes: Probes;
+  readonly tracer?: Tracer | undefined;
 }
 
 /** Periods and timeouts of replication, in microseconds. */

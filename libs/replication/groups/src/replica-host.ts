@@ -39,6 +39,7 @@ import {
 } from './options';
 import { Peers } from './peers';
 import { RecoveredGroups } from './recovered-groups';
+import { ReplicationSpans } from './replication-spans';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
 import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshot-installs';
 import { SnapshotServer } from './snapshot-server';
@@ -61,6 +62,7 @@ export class ReplicaHost {
   private readonly snapshotInstalls: SnapshotInstalls;
   private readonly archives: LogArchives;
   private readonly erasures: Erasures;
+  private readonly spans: ReplicationSpans | undefined;
   private log!: NodeLog;
   private backlog_!: Backlog;
   private turnScheduled = false;
@@ -72,6 +74,7 @@ export class ReplicaHost {
     this.times = options.times ?? DEFAULT_TIMES;
     this.logLimits = options.logLimits ?? DEFAULT_LOG_LIMITS;
     const { identity, store, ports } = options;
+    this.spans = ports.tracer && new ReplicationSpans(ports.tracer);
     this.archives = new LogArchives(store, ports.timers, (error) => this.fail(error));
     this.erasures = new Erasures(store, ports.timers, (error) => this.fail(error));
     this.peers = new Peers(options, this.times.electionTimeoutUs, {
@@ -219,7 +222,7 @@ export class ReplicaHost {
     if (truncatedThrough > appliedThrough) throw lostStoreError(group, rebuilt);
     replica.restored(appliedThrough, snapshotThrough, term);
     const wake = (): void => this.wake(hosted as HostedGroup<unknown>);
-    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock);
+    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock, this.spans);
     this.groups_.set(group, hosted as HostedGroup<unknown>);
     options.stateMachine.load(slotPrefix(options.prefix, state.slot), this.options.store);
     void this.snapshotInstalls.clearIdleSlot(hosted as HostedGroup<unknown>);
@@ -381,7 +384,9 @@ export class ReplicaHost {
 
   private async persist(records: readonly LoggedRecord[]): Promise<void> {
     try {
-      await this.log.append(records);
+      const durable = this.log.append(records);
+      this.spans?.appended(records, durable);
+      await durable;
     } catch (error) {
       this.fail(error);
       // The log has failed. This promise never resolves, so the caller never sends messages that depend on these records.

@@ -22,6 +22,7 @@ export { checkPlaintext, conflictWithCertsDir, consensusTlsSettings, readSecurit
 export { UsageError } from './usage-error';
 // Parts of a running service.
 export { countedRefusals, openTls, type NodeTls } from './node-tls';
+export { nodeTracing } from './node-tracing';
 export { createFolder, DataFolder, FIXTURES, isDataFolder, type Version } from './data-folder';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';

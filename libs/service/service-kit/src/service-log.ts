@@ -1,11 +1,12 @@
 import winston from 'winston';
 import { currentTraceId } from '@synod/rpc';
-import type { Log, LogFields } from '@synod/runtime';
+import type { Log, LogFields, Tracer } from '@synod/runtime';
 import { lineFormat, type LogFormat } from './log-format';
 
 /** Log that writes lines to streams, by default in JSON. Each line contains the service and the node. Lines that belong to a request also contain its trace id. */
 export class ServiceLog implements Log {
   private readonly logger: winston.Logger;
+  private tracer: Tracer | undefined;
 
   constructor(
     identity: { readonly service: string; readonly node: string },
@@ -19,6 +20,11 @@ export class ServiceLog implements Log {
       format: lineFormat(format),
       transports: [output].flat().map((stream) => new winston.transports.Stream({ stream })),
     });
+  }
+
+  /** Adds the id of the active span's trace to all further lines. */
+  addTraceIds(tracer: Tracer): void {
+    this.tracer = tracer;
   }
 
   debug(message: string, fields?: LogFields): void {
@@ -38,7 +44,7 @@ export class ServiceLog implements Log {
   }
 
   private write(level: string, message: string, fields: LogFields | undefined): void {
-    const traceId = currentTraceId();
+    const traceId = this.tracer?.active()?.traceId ?? currentTraceId();
     this.logger.log(level, message, { ...fields, ...(traceId === undefined ? {} : { traceId }) });
   }
 }

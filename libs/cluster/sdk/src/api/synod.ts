@@ -42,6 +42,11 @@ export interface ConnectOptions extends CallOptions {
   readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
   /** Memory for the cache that serves gets with `maxAgeMs`, in bytes; 16 MiB by default. 0 turns the cache off. */
   readonly cacheBytes?: number;
+  /**
+   * Set to false to record no spans. Otherwise each call is a span if the application has registered an OpenTelemetry tracer provider, or
+   * if OTEL_EXPORTER_OTLP_ENDPOINT is set.
+   */
+  readonly tracing?: false;
 }
 
 /** Counters of one connection, since `connect`. */

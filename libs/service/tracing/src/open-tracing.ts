@@ -1,0 +1,63 @@
+import type { Log } from '@synod/runtime';
+import type * as OpenTelemetry from './opentelemetry';
+import type { Tracing } from './tracing';
+
+export interface TracingOptions {
+  /** Default of `service.name`. OTEL_SERVICE_NAME wins. */
+  readonly service?: string;
+  /** Default of `service.instance.id`. */
+  readonly instance?: string;
+  /** Whether to send spans to the tracer provider that the application has registered, instead of exporting them. */
+  readonly usesApplicationProvider?: boolean;
+  readonly log: Pick<Log, 'info' | 'warn'>;
+}
+
+const PROTOCOL = 'http/protobuf';
+
+/** Key under which every copy of `@opentelemetry/api` 1.x keeps the registered providers. */
+const REGISTERED = Symbol.for('opentelemetry.js.api.1');
+
+/** Reports whether the application has registered a tracer provider. Loads no code of OpenTelemetry. */
+export function hasApplicationProvider(): boolean {
+  return (globalThis as { [REGISTERED]?: { trace?: unknown } })[REGISTERED]?.trace !== undefined;
+}
+
+/** Returns a tracer, or undefined if tracing is off. Only in the first case does the process load the OpenTelemetry SDK. */
+export function openTracing(options: TracingOptions): Tracing | undefined {
+  if (variable('OTEL_SDK_DISABLED')?.toLowerCase() === 'true') return undefined;
+  if (options.usesApplicationProvider === true) return load().applicationTracing();
+  return wantsExport(options.log) ? load().exportingTracing(options) : undefined;
+}
+
+/**
+ * Reports whether the standard variables ask for an export. An unsupported value is only a warning, because platforms set these variables
+ * for all their programs, and a node must start without traces too.
+ */
+function wantsExport(log: TracingOptions['log']): boolean {
+  const endpoint = variable('OTEL_EXPORTER_OTLP_TRACES_ENDPOINT') ?? variable('OTEL_EXPORTER_OTLP_ENDPOINT');
+  const exporter = variable('OTEL_TRACES_EXPORTER') ?? (endpoint === undefined ? 'none' : 'otlp');
+  if (exporter === 'none') return false;
+  const protocol = variable('OTEL_EXPORTER_OTLP_TRACES_PROTOCOL') ?? variable('OTEL_EXPORTER_OTLP_PROTOCOL');
+  const off = (reason: string): false => {
+    log.warn(`tracing stays off: ${reason}`);
+    return false;
+  };
+  if (!exporter.split(/\s*,\s*/).includes('otlp')) return off(`OTEL_TRACES_EXPORTER is ${exporter}; set it to otlp`);
+  if (protocol !== undefined && protocol !== PROTOCOL)
+    return off(`the OTLP protocol is ${protocol}; set OTEL_EXPORTER_OTLP_TRACES_PROTOCOL to ${PROTOCOL}`);
+  // The text of the address stays out of the log, because it may contain a password.
+  if (endpoint !== undefined && !(/^https?:\/\//i.test(endpoint) && URL.canParse(endpoint)))
+    return off('the OTLP endpoint is no URL; set OTEL_EXPORTER_OTLP_ENDPOINT as in http://127.0.0.1:4318');
+  return true;
+}
+
+/** Returns a variable of this process, where the OpenTelemetry SDK also reads its settings. An empty variable counts as unset. */
+function variable(name: string): string | undefined {
+  return process.env[name]?.trim() || undefined;
+}
+
+/** Loads the OpenTelemetry SDK. The build leaves this call as it is, and puts the module into a file of its own beside each program. */
+function load(): typeof OpenTelemetry {
+  // oxlint-disable-next-line typescript/no-require-imports
+  return require('./opentelemetry') as typeof OpenTelemetry;
+}

@@ -1,0 +1,19 @@
+import type { Span, SpanAttributes, Tracer } from '@synod/runtime';
+
+/** Numbers of spans since the start. The difference is waiting for the next export, or was dropped. */
+export interface SpanCounts {
+  ended: number;
+  exported: number;
+}
+
+/** Tracer, with the methods that only its owner needs. */
+export interface Tracing extends Tracer {
+  readonly counts: Readonly<SpanCounts>;
+  /**
+   * Starts the span of a call from the application. The application's active span is the parent. Without one, the span starts a trace.
+   * @returns undefined if the trace is not sampled
+   */
+  begin(name: string, attributes: SpanAttributes): Span | undefined;
+  /** Exports the remaining spans. Never rejects, and does not wait long for a dead collector. */
+  close(): Promise<void>;
+}
