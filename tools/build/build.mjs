@@ -61,7 +61,8 @@ export async function addTracing(folder) {
   if (!readdirSync(folder).some((name) => /\.c?js$/.test(name) && loads(name))) return;
   // The ES modules of OpenTelemetry let esbuild drop unused code.
   const options = { entryPoints: [TRACING.source], mainFields: ['module', 'main'], sourcemap: false, write: false };
-  tracingBundle ??= build(bundleOptions(options));
+  // An application under Jest has no `import()`.
+  tracingBundle ??= build(bundleOptions({ ...options, supported: { 'dynamic-import': false } }));
   writeFileSync(path.join(folder, `${TRACING.required}.js`), (await tracingBundle).outputFiles[0].contents);
 }
 

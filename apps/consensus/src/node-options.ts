@@ -1,5 +1,16 @@
 import type { LeaseOptions, LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
-import type { Clock, Disk, Log, Probes, Random, Store, Timers, Tracer, Transport } from '@synod/runtime';
+import type {
+  Clock,
+  Disk,
+  Log,
+  Probes,
+  Random,
+  RequestObserver,
+  Store,
+  Timers,
+  Tracer,
+  Transport,
+} from '@synod/runtime';
 import type { Security } from './auth/security';
 import type { TokenProvider } from './auth/token-provider';
 import type { MaintenanceOptions } from './coordination-host';
@@ -40,6 +51,7 @@ export interface ConsensusNodeOptions {
     readonly log: Log;
     readonly probes: Probes;
     readonly tracer?: Tracer | undefined;
+    readonly requests?: RequestObserver | undefined;
   };
   readonly store: Store;
   /** Creates the provider of auth tokens. The default, `SimpleTokens`, replicates random tokens through the log. */

@@ -2,6 +2,7 @@ import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@sy
 import {
   countedRefusals,
   DataFolder,
+  exposeSpace,
   Metrics,
   nodeTracing,
   notifySystemd,
@@ -9,6 +10,7 @@ import {
   type Running,
   type ServiceContext,
   ServiceLog,
+  timedDisk,
 } from '@synod/service-kit';
 import type { LmdbStore } from '@synod/store';
 import { reportQuarantine, Scrubber, SelfRepair } from '@synod/membership';
@@ -25,7 +27,6 @@ import { LeaderChanges } from './health/leader-changes';
 import { exposeNode } from './health/node-metrics';
 import { NodeStorage } from './health/node-storage';
 import { QuorumProbe } from './health/quorum-probe';
-import { timedDisk } from './health/timed-disk';
 import { ClusterPlanner } from './leader/cluster-planner';
 import { MemberServers } from './member-servers';
 import { ConsensusNode } from './node';
@@ -43,8 +44,18 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   const refusals = countedRefusals(log, metrics);
   const data = await DataFolder.open({ folder: config.dataDir, nodeId: config.nodeId, ...DATA_FOLDER });
   const latencies = diskLatencies(metrics);
-  const disk = timedDisk(openDisk(data.folder), systemClock, latencies.log);
-  const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, disk, log, probes: noProbes, tracer };
+  const disk = timedDisk(openDisk(data.folder), metrics, latencies.log);
+  exposeSpace(metrics, data.folder);
+  const ports = {
+    clock: systemClock,
+    timers: systemTimers,
+    random: systemRandom,
+    disk,
+    log,
+    probes: noProbes,
+    tracer,
+    requests: metrics.requests,
+  };
   for (const served of [config.clients, config.peers]) await createCertificate(served);
   const servers = new MemberServers(config, { log, metrics, refusals, tracer, fault: end });
   await servers.listen();

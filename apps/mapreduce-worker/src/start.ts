@@ -6,6 +6,7 @@ import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
   DataFolder,
+  exposeSpace,
   Metrics,
   nodeTracing,
   openTls,
@@ -96,6 +97,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     worker.receive(session, message),
   );
   exposeWorker(metrics, { pool, outputs, shuffledBytes: () => shuffledBytes });
+  exposeSpace(metrics, data.folder);
   const status = new StatusServer(
     metrics,
     () => (worker.registered ? undefined : 'no master is connected'),

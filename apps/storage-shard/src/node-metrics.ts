@@ -60,4 +60,9 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
     'Prepared transactions that this leader was not told the outcome of.',
     ({ inDoubtCount }) => inDoubtCount,
   );
+  perGroup(
+    'synod_transactions_overdue',
+    'Transactions in doubt for so long that this leader asks their anchors.',
+    ({ shard }) => node.replicas.hosts.get(shard)?.overdueCount ?? 0,
+  );
 }

@@ -1,7 +1,18 @@
 import type { Guard } from '@synod/access';
 import type { LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
 import type { Coordination } from '@synod/metadata';
-import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
+import type {
+  Clock,
+  Disk,
+  Log,
+  PointStore,
+  Probes,
+  Random,
+  RequestObserver,
+  Timers,
+  Tracer,
+  Transport,
+} from '@synod/runtime';
 import type { ShardHostOptions } from './host/options';
 
 export interface StorageNodeOptions {
@@ -32,6 +43,7 @@ export interface StorageNodeOptions {
     readonly log: Log;
     readonly probes: Probes;
     readonly tracer?: Tracer | undefined;
+    readonly requests?: RequestObserver | undefined;
   };
   readonly store: PointStore;
   /** Free space on the node's disk, and the number of bytes to keep free. If absent, the disk is never full. */

@@ -5,6 +5,7 @@ import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc'
 import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
+  exposeSpace,
   Metrics,
   nodeTracing,
   openTls,
@@ -12,6 +13,7 @@ import {
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  timedDisk,
 } from '@synod/service-kit';
 import { readConfig } from './config';
 import { DiskWatch } from './disk/disk-watch';
@@ -45,10 +47,11 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     clock: systemClock,
     timers: systemTimers,
     random: systemRandom,
-    disk: openDisk(data.folder),
+    disk: timedDisk(openDisk(data.folder), metrics),
     log,
     probes: noProbes,
     tracer,
+    requests: metrics.requests,
   };
 
   // Peers and clients have separate servers and connections. Otherwise, a large scan or snapshot could delay heartbeats.
@@ -103,6 +106,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   });
   const watch = new DiskWatch({ storage, store, withdrawal: node.withdrawal, periodUs: checkPeriodUs, end, ports });
   exposeNode(metrics, node);
+  exposeSpace(metrics, data.folder);
   clientServer.addService('synod.storage.v1.Storage', storageService(node, guard), {
     identify: identifyWith(guard, 'synod.storage.v1.Storage'),
   });

@@ -8,6 +8,7 @@ import {
   type Log,
   type Probes,
   type Random,
+  type RequestObserver,
   serveRequests,
   type Timers,
   type Tracer,
@@ -38,6 +39,7 @@ export interface CoordinatorParts {
     readonly log: Log;
     readonly probes: Probes;
     readonly tracer?: Tracer | undefined;
+    readonly requests?: RequestObserver | undefined;
   };
   readonly guard: Guard;
   /** Addresses of the consensus members, which issue timestamps. */

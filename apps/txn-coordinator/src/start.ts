@@ -63,7 +63,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
       address: config.advertise,
       ...(config.httpListen === undefined ? {} : { httpAddress: config.httpListen }),
     },
-    ports: { ...clocks, transport, coordination, log, probes: noProbes, tracer },
+    ports: { ...clocks, transport, coordination, log, probes: noProbes, tracer, requests: metrics.requests },
     guard,
     oracle: config.consensus,
     options: { inflightMax: config.inflightMax, sessionsMax: config.sessionsMax },

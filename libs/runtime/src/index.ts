@@ -41,11 +41,13 @@ export { diskFolderParts, diskNameParts } from './disk-name';
 
 // Client and server for requests and responses over a `Transport`.
 export {
+  requestName,
   RequestStream,
   serveRequests,
   type ErrorResponse,
   type Numbered,
   type RemoteError,
+  type RequestObserver,
   type RequestProtocol,
 } from './request-stream';
 

@@ -147,7 +147,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
 
   private sendTraced(body: Req, options: RequestOptions, parent: Span): Promise<Exclude<Res, ErrorResponse>> {
     const attributes = { ...spanAttributes(body), 'server.address': this.address };
-    const span = parent.child(spanName(this.protocol, body), attributes, 'client');
+    const span = parent.child(requestName(this.protocol.name, kindOf(body)), attributes, 'client');
     return span.during(() => this.send(body, options, span.traceparent));
   }
 
@@ -234,6 +234,20 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   }
 }
 
+/** Metrics hooks for the requests that a server answers. */
+export interface RequestObserver {
+  nowUs(): number;
+  /** Called for each answer. @param result `ok`, or the kind of the error */
+  ended(protocol: string, kind: string, result: string, startedUs: number): void;
+}
+
+interface ServerPorts {
+  readonly transport: Transport;
+  readonly timers: Timers;
+  readonly tracer?: Tracer | undefined;
+  readonly requests?: RequestObserver | undefined;
+}
+
 const SIGN_OF_LIFE = { kind: 'error', error: { kind: 'unavailable', message: '' } } as const;
 
 /**
@@ -243,11 +257,7 @@ const SIGN_OF_LIFE = { kind: 'error', error: { kind: 'unavailable', message: '' 
  * @param options.failed called with every thrown error that is not a `SynodError`
  */
 export function serveRequests<Req, Res extends { readonly kind: string }>(
-  {
-    transport,
-    timers,
-    tracer,
-  }: { readonly transport: Transport; readonly timers: Timers; readonly tracer?: Tracer | undefined },
+  { transport, timers, tracer, requests }: ServerPorts,
   protocol: RequestProtocol<Req, Res>,
   handle: (request: Req, caller: Caller | undefined) => Promise<Res | ErrorResponse>,
   options: {
@@ -259,7 +269,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
 ): void {
   let inflight = 0;
   const handleTraced = ({ body, traceparent }: Numbered<Req>, caller: Caller | undefined) => {
-    const span = tracer?.resume(traceparent, spanName(protocol, body), spanAttributes(body), 'server');
+    const span = tracer?.resume(traceparent, requestName(protocol.name, kindOf(body)), spanAttributes(body), 'server');
     return span === undefined ? handle(body, caller) : span.during(() => handle(body, caller));
   };
   const accept = (connection: Connection<Numbered<Res | ErrorResponse>>): ConnectionHandler<Numbered<Req>> => {
@@ -279,6 +289,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
       inflight++;
       handled++;
       if (!signing) signLater();
+      const startedUs = requests?.nowUs() ?? 0;
       let body: Res | ErrorResponse;
       try {
         if (options.clusterId !== undefined) checkCluster(request.clusterId, options.clusterId());
@@ -291,6 +302,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
         inflight--;
         handled--;
       }
+      requests?.ended(protocol.name, kindOf(request.body), isError(body) ? body.error.kind : 'ok', startedUs);
       // The response could not be sent, because the client has disconnected or its queue is full. Close the connection, so that the
       // client's requests fail at once and not only after their timeout.
       if (!connection.send({ id: request.id, body })) connection.close();
@@ -300,6 +312,7 @@ export function serveRequests<Req, Res extends { readonly kind: string }>(
         if (inflight >= options.inflightMax) {
           const error: RemoteError = { kind: 'overloaded', message: `${options.inflightMax} requests are in progress` };
           connection.send({ id: request.id, body: { kind: 'error', error } });
+          requests?.ended(protocol.name, kindOf(request.body), error.kind, requests.nowUs());
           return;
         }
         void answer(request);
@@ -325,9 +338,13 @@ function checkCluster(wanted: string | undefined, own: string | undefined): void
   );
 }
 
-/** Returns the name of a request's span, such as `Storage/mutate`. */
-function spanName({ name }: { readonly name: string }, request: unknown): string {
-  return `${name.slice(name.lastIndexOf('.') + 1, name.lastIndexOf('/'))}/${(request as { kind?: string }).kind}`;
+/** Returns the name of a request in spans and metrics, such as `Storage/mutate`. */
+export function requestName(protocol: string, kind: string): string {
+  return `${protocol.slice(protocol.lastIndexOf('.') + 1, protocol.lastIndexOf('/'))}/${kind}`;
+}
+
+function kindOf(request: unknown): string {
+  return (request as { kind?: string }).kind ?? 'request';
 }
 
 function spanAttributes(request: unknown): SpanAttributes {

@@ -2,6 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
+  eventually,
   finished,
   freePortBase,
   freePorts,
@@ -11,6 +12,7 @@ import {
   WORKSPACE,
 } from '@synod/harness';
 import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
+import { OtlpReceiver, pathsBelow } from '@synod/tracing/testing';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
 const SIZE_MAX_MB = 80;
@@ -68,6 +70,7 @@ async function runProgram(file: string, node: string = process.execPath): Promis
 const readme = codeIn(readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8'));
 const [first = '', job = ''] = readme;
 let cluster: LoggedProcess;
+let receiver: OtlpReceiver;
 
 beforeAll(async () => {
   await run(process.execPath, [path.join(WORKSPACE, 'tools/run.mjs'), 'package', folder]);
@@ -78,9 +81,11 @@ beforeAll(async () => {
   const portBase = await freePortBase((base) =>
     planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
   );
+  receiver = await OtlpReceiver.listen();
   cluster = new LoggedProcess('synod', {
     program: path.join(folder, 'node_modules/synod/bin/synod.cjs'),
     flags: ['up', '--single', '--json', '--port-base', String(portBase)],
+    env: receiver.env,
     folder,
   });
   const ready = JSON.parse(await cluster.logged('"ready":true')) as { consensus: string[] };
@@ -89,6 +94,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster.end('SIGTERM');
+  await receiver.close();
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -154,6 +160,16 @@ it('a CommonJS program can use the package', async () => {
   const script =
     "const { connect } = require('synod'); connect().then((synod) => synod.close()).then(() => console.log('ok'));";
   expect(await run(process.execPath, ['-e', script], { env: { SYNOD_ENDPOINTS: endpoints } })).toBe('ok\n');
+});
+
+it('the variables of OpenTelemetry make a program and the services export one trace', async () => {
+  const script = "require('synod').connect().then((synod) => synod.kv.put('a', 'b').then(() => synod.close()));";
+  const env = { SYNOD_ENDPOINTS: endpoints, ...receiver.env, OTEL_SERVICE_NAME: 'shop' };
+  await run(process.execPath, ['-e', script], { env });
+  const synced = 'Storage/mutate > [storage-shard] Storage/mutate > paxos.propose > wal.sync';
+  const { spans } = receiver;
+  await eventually('the trace', () => spans.some((span) => pathsBelow(span, spans).includes(synced)));
+  expect(spans.filter(({ parentId }) => parentId === '')).toMatchObject([{ service: 'shop', name: 'kv.put' }]);
 });
 
 it('every exported name is documented, and the examples in the documentation compile and run', async () => {

@@ -130,6 +130,11 @@ export class ShardHost {
     return this.inDoubt.size;
   }
 
+  /** Number of transactions that are still in doubt although the shard has begun to ask their anchors. */
+  get overdueCount(): number {
+    return [...this.inDoubt.olderThan(this.options.sweepAfterUs)].length;
+  }
+
   /** Connects this host to its Paxos group. Call this method once, before any other method. */
   attach(group: Group<ShardResult>): void {
     this.leadership.attach(group);

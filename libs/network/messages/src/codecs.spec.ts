@@ -125,3 +125,27 @@ describe('codecs', () => {
     expect(() => storageProtocol().up.decode(Buffer.from([0xff, 0xff, 0xff]))).toThrow();
   });
 });
+
+describe('trace context', () => {
+  const traceparent = '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01';
+
+  it.each<[string, Codec<Numbered<unknown>>, unknown]>([
+    ['storage', storageProtocol().up, { kind: 'hold', shard: 1, readTs: TS }],
+    ['coordinator', coordinatorProtocol().up, { kind: 'begin' }],
+    ['oracle', oracleProtocol().up, { kind: 'timestamps', count: 1 }],
+  ])('each %s request of a batch keeps its own traceparent', (_name, codec, body) => {
+    const batch = [
+      { id: 1, body },
+      { id: 2, body, traceparent },
+      { id: 3, body },
+    ];
+    expect(codec.decode(codec.encode(batch))).toEqual(batch);
+  });
+
+  it('an untraced request has no byte for tracing', () => {
+    const bytes = oracleProtocol().up.encode([
+      { id: 1, body: { kind: 'timestamps', count: 2 }, traceparent: undefined },
+    ]);
+    expect(Buffer.from(bytes).toString('hex')).toBe('0a0408011002');
+  });
+});

@@ -24,6 +24,7 @@ export { UsageError } from './usage-error';
 export { countedRefusals, openTls, type NodeTls } from './node-tls';
 export { nodeTracing } from './node-tracing';
 export { createFolder, DataFolder, FIXTURES, isDataFolder, type Version } from './data-folder';
+export { exposeSpace, timedDisk } from './disk-metrics';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';
 export { ServiceLog } from './service-log';

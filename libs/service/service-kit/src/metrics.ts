@@ -1,11 +1,14 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { RpcObserver } from '@synod/rpc';
+import type { RequestObserver } from '@synod/runtime';
 import { MetricSet, type Reading } from './metric-set';
+import { RequestMetrics } from './request-metrics';
 import { StreamTraffic } from './stream-traffic';
 
 /** Prometheus metrics of a service. The metrics describe gRPC calls, the Node.js process, and the service itself. */
 export class Metrics extends MetricSet {
   readonly rpc: RpcObserver;
+  readonly requests: RequestObserver;
   /** Metrics exported without the `service` and `node` labels, such as Node.js, process and etcd-compatible metrics. */
   readonly unlabelled: MetricSet;
   private readonly process = new Registry();
@@ -38,6 +41,7 @@ export class Metrics extends MetricSet {
       labelNames: ['method'],
       registers,
     }));
+    this.requests = new RequestMetrics(this.registry);
     const traffic = new StreamTraffic(this.registry);
     // Functions that update the metrics of a finished call, by method and status. They are cached, because finding a metric by its labels
     // takes longer than updating it.

@@ -36,6 +36,9 @@ export class StatusServer {
     tls: TlsMaterial | undefined,
     pages: Readonly<Record<string, PageHandler>> = {},
   ) {
+    metrics.gauge('synod_ready', 'Whether /readyz answers with 200.', [], () => [
+      { labels: {}, value: Number(ready() === undefined) },
+    ]);
     const paths = ['/metrics', '/healthz', '/readyz', ...Object.keys(pages)];
     this.answer = async (request) => {
       const { method, path, peer } = request;

@@ -1,0 +1,217 @@
+# Alerts for Synod. `critical`: clients are affected now. `warning`: act today. `info`: act when convenient.
+# The annotation `action` says what to do. Test a change with: promtool test rules alerts.test.yml
+groups:
+  - name: synod-availability
+    rules:
+      # A dead node exports nothing, so the rule remembers the services of the last day.
+      - alert: SynodServiceUnavailable
+        expr: |
+          group by (cluster, service) (max_over_time(synod_ready[1d]))
+            unless on (cluster, service) (synod_ready == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No {{ $labels.service }} node is ready.'
+          action: >-
+            Run `synod status`, and read `/readyz` of the nodes for the reason. Start the nodes that are down. If most
+            consensus members are lost for good, see "Lost quorum" in docs/operations.md.
+
+      - alert: SynodShardsWithoutLeader
+        expr: count by (cluster) (max by (cluster, group) (synod_group_leader{service="storage-shard"}) == 0)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} shards have no leader. Their keys are unavailable.'
+          action: >-
+            Run `synod shards` to find the replicas of these shards. Start their nodes, or mend the network between
+            them. A shard needs a majority of its replicas.
+
+      - alert: SynodNodeDown
+        expr: up{job="synod"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Prometheus cannot reach {{ $labels.instance }}.'
+          action: >-
+            Start the node, and read the end of its log for the cause. If the node runs, check the network and
+            Prometheus's certificate.
+
+      - alert: SynodNodeNotReady
+        expr: synod_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} runs but is not ready.'
+          action: >-
+            Read `/readyz` at {{ $labels.instance }}: the answer names the reason.
+
+      - alert: SynodNodeRestarts
+        expr: changes(process_start_time_seconds{job="synod"}[15m]) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has restarted {{ $value }} times in 15 minutes.'
+          action: >-
+            Look for lines that begin with `error:` in its log. If there are none, look for the out-of-memory killer in
+            the kernel's log.
+
+      - alert: SynodFrequentElections
+        expr: count by (cluster, service) (max by (cluster, service, group) (changes(synod_group_ballot_round[15m])) > 5)
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} groups of {{ $labels.service }} have had more than five elections in 15 minutes.'
+          action: >-
+            A leader that is silent for a second is replaced. Look for slow syncs and a blocked event loop on the
+            dashboards, and for packet loss.
+
+      # A redirect to the leader and a wrong request are no failures of the cluster.
+      - alert: SynodRequestsFail
+        expr: |
+          sum by (cluster, service) (rate(synod_requests_total{result=~"unavailable|overloaded|outcome-unknown|no-space|corrupt"}[5m]))
+            / sum by (cluster, service) (rate(synod_requests_total[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} fail.'
+          action: >-
+            Find the kind of error in the panel "Failed requests". For `overloaded`, reduce the load or add nodes. For
+            `no-space`, free disk space. Otherwise run `synod status`.
+
+  - name: synod-data
+    rules:
+      - alert: SynodShardsUnderReplicated
+        expr: max by (cluster) (synod_shards_under_replicated) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} shards have too few running replicas, and tolerate fewer failures.'
+          action: >-
+            Start the missing storage node, or add one. `synod moves` shows the progress of the repair. See "Lose a
+            node" in docs/operations.md.
+
+      # Nodes are scraped at different moments, so the rule compares with the log of two minutes ago.
+      - alert: SynodReplicaLags
+        expr: |
+          count by (cluster, node) (
+            synod_group_applied < on (cluster, group) group_left () max by (cluster, group) (synod_group_chosen offset 2m)
+          )
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} replicas on {{ $labels.node }} are more than two minutes behind their groups.'
+          action: >-
+            Check the disk and the network of the node. A new replica lags until its snapshot has arrived; `synod moves`
+            shows the progress.
+
+      - alert: SynodTransactionsStuck
+        expr: sum by (cluster, node) (synod_transactions_overdue) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} transactions on {{ $labels.node }} stay in doubt, and keep their keys locked.'
+          action: >-
+            The shards cannot reach the anchor shards of these transactions. Run `synod shards`, and check the network
+            between the storage nodes. The transactions then end by themselves.
+
+      - alert: SynodCorruptionFound
+        expr: synod_harmed_folders > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} has found corrupt data, and has put it in quarantine.'
+          action: >-
+            The node recovers from its peers. Check its disk and its memory. Then delete the folders `harmed-*` in its
+            data folder, and restart the node.
+
+      - alert: SynodReplicasDiffer
+        expr: sum by (cluster, node) (increase(synod_digest_checks_total{result="no-majority"}[1h])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'The replicas of a shard differ, and no majority agrees.'
+          action: >-
+            The log of {{ $labels.node }} names the shard. Start any missing replica. If all replicas run, restore a
+            backup. See "The disk of a storage node" in docs/operations.md.
+
+      - alert: SynodReplicaOutvoted
+        expr: sum by (cluster, node) (increase(synod_digest_checks_total{result="outvoted"}[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'A replica differed from the majority of its shard, and is rebuilt.'
+          action: >-
+            The log of {{ $labels.node }} names the replica. Check the disk and the memory of its machine.
+
+      - alert: SynodCoordinationAlarm
+        expr: max by (cluster) (synod_coordination_alarms) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The coordination service has raised an alarm, and refuses writes.'
+          action: >-
+            `etcdctl alarm list` names the member and the alarm. See "Alarms" in docs/operations.md.
+
+  - name: synod-resources
+    rules:
+      - alert: SynodDiskFull
+        expr: synod_disk_full == 1
+        labels: { severity: critical }
+        annotations:
+          summary: 'The disk of {{ $labels.node }} is full. Its shards refuse new data.'
+          action: >-
+            Enlarge the disk, delete keys, or add a storage node. See "The disk of a storage node" in
+            docs/operations.md.
+
+      - alert: SynodDiskAlmostFull
+        expr: synod_filesystem_free_bytes / synod_filesystem_size_bytes < 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Only {{ $value | humanizePercentage }} of the disk of {{ $labels.node }} is free.'
+          action: >-
+            Enlarge the disk or add a node. A shorter `synod settings --retention` frees old versions of the store
+            sooner.
+
+      - alert: SynodCoordinationQuotaAlmostUsed
+        expr: synod_store_in_use_bytes / (synod_store_quota_bytes > 0) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} uses {{ $value | humanizePercentage }} of its quota.'
+          action: >-
+            Compact the history, or raise `--quota-backend-bytes`. See "Space" in docs/operations.md.
+
+      - alert: SynodSlowSyncs
+        expr: histogram_quantile(0.99, sum by (cluster, node, le) (rate(synod_wal_sync_seconds_bucket[5m]))) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'One sync in a hundred on {{ $labels.node }} takes {{ $value | humanizeDuration }} or longer.'
+          action: >-
+            Every write waits for this sync. Move other programs off the disk, or give the node a faster disk.
+
+      - alert: SynodEventLoopBlocked
+        expr: nodejs_eventloop_lag_p99_seconds{job="synod"} > 0.25
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The event loop of {{ $labels.instance }} is late by {{ $value | humanizeDuration }}.'
+          action: >-
+            The node lacks processor time. Raise its CPU limit, move other programs away, or add nodes.
+
+      - alert: SynodCertificateExpires
+        expr: synod_certificate_expiry_timestamp_seconds - time() < 14 * 24 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: 'A certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}.'
+          action: >-
+            Run `synod certs renew`, and copy the new files to the node. It needs no restart. See "Renewal and lost
+            keys" in docs/operations.md.
+
+      - alert: SynodSpansDropped
+        expr: |
+          sum by (cluster, node) (rate(synod_spans_total{state="exported"}[5m]))
+            / sum by (cluster, node) (rate(synod_spans_total{state="ended"}[5m])) < 0.9
+        for: 15m
+        labels: { severity: info }
+        annotations:
+          summary: 'The collector receives only {{ $value | humanizePercentage }} of the spans of {{ $labels.node }}.'
+          action: >-
+            If the node's log names an error of the collector, mend the collector. Otherwise let the clients sample
+            fewer traces.

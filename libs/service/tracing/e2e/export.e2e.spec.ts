@@ -1,0 +1,61 @@
+import { readFileSync } from 'node:fs';
+import { builtProgram, eventually } from '@synod/harness';
+import type * as OpenTelemetry from '../src/opentelemetry';
+import { OtlpReceiver } from '../src/testing';
+import type { Tracing } from '../src/tracing';
+
+const QUEUE_SPANS = 100;
+const BATCH_SPANS = 10;
+
+let receiver: OtlpReceiver;
+let tracing: Tracing;
+let lines: string[];
+
+function record(count: number): void {
+  for (let n = 0; n < count; n++) tracing.begin('call', {})?.end();
+}
+
+beforeEach(async () => {
+  receiver = await OtlpReceiver.listen();
+  const limits = { OTEL_BSP_MAX_QUEUE_SIZE: `${QUEUE_SPANS}`, OTEL_BSP_MAX_EXPORT_BATCH_SIZE: `${BATCH_SPANS}` };
+  jest.replaceProperty(process, 'env', { ...receiver.env, ...limits });
+  lines = [];
+  const log = { info: (line: string) => lines.push(line), warn: (line: string) => lines.push(line) };
+  const bundle = jest.requireActual<typeof OpenTelemetry>(builtProgram('consensus', 'opentelemetry.js'));
+  tracing = bundle.exportingTracing({ service: 'synod-consensus', instance: 'n1', log });
+});
+
+afterEach(async () => {
+  await tracing.close();
+  await receiver.close();
+  jest.restoreAllMocks();
+});
+
+it('a program contains no code of the OpenTelemetry SDK', () => {
+  const has = (file: string): boolean => readFileSync(builtProgram('cli', file)).includes('@opentelemetry/sdk-trace');
+  expect([has('main.bundle.js'), has('opentelemetry.js')]).toEqual([false, true]);
+});
+
+it('while the collector is frozen, a process keeps only a bounded queue of spans', async () => {
+  receiver.behaviour = 'hang';
+  record(BATCH_SPANS);
+  await eventually('an export', () => receiver.unanswered > 0);
+  record(50 * QUEUE_SPANS);
+  receiver.thaw();
+  await eventually('the queue to drain', () => tracing.counts.exported >= QUEUE_SPANS + BATCH_SPANS);
+  // The queue is in order, so this span arrives last.
+  tracing.begin('last', {})?.end();
+  await eventually('the last span', () => receiver.spans.at(-1)?.name === 'last');
+  expect(receiver.spans).toHaveLength(BATCH_SPANS + QUEUE_SPANS + 1);
+});
+
+it('an outage of the collector is logged once, and so is its end', async () => {
+  receiver.behaviour = 'reject';
+  record(3 * BATCH_SPANS);
+  await eventually('three exports', () => receiver.exports === 3);
+  receiver.behaviour = 'accept';
+  record(1);
+  await eventually('the span', () => tracing.counts.exported === 1);
+  expect(lines).toEqual([expect.stringContaining('takes no spans'), 'the collector takes spans again']);
+  expect(tracing.counts.ended).toBe(3 * BATCH_SPANS + 1);
+});

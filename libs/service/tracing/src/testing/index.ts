@@ -1,0 +1,2 @@
+export { OtlpReceiver } from './otlp-receiver';
+export { pathsBelow, type SeenSpan } from './span-paths';
