@@ -117,12 +117,12 @@ describe('traces', () => {
     await application.trace(() => putThrough('follower'), `${served} > Forward/propose > Forward/propose > ${LOGGED}`);
   });
 
-  it('a job leads through the master to the tasks on a worker, and the log names the trace', async () => {
+  it('a job leads through the master and a worker to the sync of its results, and the log names the trace', async () => {
     const job = `jobs.run > ${call('mapreduce-master', 'synod.mapreduce.v1.MapReduce/SubmitJob')} > job`;
     const root = await application.trace(
       () => countWords(synod, place.folder),
       `${job} > [mapreduce-worker] job.map`,
-      `${job} > [mapreduce-worker] job.reduce`,
+      `${job} > [mapreduce-worker] job.reduce > [storage-shard] Storage/commit-one-phase > ${LOGGED}`,
       `${job} > job.commit`,
     );
     const lines = () =>

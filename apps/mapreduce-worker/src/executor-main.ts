@@ -9,6 +9,8 @@ import { Executor, type ExecutorReport, type Order } from '@synod/engine';
 import { type ExecutorMessage, MESSAGES_FD } from './executor/channels';
 import { containUserCode } from './executor/containment';
 import { grpcShuffle } from './executor/grpc-shuffle';
+import { TraceRelay } from './executor/trace-relay';
+import type { TracedOrder } from './pool/assignment';
 import { clusterStore } from './store/cluster-store';
 
 /**
@@ -19,23 +21,25 @@ function main(): void {
   let bundle: string | undefined;
   containUserCode(send, () => bundle);
   new Worker(path.join(__dirname, 'watchdog-main.js'), { execArgv: [] });
+  const tracer = new TraceRelay();
   let executor: Executor | undefined;
-  process.on('message', (order: Order) => {
+  process.on('message', (order: Order & TracedOrder) => {
     if (order.program.kind === 'user') bundle = order.program.path;
-    executor ??= createExecutor(order.token);
+    tracer.follow(order.traceparent);
+    executor ??= createExecutor(order.token, tracer);
     void executor.run(order);
   });
   send({ kind: 'ready' });
 }
 
 /** @param token secret of the job in a secure cluster. Never passed on the command line, which any local user can read. */
-function createExecutor(token: string | undefined): Executor {
+function createExecutor(token: string | undefined, tracer: TraceRelay): Executor {
   const [consensus = '', credentialsFile = '', certsDir = ''] = process.argv.slice(2);
   const endpoints = consensus.split(',').filter((address) => address !== '');
   const password = credentialsFile === '' ? undefined : readCredentials(credentialsFile);
   const tls = certsDir === '' ? undefined : clientTlsFiles(certsDir);
   const credentials = token === undefined ? password : { token };
-  const store = clusterStore(() => connect({ endpoints, credentials, tls }));
+  const store = clusterStore(() => connect({ endpoints, credentials, tls, tracer }));
   const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
   return new Executor({ report, shuffle: grpcShuffle(channels, token), store });
 }

@@ -108,7 +108,8 @@ export class Worker {
     files.open(job);
     const bundle = bundleSha256 && (await files.bundle(job, () => fetchBundle(master, bundleSha256)));
     if (!this.ledger.isRunning(attempt)) return this.endSpan(attempt, STOPPED);
-    const order = orderOf(task, { bundle, outputs, runFile: files.runFile(job, attempt) });
+    const traceparent = this.spans.get(attempt)?.traceparent;
+    const order = { ...orderOf(task, { bundle, outputs, runFile: files.runFile(job, attempt) }), traceparent };
     const end = await pool.run({ job, order, careful, print: (text) => this.logs.append(job, attempt, text) });
     const { output, token } = order;
     if (end.kind !== 'finished' || !this.ledger.isRunning(attempt)) {

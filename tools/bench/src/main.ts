@@ -7,6 +7,7 @@ import { elasticArea } from './store/elastic-area';
 import { secureArea } from './store/secure-area';
 import { storeArea } from './store/store-area';
 import { txnArea } from './store/txn-area';
+import { tracingArea } from './tracing/area';
 
 /** Benchmarks by name. Each function runs one benchmark and returns a table of results. */
 const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: string) => Promise<string>>> = {
@@ -19,6 +20,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   jobs: (say) => jobsArea(say, process.argv.slice(3)),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
   playground: playgroundArea,
+  tracing: tracingArea,
 };
 
 async function main(): Promise<void> {

@@ -15,12 +15,12 @@ export function transfer(synod: Synod): Promise<void> {
   });
 }
 
-/** Runs a job over one small file until it ends. */
+/** Runs a job that counts the words of a small file into the store, and waits until it ends. */
 export async function countWords(synod: Synod, parent: string): Promise<void> {
   const folder = mkdtempSync(path.join(parent, 'job-'));
   const input = path.join(folder, 'words.txt');
   writeFileSync(input, 'to be or not to be\n');
-  const job = await synod.jobs.run('wordcount', { input, output: path.join(folder, 'out') });
+  const job = await synod.jobs.run('wordcount', { input, output: `store:counts/${path.basename(folder)}/` });
   expect((await job.done()).state).toBe('succeeded');
 }
 

@@ -3,8 +3,13 @@ import type { JobId } from '@synod/mapreduce';
 
 type ExecutorPaths = 'scratchPrefix' | 'placeFile';
 
+export interface TracedOrder {
+  /** W3C trace context of the attempt's span; absent if the job is not traced. */
+  readonly traceparent?: string | undefined;
+}
+
 /** Instruction for running an attempt. It omits the file paths that are specific to the executor. */
-export type TaskOrder = Omit<MapOrder, ExecutorPaths> | Omit<ReduceOrder, ExecutorPaths>;
+export type TaskOrder = (Omit<MapOrder, ExecutorPaths> | Omit<ReduceOrder, ExecutorPaths>) & TracedOrder;
 
 /** Attempt that the worker hands to its pool of executors. */
 export interface Assignment {
