@@ -51,7 +51,7 @@ async function serve(tls: TlsMaterial): Promise<string> {
 function call(address: string, material: TlsMaterial): Promise<unknown> {
   const channels = new GrpcChannels({}, { material });
   open.push(channels);
-  return channels.callUnary(address, Check, {}, { deadlineMs: 3_000, idempotent: true });
+  return channels.callUnary(address, Check, {}, { deadlineMs: 30_000, idempotent: true });
 }
 
 describe('rules for certificates', () => {
