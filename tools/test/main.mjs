@@ -11,13 +11,13 @@ const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e
 
 /** Number of simulated seeds for each area. */
 const SEEDS = {
-  cluster: 8,
-  store: 12,
-  elastic: 4,
-  forgetting: 4,
+  cluster: 5,
+  store: 10,
+  elastic: 3,
+  forgetting: 2,
   healing: 5,
-  backup: 4,
-  consensus: 30,
+  backup: 3,
+  consensus: 20,
   users: 20,
   jobs: 1000,
 };

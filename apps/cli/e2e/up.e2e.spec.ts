@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import path from 'node:path';
-import { eventually, synod, whereInstalled } from '@synod/harness';
+import { eventually, IN_CAMPAIGN, synod, whereInstalled } from '@synod/harness';
 import { onTerminal, Place, TINY, type ReadyLine, type Up } from './test-cluster';
 
 let place: Place;
@@ -124,7 +124,7 @@ describe('synod up that cannot start', () => {
     expect(small.processes()).toEqual([]);
   });
 
-  it.each([
+  const foreignFolders = [
     ['another version', { format: 99 }, /storage-shard-2 does not start: .*has format 99, this release reads 4;/],
     ['another node', { nodeId: 'elsewhere' }, /storage-shard-2 does not start: .* belongs to node elsewhere, not to/],
     [
@@ -132,18 +132,24 @@ describe('synod up that cannot start', () => {
       { clusterId: 'c0ffee' },
       /storage-shard-2 does not start: .*storage-shard-2 belongs to cluster c0ffee, /,
     ],
-  ])('refuses a data folder of %s, and leaves it as it is', async (_, change, message) => {
-    const file = path.join(small.data, 'storage-shard-2', 'VERSION');
-    const version = readFileSync(file, 'utf8');
-    const foreign = JSON.stringify({ ...(JSON.parse(version) as object), ...change });
-    writeFileSync(file, foreign);
-    try {
-      expect(await refusal()).toMatch(message);
-      expect(readFileSync(file, 'utf8')).toBe(foreign);
-    } finally {
-      writeFileSync(file, version);
-    }
-  });
+  ] as const;
+
+  // The unit tests of the data folder cover the first two cases.
+  it.each(IN_CAMPAIGN ? foreignFolders : foreignFolders.slice(-1))(
+    'refuses a data folder of %s, and leaves it as it is',
+    async (_, change, message) => {
+      const file = path.join(small.data, 'storage-shard-2', 'VERSION');
+      const version = readFileSync(file, 'utf8');
+      const foreign = JSON.stringify({ ...(JSON.parse(version) as object), ...change });
+      writeFileSync(file, foreign);
+      try {
+        expect(await refusal()).toMatch(message);
+        expect(readFileSync(file, 'utf8')).toBe(foreign);
+      } finally {
+        writeFileSync(file, version);
+      }
+    },
+  );
 
   it('rejects an unknown cluster file', async () => {
     const file = path.join(small.data, 'cluster.json');

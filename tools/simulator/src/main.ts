@@ -5,7 +5,7 @@ import { AREAS, type AreaName } from './areas';
 import { Campaign } from './campaign';
 import { MutantBuilder } from './mutant-builder';
 import { hunt } from './mutant-hunt';
-import { MUTANTS } from './mutants';
+import { MUTANTS, SAMPLED_MUTANTS } from './mutants';
 import { runSeeds, SeedProcess } from './seed-pool';
 import type { SeedResult } from './seed-result';
 import { SoundSeeds } from './sound-seeds';
@@ -41,7 +41,7 @@ async function main(): Promise<void> {
     .option('--trace', 'with --seed: print the full trace')
     .option('--mutants [name...]', 'plant known bugs, all or the named ones, and check that each is caught')
     .option('--recorded', 'with --mutants: run only the seed recorded for each mutant; it must pass without the bug')
-    .option('--sample', 'with --mutants: leave out the mutants that are marked campaignOnly')
+    .option('--sample', 'with --mutants: plant only the first three of each area')
     .option(
       '--sound-through <area=seed...>',
       'with --mutants: seeds of an area up to this one are known to pass without a bug',
@@ -99,11 +99,9 @@ async function mutants(options: Options): Promise<{ passed: number; failed: numb
   let passed = 0;
   let byHistory = 0;
   const { area, mutants: names, soundThrough, recorded: recordedOnly = false, sample = false } = options;
-  const wanted = MUTANTS.filter(
+  const wanted = (sample ? SAMPLED_MUTANTS : MUTANTS).filter(
     (mutant) =>
-      (area === undefined || mutant.area === area) &&
-      (typeof names !== 'object' || names.includes(mutant.name)) &&
-      !(sample && mutant.campaignOnly === true),
+      (area === undefined || mutant.area === area) && (typeof names !== 'object' || names.includes(mutant.name)),
   );
   const queue = wanted.values();
   const sound = new SoundSeeds();

@@ -23,7 +23,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'restore-skips-an-unfinished-part',
-    campaignOnly: true,
     area: 'backup',
     breaks: 'A restore records a part only after all its keys are written.',
     file: 'libs/cluster/backup/src/restore.ts',

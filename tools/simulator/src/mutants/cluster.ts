@@ -14,7 +14,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'skip-read-validation',
-    campaignOnly: true,
     area: 'cluster',
     breaks: 'A transaction commits only if the versions that it read are still the newest.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
@@ -56,7 +55,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'unknown-reported-as-aborted',
-    campaignOnly: true,
     area: 'cluster',
     breaks: 'A failed call reports an unknown outcome if the operation may have taken effect.',
     file: 'libs/cluster/client/src/transaction-client.ts',
@@ -68,7 +66,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lost-write-sent-again',
-    campaignOnly: true,
     area: 'cluster',
     breaks: 'A request is retried only if it had no effect or is idempotent.',
     file: 'libs/runtime/src/retry.ts',

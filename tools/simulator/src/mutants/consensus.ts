@@ -3,7 +3,6 @@ import { HISTORIES, type Mutant } from './mutant';
 export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   {
     name: 'vote-before-sync',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'An acceptor makes a vote durable before it sends the vote.',
     file: 'libs/replication/groups/src/replica-host.ts',
@@ -24,7 +23,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'last-batch-cut-off-first',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'The old copy of the last batch is deleted only after the new copy is durable.',
     file: 'libs/replication/wal/src/last-batch.ts',
@@ -36,7 +34,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'forget-a-promise',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'After a restart, an acceptor still knows its promises.',
     file: 'libs/algorithms/paxos/src/replica.ts',
@@ -57,7 +54,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'minority-is-a-quorum',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'Any two quorums share a member.',
     file: 'libs/algorithms/paxos/src/members.ts',
@@ -79,7 +75,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-before-applied',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'A member serves a linearizable read only after it has applied everything that the leader had applied.',
     file: 'apps/consensus/src/coordination-host.ts',
@@ -120,7 +115,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'state-outside-the-log',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'The effect of a command depends only on the replicated state.',
     file: 'apps/consensus/src/state/state-machine.ts',
@@ -132,7 +126,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-one-instance-short',
-    campaignOnly: true,
     area: 'consensus',
     breaks:
       'A member serves a linearizable read only after it has applied the last entry that the leader had applied, not the one before.',
@@ -179,7 +172,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'configuration-not-stored',
-    campaignOnly: true,
     area: 'consensus',
     breaks:
       'A membership change and the configuration that results from it are stored in one transaction, so that a restart finds the new configuration.',
@@ -198,7 +190,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'old-quorum-only',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'A candidate that learns of a membership change runs phase 1 again, with a quorum of the new members.',
     file: 'libs/algorithms/paxos/src/replica.ts',
@@ -209,7 +200,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ballot-reused-after-restart',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'A candidate makes its round durable before it sends the round to anyone.',
     file: 'libs/algorithms/paxos/src/acceptor.ts',
@@ -220,7 +210,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-joins-a-running-round',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'A read is confirmed only by a round that began after the read arrived.',
     file: 'apps/consensus/src/requests/read-gate.ts',
@@ -242,7 +231,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-event-before-chosen',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'A leader applies a command, and shows it to watches, only after a majority has accepted it.',
     file: 'libs/algorithms/paxos/src/leadership.ts',
@@ -253,7 +241,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'watch-passes-over-a-snapshot',
-    campaignOnly: true,
     area: 'consensus',
     breaks:
       'After a member has installed a snapshot, its watches read the missed events from the history in the snapshot.',
@@ -275,7 +262,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'timestamp-window-not-logged',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'Timestamps stay below a bound that is already in the log.',
     file: 'libs/cluster/metadata/src/oracle.ts',
@@ -329,7 +315,6 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'compaction-of-the-present',
-    campaignOnly: true,
     area: 'consensus',
     breaks: 'A compaction removes only versions that no revision from its own on can show.',
     file: 'apps/consensus/src/state/compaction.ts',

@@ -35,7 +35,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'learner-counts-as-voter',
-    campaignOnly: true,
     area: 'elastic',
     breaks: 'The vote of a learner counts in no quorum.',
     file: 'libs/algorithms/paxos/src/members.ts',
@@ -56,7 +55,6 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'applied-index-not-atomic',
-    campaignOnly: true,
     area: 'elastic',
     breaks: 'One store transaction writes the state of a shard and its applied index.',
     file: 'libs/replication/groups/src/replica-host.ts',

@@ -53,7 +53,6 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'forgotten-commit-runs-again',
-    campaignOnly: true,
     area: 'forgetting',
     breaks: 'A shard refuses transactions that began below its floor.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
@@ -91,6 +90,5 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     replace: 'wallMs',
     killedBy: ['garbage-is-collected'],
     seed: 64,
-    campaignOnly: true,
   },
 ];

@@ -54,7 +54,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'odd-replica-stays',
-    campaignOnly: true,
     area: 'healing',
     breaks: 'A replica that differs from the majority is rebuilt.',
     file: 'apps/storage-shard/src/health/digest-checks.ts',
@@ -82,7 +81,6 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     replace: 'false',
     killedBy: ['right-copy-survives'],
     seed: 23,
-    campaignOnly: true,
   },
   {
     name: 'voter-leaves-uncompared',

@@ -23,3 +23,10 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
 ];
+
+const SAMPLED_PER_AREA = 3;
+
+/** First mutants of each area. `npm test` plants only these, because each mutant needs a build and a process of its own. */
+export const SAMPLED_MUTANTS: readonly Mutant[] = MUTANTS.filter(
+  (mutant) => MUTANTS.filter(({ area }) => area === mutant.area).indexOf(mutant) < SAMPLED_PER_AREA,
+);

@@ -3,8 +3,6 @@ import type { AreaName } from '../areas';
 /** Mutant: a deliberate bug that the simulator's checks must catch. A source patch plants the bug at build time. */
 export interface Mutant {
   readonly name: string;
-  /** Whether the mutant runs only in `npm run campaign`, and not in `npm test`. Allowed only if another mutant tests the same check. */
-  readonly campaignOnly?: true;
   /** Kind of simulation that must find the bug. */
   readonly area: AreaName;
   /** Rule that the mutant breaks. */

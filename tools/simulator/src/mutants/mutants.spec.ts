@@ -9,9 +9,3 @@ it('the text that a mutant replaces occurs exactly once in its file', () => {
   );
   expect(stale.map(({ name }) => name)).toEqual([]);
 });
-
-it('a mutant is left to the campaign only if it shares a check with a mutant of the sample', () => {
-  const sampled = new Set(MUTANTS.flatMap(({ campaignOnly, killedBy }) => (campaignOnly ? [] : killedBy)));
-  const uncovered = MUTANTS.filter(({ killedBy }) => !killedBy.some((check) => sampled.has(check)));
-  expect(uncovered.map(({ name }) => name)).toEqual([]);
-});

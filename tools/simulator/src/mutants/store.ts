@@ -3,7 +3,6 @@ import { HISTORIES, type Mutant } from './mutant';
 export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'range-not-locked',
-    campaignOnly: true,
     area: 'store',
     breaks: 'Nobody writes into a range that a prepared transaction has scanned.',
     file: 'apps/storage-shard/src/state/lock-table.ts',
@@ -24,7 +23,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'range-misses-a-deletion',
-    campaignOnly: true,
     area: 'store',
     breaks: 'The validation of a range notices a deleted row.',
     file: 'apps/storage-shard/src/host/range-validation.ts',
@@ -35,7 +33,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'range-ignores-an-intent',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A range cannot be locked while a prepared transaction writes into the range.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
@@ -46,7 +43,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refusal-not-recorded',
-    campaignOnly: true,
     area: 'store',
     breaks: 'An abort needs a record if a second coordinator can still commit the attempt.',
     file: 'libs/algorithms/two-phase-commit/src/coordinator.ts',
@@ -57,7 +53,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-only-shard-left-out',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A shard that a transaction has only scanned also votes.',
     file: 'apps/txn-coordinator/src/commits.ts',
@@ -78,7 +73,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'age-counted-from-the-answer',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A replica measures its age from the moment at which it asked for the read index.',
     file: 'apps/storage-shard/src/host/replica-reads.ts',
@@ -89,7 +83,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read-index-not-reached',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A read index counts only after the replica has applied the log up to the index.',
     file: 'apps/storage-shard/src/host/replica-reads.ts',
@@ -100,7 +93,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'replica-skips-an-intent',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A replica does not return the value under an intent.',
     file: 'apps/storage-shard/src/host/replica-reads.ts',
@@ -111,7 +103,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ages-do-not-add-up',
-    campaignOnly: true,
     area: 'store',
     breaks: 'The age of a cached value includes its age at the replica.',
     file: 'libs/cluster/client/src/recent-reader.ts',
@@ -132,7 +123,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'timestamps-prefetched',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A batch requests its timestamps after it has latched its keys.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
@@ -143,7 +133,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'deadline-frees-a-latch',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A latch lasts until its batch is applied or can never be applied.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
@@ -154,7 +143,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'batch-shares-a-timestamp',
-    campaignOnly: true,
     area: 'store',
     breaks: 'Each write of a batch has its own timestamp.',
     file: 'apps/storage-shard/src/state/mutate.ts',
@@ -165,7 +153,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'write-proposed-in-a-new-term',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A write is proposed only in the term in which it was stamped.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
@@ -176,7 +163,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'low-timestamp-accepted',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A shard rejects a write whose timestamp is below one that it has applied.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
@@ -187,7 +173,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'put-ignores-a-shared-lock',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A mutation does not change a key that a prepared transaction has read.',
     file: 'apps/storage-shard/src/state/lock-table.ts',
@@ -198,7 +183,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'comparison-misses-its-batch',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A mutation sees the earlier mutations of its own batch.',
     file: 'apps/storage-shard/src/state/mutate.ts',
@@ -220,7 +204,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lock-table-not-rebuilt',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A replica rebuilds its locks after a restart or a snapshot.',
     file: 'apps/storage-shard/src/state/lock-table.ts',
@@ -231,7 +214,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'collected-session-taken-for-new',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A shard rejects a session that it may have forgotten.',
     file: 'apps/storage-shard/src/state/sessions.ts',
@@ -242,7 +224,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'late-copy-applied-again',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A shard rejects a batch that is older than the latest batch of its session.',
     file: 'apps/storage-shard/src/state/sessions.ts',
@@ -253,7 +234,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'refusal-not-stored',
-    campaignOnly: true,
     area: 'store',
     breaks: 'A repeat receives the stored results, even if nothing was written.',
     file: 'apps/storage-shard/src/state/shard-state-machine.ts',
@@ -264,7 +244,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'expired-repeat-sent-again',
-    campaignOnly: true,
     area: 'store',
     breaks: 'If a repeated batch finds its session expired, the outcome is unknown.',
     file: 'libs/cluster/client/src/failover-client.ts',
@@ -285,7 +264,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'coordinator-lends-its-rights',
-    campaignOnly: true,
     area: 'store',
     breaks: "A coordinator checks the keys of a commit against the user's rights.",
     file: 'apps/txn-coordinator/src/node.ts',
@@ -306,7 +284,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'anyone-decides-a-transaction',
-    campaignOnly: true,
     area: 'store',
     breaks: 'No other user commits or aborts a transaction.',
     file: 'libs/cluster/access/src/permit.ts',
