@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { context, trace, TraceFlags } from '@opentelemetry/api';
-import { eventually, succeeds } from '@synod/harness';
+import { eventually, IN_CAMPAIGN, succeeds } from '@synod/harness';
 import { connect, type Synod } from '@synod/sdk';
 import { OtlpReceiver, type SeenSpan } from '@synod/tracing/testing';
 import { alertQueries, panelQueries } from './observability/monitoring-files';
@@ -13,6 +13,7 @@ import { Place, type ReadyLine, type Up } from './test-cluster';
 const LOGGED = 'paxos.propose > wal.sync';
 const TIMESTAMPS = call('consensus', 'TimestampOracle/timestamps');
 const MUTATE = call('storage-shard', 'Storage/mutate');
+const TXN = `coordination.put > ${call('consensus', 'etcdserverpb.KV/Txn')}`;
 
 let place: Place;
 let up: Up;
@@ -58,7 +59,9 @@ beforeAll(async () => {
   receiver = await OtlpReceiver.listen();
   application = new TracedApplication(receiver);
   // The coordinator and the master use the second gRPC engine.
-  up = place.up(OBSERVED, { env: { ...receiver.env, SYNOD_GRPC_ENGINE: 'grpc-js' } });
+  up = place.up(IN_CAMPAIGN ? OBSERVED : ['--secure', '--single'], {
+    env: { ...receiver.env, SYNOD_GRPC_ENGINE: 'grpc-js' },
+  });
   cluster = await up.ready();
   certsDir = cluster.certsDir ?? '';
   synod = await connect({ endpoints: cluster.consensus, certsDir });
@@ -111,11 +114,14 @@ describe('traces', () => {
     await application.trace(() => synod.transaction(inner), 'transaction > price > kv.get');
   });
 
-  it("a coordination write leads to the leader's sync, also through a follower", async () => {
-    const served = `coordination.put > ${call('consensus', 'etcdserverpb.KV/Txn')}`;
-    await application.trace(() => putThrough('leader'), `${served} > ${LOGGED}`);
-    await application.trace(() => putThrough('follower'), `${served} > Forward/propose > Forward/propose > ${LOGGED}`);
+  it("a coordination write leads to the leader's sync", async () => {
+    await application.trace(() => putThrough('leader'), `${TXN} > ${LOGGED}`);
   });
+
+  if (IN_CAMPAIGN)
+    it("a coordination write through a follower leads to the leader's sync", async () => {
+      await application.trace(() => putThrough('follower'), `${TXN} > Forward/propose > Forward/propose > ${LOGGED}`);
+    });
 
   it('a job leads through the master and a worker to the sync of its results, and the log names the trace', async () => {
     const job = `jobs.run > ${call('mapreduce-master', 'synod.mapreduce.v1.MapReduce/SubmitJob')} > job`;
@@ -198,17 +204,18 @@ describe('dashboards and alerts', () => {
   });
 });
 
-describe('a frozen collector', () => {
-  it('blocks neither calls nor the stop of a node', async () => {
-    receiver.behaviour = 'hang';
-    await eventually('exports that hang', async () => {
+if (IN_CAMPAIGN)
+  describe('a frozen collector', () => {
+    it('blocks neither calls nor the stop of a node', async () => {
+      receiver.behaviour = 'hang';
+      await eventually('exports that hang', async () => {
+        await transfer(synod);
+        return receiver.unanswered >= 3;
+      });
       await transfer(synod);
-      return receiver.unanswered >= 3;
+      for (const { pid, service } of cluster.processes) if (service === 'txn-coordinator') process.kill(pid, 'SIGTERM');
+      // The exporter would wait for 10 s. A node that has not stopped after 4 s exits with code 1, and `up` reports a failure.
+      await up.said(/txn-coordinator-1/);
+      expect(up.stderr).toMatch(/^txn-coordinator-1 .* has stopped/m);
     });
-    await transfer(synod);
-    for (const { pid, service } of cluster.processes) if (service === 'txn-coordinator') process.kill(pid, 'SIGTERM');
-    // The exporter would wait for 10 s. A node that has not stopped after 4 s exits with code 1, and `up` reports a failure.
-    await up.said(/txn-coordinator-1/);
-    expect(up.stderr).toMatch(/^txn-coordinator-1 .* has stopped/m);
   });
-});

@@ -6,6 +6,8 @@ import type { Tracing } from '../src/tracing';
 
 const QUEUE_SPANS = 100;
 const BATCH_SPANS = 10;
+/** Time limit of an export, longer than that of a test. */
+const NEVER_MS = '3600000';
 
 let receiver: OtlpReceiver;
 let tracing: Tracing;
@@ -18,7 +20,12 @@ function record(count: number): void {
 beforeEach(async () => {
   receiver = await OtlpReceiver.listen();
   const limits = { OTEL_BSP_MAX_QUEUE_SIZE: `${QUEUE_SPANS}`, OTEL_BSP_MAX_EXPORT_BATCH_SIZE: `${BATCH_SPANS}` };
-  jest.replaceProperty(process, 'env', { ...receiver.env, ...limits });
+  jest.replaceProperty(process, 'env', {
+    ...receiver.env,
+    ...limits,
+    OTEL_EXPORTER_OTLP_TIMEOUT: NEVER_MS,
+    OTEL_BSP_EXPORT_TIMEOUT: NEVER_MS,
+  });
   lines = [];
   const log = { info: (line: string) => lines.push(line), warn: (line: string) => lines.push(line) };
   const bundle = jest.requireActual<typeof OpenTelemetry>(builtProgram('consensus', 'opentelemetry.js'));
@@ -47,6 +54,16 @@ it('while the collector is frozen, a process keeps only a bounded queue of spans
   tracing.begin('last', {})?.end();
   await eventually('the last span', () => receiver.spans.at(-1)?.name === 'last');
   expect(receiver.spans).toHaveLength(BATCH_SPANS + QUEUE_SPANS + 1);
+});
+
+it('close does not wait for a frozen collector', async () => {
+  receiver.behaviour = 'hang';
+  record(1);
+  await tracing.close();
+  await eventually('the export', () => receiver.unanswered > 0);
+  expect(tracing.counts).toEqual({ ended: 1, exported: 0 });
+  receiver.thaw();
+  await eventually('the answer', () => tracing.counts.exported === 1);
 });
 
 it('an outage of the collector is logged once, and so is its end', async () => {
