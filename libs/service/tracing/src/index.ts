@@ -1,2 +1,2 @@
-export { hasApplicationProvider, openTracing, type TracingOptions } from './open-tracing';
-export type { SpanCounts, Tracing } from './tracing';
+export { hasApplicationProvider, openTracing } from './open-tracing';
+export type { Tracing } from './tracing';

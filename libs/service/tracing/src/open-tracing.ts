@@ -1,16 +1,5 @@
-import type { Log } from '@synod/runtime';
 import type * as OpenTelemetry from './opentelemetry';
-import type { Tracing } from './tracing';
-
-export interface TracingOptions {
-  /** Default of `service.name`. OTEL_SERVICE_NAME wins. */
-  readonly service?: string;
-  /** Default of `service.instance.id`. */
-  readonly instance?: string;
-  /** Whether to send spans to the tracer provider that the application has registered, instead of exporting them. */
-  readonly usesApplicationProvider?: boolean;
-  readonly log: Pick<Log, 'info' | 'warn'>;
-}
+import type { Tracing, TracingOptions } from './tracing';
 
 const PROTOCOL = 'http/protobuf';
 

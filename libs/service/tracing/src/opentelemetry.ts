@@ -5,9 +5,8 @@ import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { defaultResource, detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
 import { BasicTracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-base';
 import { RELEASE } from '@synod/runtime';
-import type { TracingOptions } from './open-tracing';
 import { OtelTracer } from './otel-tracer';
-import type { SpanCounts, Tracing } from './tracing';
+import type { SpanCounts, Tracing, TracingOptions } from './tracing';
 
 /** Name of the instrumentation scope. */
 const SCOPE = 'synod';

@@ -1,4 +1,14 @@
-import type { Span, SpanAttributes, Tracer } from '@synod/runtime';
+import type { Log, Span, SpanAttributes, Tracer } from '@synod/runtime';
+
+export interface TracingOptions {
+  /** Default of `service.name`. OTEL_SERVICE_NAME wins. */
+  readonly service?: string;
+  /** Default of `service.instance.id`. */
+  readonly instance?: string;
+  /** Whether to send spans to the tracer provider that the application has registered, instead of exporting them. */
+  readonly usesApplicationProvider?: boolean;
+  readonly log: Pick<Log, 'info' | 'warn'>;
+}
 
 /** Numbers of spans since the start. The difference is waiting for the next export, or was dropped. */
 export interface SpanCounts {

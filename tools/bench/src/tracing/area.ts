@@ -15,8 +15,8 @@ const PROGRAM = path.join(WORKSPACE, 'tools/bench/programs/tracing-process.cjs')
 const WORKLOADS = ['get', 'put', 'transaction', 'coordination put'];
 /** Operations in one turn. Short turns give all contenders the same neighbours on a busy machine. */
 const TURN_OPERATIONS = 100;
-const WARM_UP_ROUNDS = 10;
-const ROUNDS = 15;
+const WARM_UP_ROUNDS = 7;
+const ROUNDS = 11;
 
 /** Processor time and allocated bytes of a cluster and its client together. */
 interface Usage {
@@ -59,8 +59,7 @@ class Pair {
 
   async stop(): Promise<void> {
     for (const child of [this.client, this.cluster]) {
-      child.kill('SIGKILL');
-      await once(child, 'exit');
+      if (child.kill('SIGKILL')) await once(child, 'exit');
     }
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
   }
@@ -98,8 +97,9 @@ export async function tracingArea(say: (text: string) => void, other: string): P
     pairs.push(await Pair.start('on, all sampled', WORKSPACE, on));
     const rows = [['', 'CPU µs', 'ratio', 'bytes', 'ratio']];
     for (const workload of WORKLOADS) {
-      say(workload);
-      rows.push(...(await compare(pairs, workload)));
+      const measured = await compare(pairs, workload);
+      say(table(measured));
+      rows.push(...measured);
     }
     return table(rows);
   } finally {
@@ -123,7 +123,13 @@ async function compare(pairs: readonly Pair[], workload: string): Promise<string
   return pairs.map(({ name }, index) => [`${workload}: ${name}`, ...cells(index, 'cpuUs'), ...cells(index, 'bytes')]);
 }
 
-async function ask(child: ChildProcess, order: object): Promise<Usage> {
-  child.send(order);
-  return ((await once(child, 'message')) as [Usage])[0];
+function ask(child: ChildProcess, order: object): Promise<Usage> {
+  return new Promise((resolve, reject) => {
+    const ended = (): void => reject(new Error('a process of the benchmark has ended; its error is above'));
+    child.once('exit', ended).once('message', (usage: Usage) => {
+      child.off('exit', ended);
+      resolve(usage);
+    });
+    child.send(order);
+  });
 }
