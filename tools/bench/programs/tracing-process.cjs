@@ -6,6 +6,8 @@ const v8 = require('node:v8');
 
 const [checkout, role, ...rest] = process.argv.slice(2);
 
+const CONNECT_MS = 120_000;
+
 const WORKLOADS = {
   get: (synod, n) => synod.kv.get(`key/${n % 100}`),
   put: (synod, n) => synod.kv.put(`key/${n % 100}`, 'value'),
@@ -30,7 +32,8 @@ function usage() {
 }
 
 function start() {
-  if (role === 'client') return require(path.join(checkout, 'dist/libs/cluster/sdk/index.js')).connect();
+  const sdk = path.join(checkout, 'dist/libs/cluster/sdk/index.js');
+  if (role === 'client') return require(sdk).connect({ timeoutMs: CONNECT_MS });
   const program = path.join(checkout, 'dist/apps/cli/main.js');
   process.argv = [process.execPath, program, ...rest];
   require(program);
@@ -42,6 +45,7 @@ const connection = start();
 process.on('disconnect', () => process.exit());
 process.on('message', async ({ workload, count = 0 }) => {
   const synod = await connection;
-  for (let n = 0; n < count; n++) await WORKLOADS[workload](synod, n);
+  // On a busy machine, a call may time out. That spoils one turn, which the median ignores.
+  for (let n = 0; n < count; n++) await WORKLOADS[workload](synod, n).catch((error) => console.error(error.message));
   process.send(usage());
 });

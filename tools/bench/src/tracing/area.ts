@@ -14,7 +14,7 @@ const WORKSPACE = path.resolve(__dirname, '../../..');
 const PROGRAM = path.join(WORKSPACE, 'tools/bench/programs/tracing-process.cjs');
 const WORKLOADS = ['get', 'put', 'transaction', 'coordination put'];
 /** Operations in one turn. Short turns give all contenders the same neighbours on a busy machine. */
-const TURN_OPERATIONS = 100;
+const TURN_OPERATIONS = 50;
 const WARM_UP_ROUNDS = 7;
 const ROUNDS = 11;
 
@@ -130,6 +130,6 @@ function ask(child: ChildProcess, order: object): Promise<Usage> {
       child.off('exit', ended);
       resolve(usage);
     });
-    child.send(order);
+    child.send(order, (error) => error && ended());
   });
 }
