@@ -6,7 +6,8 @@ const v8 = require('node:v8');
 
 const [checkout, role, ...rest] = process.argv.slice(2);
 
-const CONNECT_MS = 120_000;
+/** Attempts to connect. On a busy machine, the first ones may time out. */
+const CONNECTS_MAX = 10;
 
 const WORKLOADS = {
   get: (synod, n) => synod.kv.get(`key/${n % 100}`),
@@ -31,9 +32,13 @@ function usage() {
   return { cpuUs: user + system, bytes: freedBytes + v8.getHeapStatistics().used_heap_size };
 }
 
+function connect(attempts) {
+  const connecting = require(path.join(checkout, 'dist/libs/cluster/sdk/index.js')).connect();
+  return attempts > 1 ? connecting.catch(() => connect(attempts - 1)) : connecting;
+}
+
 function start() {
-  const sdk = path.join(checkout, 'dist/libs/cluster/sdk/index.js');
-  if (role === 'client') return require(sdk).connect({ timeoutMs: CONNECT_MS });
+  if (role === 'client') return connect(CONNECTS_MAX);
   const program = path.join(checkout, 'dist/apps/cli/main.js');
   process.argv = [process.execPath, program, ...rest];
   require(program);

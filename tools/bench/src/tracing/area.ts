@@ -43,7 +43,7 @@ class Pair {
     const env = { ...process.env, ...variables, SYNOD_ENDPOINTS: `127.0.0.1:${base}` };
     const up = ['up', '--single', '--data', folder, '--port-base', String(base)];
     const cluster = fork(PROGRAM, [checkout, 'cluster', ...up], { env, stdio: ['ignore', 'pipe', 'inherit', 'ipc'] });
-    await once(cluster.stdout as Readable, 'data');
+    await Promise.race([once(cluster.stdout as Readable, 'data'), once(cluster, 'exit')]);
     return new Pair(name, cluster, fork(PROGRAM, [checkout, 'client'], { env }), folder);
   }
 
