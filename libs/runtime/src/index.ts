@@ -22,6 +22,7 @@ export { silentLog, type Log, type LogFields } from './log';
 export { RefusalLog } from './refusal-log';
 export { NODE_ROLES, type CertifiedNode, type NodeRole } from './certified-node';
 export { noProbes, type Probes } from './probes';
+export { failureName, type Span, type SpanAttributes, type SpanKind, type Traced, type Tracer } from './tracer';
 export { NodeRemoved, SynodError, type ErrorKind } from './errors';
 export { failureOfRead, mayResend } from './retry';
 
@@ -40,11 +41,13 @@ export { diskFolderParts, diskNameParts } from './disk-name';
 
 // Client and server for requests and responses over a `Transport`.
 export {
+  requestName,
   RequestStream,
   serveRequests,
   type ErrorResponse,
   type Numbered,
   type RemoteError,
+  type RequestObserver,
   type RequestProtocol,
 } from './request-stream';
 

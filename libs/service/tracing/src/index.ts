@@ -1,0 +1,2 @@
+export { hasApplicationProvider, openTracing } from './open-tracing';
+export type { Tracing } from './tracing';
