@@ -38,8 +38,9 @@ const ENTRIES = {
   },
 };
 
+const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker'];
 /** Maps each executable in the package to the app that it runs. `synod-consensus` is the replacement for the `etcd` binary. */
-const COMMANDS = { synod: 'cli', 'synod-consensus': 'consensus' };
+const COMMANDS = { synod: 'cli', ...Object.fromEntries(SERVICES.map((service) => [`synod-${service}`, service])) };
 
 rmSync(TARGET, { recursive: true, force: true });
 mkdirSync(TARGET, { recursive: true });

@@ -15,7 +15,7 @@ import {
 } from '@synod/service-kit';
 
 const SETTINGS = {
-  ...commonSettings('127.0.0.1:2800'),
+  ...commonSettings({ client: 2800 }),
   consensus: addressesSetting(
     'members of the coordination service; without it, file jobs for workers that name this master',
   ).optional(),

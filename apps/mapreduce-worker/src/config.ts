@@ -14,7 +14,7 @@ import {
 } from '@synod/service-kit';
 
 const SETTINGS = {
-  ...commonSettings('127.0.0.1:2900'),
+  ...commonSettings({ client: 2900 }),
   consensus: addressesSetting('members of the coordination service').optional(),
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),

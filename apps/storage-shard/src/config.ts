@@ -16,7 +16,7 @@ const ZONE_WANTED = 'a name of 1 to 63 letters, digits, dots, hyphens or undersc
 import { CHECK_PERIOD_US } from './health/digest-checks';
 
 const settings = {
-  ...commonSettings('127.0.0.1:2500'),
+  ...commonSettings({ client: 2500, peer: 2600 }),
   consensus: addressesSetting('members of the coordination service, host:port,…'),
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),

@@ -12,7 +12,7 @@ import {
 import { COORDINATOR_DEFAULTS } from './options';
 
 const settings = {
-  ...commonSettings('127.0.0.1:2700'),
+  ...commonSettings({ client: 2700 }),
   consensus: addressesSetting('members of the coordination service, host:port,…'),
   consensusCredentials: credentialsSetting(),
   ...consensusTlsSettings(),

@@ -10,6 +10,7 @@ import { UsageError } from '../failure';
 import { DEFAULT_FOLDER } from '../foreground';
 import { table } from '../format';
 import { colorsOf, SYNOD } from '../terminal';
+import { nodesAt } from './node-hosts';
 import { repeated } from './repeated';
 
 interface FolderOptions {
@@ -29,7 +30,15 @@ export function certsCommand(): Command {
   const certs = new Command('certs').description('Create and renew the certificates of a secure cluster.');
   issuing(certs.command('create'))
     .description('Create an authority, and certificates for the user root and for the nodes of "synod up".')
-    .option('--no-nodes', 'leave out the nodes, for a cluster on several machines')
+    .option('--no-nodes', 'leave out the nodes, to add them one by one')
+    .addOption(
+      new Option(
+        '--hosts <hosts>',
+        'machines that each run all five services, such as m1,m2,m3; or a pattern for three nodes of each service, such as {node}.example.com',
+      )
+        .argParser(nodesAt)
+        .conflicts('nodes'),
+    )
     .action(create);
   const addCommand = certs.command('add').description('Create the certificate of a node or a user.');
   adding(addCommand.command('node <id>'))
@@ -74,11 +83,12 @@ function folderOf({ certsDir }: FolderOptions): CertsFolder {
   );
 }
 
-async function create(options: IssueOptions & { readonly nodes: boolean }): Promise<void> {
+async function create(options: IssueOptions & { readonly nodes: boolean; readonly hosts?: Holder[] }): Promise<void> {
   const folder = folderOf(options);
   await folder.create();
-  const plan = options.nodes ? planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)) : { processes: [] };
-  await issue(holdersOf(plan), options);
+  const isLocal = options.nodes && options.hosts === undefined;
+  const plan = isLocal ? planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)) : { processes: [] };
+  await issue([...(options.hosts ?? []), ...holdersOf(plan)], options);
   const { cert, key } = folder.authorityFiles;
   process.stdout.write(`Every machine needs ${cert}. No node needs ${key}: keep the key secret.\n`);
 }

@@ -294,8 +294,13 @@ describe("etcd's configuration file", () => {
       peers: { tls: { identity: { cert: { path: 'p.pem' } } } },
     });
     expect(config.clients.listeners.map(({ address }) => address)).toEqual(['127.0.0.1:1', '127.0.0.1:2']);
-    expect(config.warnings).toContain(`"colour" in ${name} is not a setting of consensus; ignored`);
+    expect(config.warnings).toContain(`"colour" in ${name}:14 is not a setting of consensus; ignored`);
     expect(read([], { ETCD_CONFIG_FILE: name }).nodeId).toBe('infra0');
+  });
+
+  it('a wrong value is an error with the file and the line', () => {
+    const name = file('name: infra0\npeer-transport-security:\n  auto-tls: perhaps\n');
+    expect(errorOf(['--config-file', name])).toBe(`${name}:3: peer-transport-security.auto-tls "perhaps": true or false`);
   });
 
   it('must exist, and contain settings', () => {

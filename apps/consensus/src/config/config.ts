@@ -1,6 +1,6 @@
 import { isShardCount } from '@synod/consistent-hashing';
 import { DEFAULT_LOG_LIMITS, DEFAULT_TIMES, type LogLimits, type ReplicationTimes } from '@synod/groups';
-import { type Endpoint, formatUrl, type TlsFiles } from '@synod/rpc';
+import { type Endpoint, formatUrl, isWildcard, type TlsFiles } from '@synod/rpc';
 import {
   type ConfigSources,
   flagsOf,
@@ -13,7 +13,7 @@ import {
 import { readTokenOptions, type TokenOptions } from '../auth/token-options';
 import type { InitialMember } from '../membership/bootstrap';
 import { readEtcdFile } from './etcd-file';
-import { isWildcard, listenersOf, type Listener } from './listeners';
+import { listenersOf, type Listener } from './listeners';
 import { readRetention, type Retention } from '../leader/retention';
 import { SETTINGS, WITHOUT_EFFECT } from './settings';
 import { tlsFilesOf } from './tls-config';
@@ -139,9 +139,7 @@ function dataDirOf({ values }: Read): string {
  */
 function sourcesOf(given: ConfigSources): { readonly sources: ConfigSources; readonly unknownKeys: readonly string[] } {
   const file = givenText(SETTINGS, 'configFile', given);
-  if (file === undefined) return { sources: given, unknownKeys: [] };
-  const { argv, unknownKeys } = readEtcdFile(file, flagsOf(SETTINGS));
-  return { sources: { argv, env: {} }, unknownKeys: unknownKeys.map((key) => `"${key}" in ${file}`) };
+  return file === undefined ? { sources: given, unknownKeys: [] } : readEtcdFile(file, flagsOf(SETTINGS));
 }
 
 /** Converts etcd's value for the storage quota to bytes: 0 means the default, and a negative number means no quota. */

@@ -43,9 +43,3 @@ export function listenersOf(
   });
   return { listeners, warnings };
 }
-
-/** Reports whether an address stands for all network interfaces, such as `0.0.0.0`. Clients cannot connect to such an address. */
-export function isWildcard(address: string): boolean {
-  const { host } = parseAddress(address);
-  return host === '0.0.0.0' || /^[0:]+$/.test(host);
-}

@@ -8,6 +8,7 @@ import {
   dataDirSetting,
   endpointsSetting,
   fileSetting,
+  hostSetting,
   insecureListenSetting,
   LOG_LEVELS,
   NODE_ID,
@@ -189,6 +190,7 @@ export const SETTINGS = {
 
   walDir: etcd('walDir', fileSetting('folder of the write-ahead log, if it is not in --data-dir')),
 
+  host: hostSetting({ client: 2379, peer: 2380 }),
   listen: etcd('listenClientUrls', endpointsSetting('addresses to listen on for clients').default([loopback(2379)])),
   advertise: etcd(
     'advertiseClientUrls',

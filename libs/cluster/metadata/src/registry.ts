@@ -36,7 +36,7 @@ export class Registration {
     private readonly ports: RegistryPorts,
     node: NodeRegistration,
   ) {
-    this.current = { storeVersion: STORE_VERSION, ...node };
+    this.current = { storeVersion: STORE_VERSION, ...withReachableHttp(node) };
   }
 
   /** Whether this node's registration in the store is up to date, as far as this node knows. */
@@ -188,6 +188,12 @@ export class NodeDirectory {
       return undefined;
     }
   }
+}
+
+/** Replaces a wildcard host of the HTTP address, such as `0.0.0.0`, with the host that the node advertises. */
+function withReachableHttp(node: NodeRegistration): NodeRegistration {
+  const port = /^(?:0\.0\.0\.0|\[[0:]+\])(:\d+)$/.exec(node.httpAddress ?? '')?.[1];
+  return port === undefined ? node : { ...node, httpAddress: node.address.replace(/:\d+$/, port) };
 }
 
 function ignoreUnreachable(error: unknown): void {

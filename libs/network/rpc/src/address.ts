@@ -35,3 +35,9 @@ export function formatAddress({ host, port }: Address): string {
 export function isLoopback({ host }: Address): boolean {
   return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
 }
+
+/** Reports whether an address stands for all network interfaces, such as `0.0.0.0`. Clients cannot connect to such an address. */
+export function isWildcard(address: string): boolean {
+  const { host } = parseAddress(address);
+  return host === '0.0.0.0' || /^[0:]+$/.test(host);
+}

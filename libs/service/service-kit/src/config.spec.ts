@@ -14,7 +14,7 @@ import {
 import { UsageError } from './usage-error';
 
 const settings = {
-  ...commonSettings('127.0.0.1:2500'),
+  ...commonSettings({ client: 2500 }),
   consensus: addressesSetting('consensus members'),
   slots: countSetting('tasks at once', { min: 1, max: 64, default: 2 }),
 };
@@ -31,7 +31,7 @@ describe('loadConfig', () => {
 
   function file(content: unknown): string {
     const name = path.join(folder, 'config.json');
-    writeFileSync(name, JSON.stringify(content));
+    writeFileSync(name, typeof content === 'string' ? content : JSON.stringify(content, undefined, 2));
     return name;
   }
 
@@ -73,9 +73,36 @@ describe('loadConfig', () => {
 
   it('errors name a missing setting and an unknown key of the file', () => {
     expect(() => load(needed.slice(2))).toThrow(/^--node-id is missing \(or SYNOD_NODE_ID\); see --help$/);
-    expect(() => load([...needed, '--config', file({ colour: 'red' })])).toThrow(
-      /^unknown key "colour" in .*config.json/,
+    expect(() => load([...needed, '--config', file({ slots: 3, colour: 'red' })])).toThrow(
+      /config.json:3: unknown key "colour"; see --help$/,
     );
+  });
+
+  it.each([
+    ['slots: many', 'slots "many": a whole number from 1 to 64 is wanted'],
+    ['certsDir:', 'certsDir null: a folder is wanted'],
+    ['host: m1:2500', 'host "m1:2500": a name or an IP address without a port is wanted'],
+    ['certs-dir: /certs', 'unknown key "certs-dir"; write "certsDir"'],
+    ['logLevel: warn', 'an earlier line has the same key; keep one'],
+    ['slots = 3', 'this line cannot be read'],
+    ['\tslots: 3', 'this line cannot be read'],
+    ['  slots: 3', 'this line cannot be read'],
+    ['host: "m1', 'this line cannot be read'],
+    ['host: [m1', 'this line cannot be read'],
+    ['host: *.example.com', 'this value cannot be read'],
+  ])('the error for the line %j names the file and the line', (line, problem) => {
+    const config = file(`# A comment.\nlogLevel: info\n${line}\ninsecureListen: false\n`);
+    expect(() => load([...needed, '--config', config])).toThrow(`${config}:3: ${problem}`);
+    expect(() => load([...needed, '--config', config])).toThrow(UsageError);
+  });
+
+  it.each([
+    [['--host', 'm1'], { listen: '0.0.0.0:2500', advertise: 'm1:2500', httpListen: '0.0.0.0:3500' }],
+    [['--host', 'fd00::1'], { listen: '[::]:2500', advertise: '[fd00::1]:2500', httpListen: '[::]:3500' }],
+    [['--host', 'm1', '--listen', '10.0.0.1:7'], { listen: '10.0.0.1:7', advertise: 'm1:7' }],
+    [['--host', 'm1', '--advertise', 'gate:9'], { listen: '0.0.0.0:2500', advertise: 'gate:9' }],
+  ])('%j supplies the addresses that are not given', (argv, addresses) => {
+    expect(load([...needed, ...argv])).toMatchObject(addresses);
   });
 
   it('--version prints the release, whatever else is given', () => {

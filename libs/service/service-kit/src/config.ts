@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { type Endpoint, formatUrl } from '@synod/rpc';
 import { RELEASE } from '@synod/runtime';
 import type { z } from 'zod';
+import { type FileEntry, readConfigFile } from './config-file';
 import { flagOf, namesOf, type SettingNames, type Settings, type Values } from './setting-names';
 import { UsageError } from './usage-error';
 
@@ -9,6 +9,8 @@ export interface ConfigSources {
   /** Command-line arguments, without the paths of Node.js and of the script. */
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Names of flags for error messages, if `argv` was made from a file. */
+  readonly origins?: ReadonlyMap<string, string>;
 }
 
 /** Thrown if the user asks for `--help` or `--version`. Contains the text to print. The exit code is then 0. */
@@ -31,7 +33,7 @@ interface Given {
 export interface ReadSettings<S extends Settings> {
   readonly values: Values<S>;
   /**
-   * Origin of each setting's value: the name of a flag, an environment variable or a configuration file key. Settings left at their default
+   * Origin of each setting's value: a flag, an environment variable, or a key with its file and line. Settings left at their default
    * have no entry.
    */
   readonly sources: Readonly<Partial<Record<keyof S & string, string>>>;
@@ -41,7 +43,8 @@ export interface ReadSettings<S extends Settings> {
  * Reads the settings of a service. If several sources contain the same setting, the first source in this list is used:
  * - command-line flag, such as `--peer-listen`
  * - environment variable, such as `SYNOD_PEER_LISTEN`
- * - key in the JSON file that `--config` names, such as `peerListen`
+ * - key in the YAML or JSON file that `--config` names, such as `peerListen`
+ * - value that another setting implies, as `--host` does
  * - default of the schema
  *
  * An alias of a setting has the same precedence as the setting's own name. A flag without a value means `true`. If a flag is given several
@@ -60,17 +63,34 @@ export function readSettings<S extends Settings>(
   if (flags.has('version')) throw new InfoRequested(`${service} ${RELEASE}\n`);
   if (flags.has('help')) throw new InfoRequested(helpText(service, description, table));
   const configFile = textOf(flags.get('config')?.value) ?? sources.env['SYNOD_CONFIG'];
-  const file = configFile === undefined ? {} : readFile(configFile, table);
-  const values: Record<string, unknown> = {};
-  const given: Record<string, string> = {};
+  const file = configFile === undefined ? [] : readFile(configFile, table);
+  const given = new Map<string, Given>();
   for (const names of table) {
-    const found = flags.get(names.setting) ?? fromEnvironment(names, sources.env) ?? fromFile(names, file, configFile);
-    const parsed = names.schema.safeParse(found?.value);
-    if (!parsed.success) throw new UsageError(errorText(names, found, parsed.error));
-    values[names.setting] = parsed.data;
-    if (found !== undefined) given[names.setting] = found.source;
+    const found = flags.get(names.setting) ?? fromEnvironment(names, sources.env) ?? fromFile(names, file);
+    if (found) given.set(names.setting, { ...found, source: sources.origins?.get(found.source) ?? found.source });
   }
-  return { values: values as Values<S>, sources: given as ReadSettings<S>['sources'] };
+  for (const names of table) addImplied(names, given);
+  return {
+    values: Object.fromEntries(table.map((names) => [names.setting, valueOf(names, given)])) as Values<S>,
+    sources: Object.fromEntries([...given].map(([name, { source }]) => [name, source])) as ReadSettings<S>['sources'],
+  };
+}
+
+function valueOf(names: SettingNames, given: ReadonlyMap<string, Given>): unknown {
+  const found = given.get(names.setting);
+  const parsed = names.schema.safeParse(found?.value);
+  if (!parsed.success) throw new UsageError(errorText(names, found, parsed.error));
+  return parsed.data;
+}
+
+/** Adds the values that a given setting implies for settings that are not given. */
+function addImplied(names: SettingNames, given: Map<string, Given>): void {
+  const source = given.get(names.setting)?.source;
+  if (names.implies === undefined || source === undefined) return;
+  const implied = names.implies(String(valueOf(names, given)), (setting) => given.get(setting)?.value);
+  for (const [setting, value] of Object.entries(implied)) {
+    if (!given.has(setting)) given.set(setting, { value, source });
+  }
 }
 
 /** Reads the settings of a service and returns only their values. Throws the same errors as `readSettings`. */
@@ -130,35 +150,26 @@ function fromEnvironment({ variables }: SettingNames, env: ConfigSources['env'])
   return { value: env[variable], source: variable };
 }
 
-function fromFile(
-  { keys }: SettingNames,
-  file: Readonly<Record<string, unknown>>,
-  path: string | undefined,
-): Given | undefined {
-  const [key, other] = keys.filter((each) => each in file);
-  if (key === undefined) return undefined;
-  if (other !== undefined) throw new UsageError(`${twice(`"${key}"`, `"${other}"`, 'given')} in ${path ?? ''}`);
-  return { value: file[key], source: `"${key}" in ${path ?? ''}` };
+function fromFile({ keys }: SettingNames, file: readonly FileEntry[]): Given | undefined {
+  const [entry, other] = file.filter(({ key }) => keys.includes(key));
+  if (entry === undefined) return undefined;
+  if (other !== undefined) throw new UsageError(`${other.place}: ${twice(entry.key, other.key, 'given')}`);
+  return { value: entry.value, source: `${entry.place}: ${entry.key}` };
 }
 
 function twice(first: string, second: string, verb: 'given' | 'set'): string {
   return `${first} and ${second} are one setting and both ${verb}; keep one`;
 }
 
-function readFile(path: string, table: readonly SettingNames[]): Record<string, unknown> {
-  let content: unknown;
-  try {
-    content = JSON.parse(readFileSync(path, 'utf8'));
-  } catch (error) {
-    throw new UsageError(`the configuration file ${path} cannot be read: ${(error as Error).message}`);
-  }
-  if (typeof content !== 'object' || content === null || Array.isArray(content)) {
-    throw new UsageError(`the configuration file ${path} contains no JSON object`);
-  }
-  const known = new Set(table.flatMap(({ keys }) => keys));
-  const unknown = Object.keys(content).find((key) => !known.has(key));
-  if (unknown !== undefined) throw new UsageError(`unknown key "${unknown}" in ${path}; see --help`);
-  return content as Record<string, unknown>;
+function readFile(path: string, table: readonly SettingNames[]): FileEntry[] {
+  const entries = readConfigFile(path);
+  const known = table.flatMap(({ keys }) => keys);
+  const unknown = entries.find(({ key }) => !known.includes(key));
+  if (unknown === undefined) return entries;
+  const letters = (key: string): string => key.toLowerCase().replaceAll(/[^a-z]/g, '');
+  const meant = known.find((key) => letters(key) === letters(unknown.key));
+  const advice = meant === undefined ? 'see --help' : `write "${meant}"`;
+  throw new UsageError(`${unknown.place}: unknown key ${JSON.stringify(unknown.key)}; ${advice}`);
 }
 
 function errorText({ flags, variables }: SettingNames, given: Given | undefined, error: z.ZodError): string {
@@ -186,7 +197,7 @@ function helpText(service: string, description: string, table: readonly SettingN
       return [`  ${flags.join(', ')}`, `${descriptionOf(schema)}${note}`] as const;
     });
   rows.push(
-    ['  --config', 'JSON file with any of these settings, in camelCase'],
+    ['  --config', 'YAML or JSON file with any of these settings, in camelCase'],
     ['  --version', 'print the release of this program'],
   );
   const width = Math.max(...rows.map(([flag]) => flag.length)) + 2;

@@ -16,7 +16,7 @@ const PROGRAM = `
   void runService(async ({ end, output }) => {
     starts++;
     const [what, ...argv] = process.argv.slice(2);
-    if (what === 'configure') loadConfig('test', 'a test', commonSettings('127.0.0.1:1'), { argv, env: {} });
+    if (what === 'configure') loadConfig('test', 'a test', commonSettings({ client: 1 }), { argv, env: {} });
     if (what === 'refuse') throw new SynodError('failed-precondition', 'the data folder belongs\\nto another node');
     if (what === 'remove') throw new NodeRemoved('n1', 'the cluster');
     if (what === 'stumble') throw new TypeError('undefined is not a function');

@@ -23,10 +23,14 @@ it.each([
   expect(() => read(open)).toThrow(new RegExp(`^${flag} 0.0.0.0:1 is reachable .*--certs-dir.*--insecure-listen`));
   expect(() => read({ ...open, consensusCaFile: 'ca.pem' })).toThrow('has no TLS');
   expect(read({ ...open, insecureListen: true }).warnings).toEqual([expect.stringContaining(`${flag} 0.0.0.0:1`)]);
-  expect(read({ ...open, certsDir: 'certs' })).toMatchObject({
+  expect(read({ ...open, certsDir: 'certs', advertise: 'm1:1', peerAdvertise: 'm1:2' })).toMatchObject({
     tls: { clients: { cluster: { port: 'client' } }, peers: { cluster: { port: 'peer' } } },
     warnings: [],
   });
+});
+
+it.each(['listen', 'peerListen', 'advertise'])('a secure node refuses to advertise the wildcard in %s', (name) => {
+  expect(() => read({ [name]: '0.0.0.0:1', certsDir: 'certs' })).toThrow(/^0\.0\.0\.0:1 is no address .* add --host/);
 });
 
 it.each([{ insecureListen: true }, { consensusCaFile: 'ca.pem' }, { consensusCredentials: {} }])(

@@ -1,4 +1,4 @@
-import { isLoopback, type NamedFile, nodeTlsFiles, parseAddress, type TlsFiles } from '@synod/rpc';
+import { isLoopback, isWildcard, type NamedFile, nodeTlsFiles, parseAddress, type TlsFiles } from '@synod/rpc';
 import type { NodeRole } from '@synod/runtime';
 import type { NodeTlsFiles } from './node-tls';
 import { fileSetting } from './settings';
@@ -8,7 +8,9 @@ import { UsageError } from './usage-error';
 export interface SecuritySettings {
   readonly nodeId: string;
   readonly listen: string;
+  readonly advertise?: string | undefined;
   readonly peerListen?: string;
+  readonly peerAdvertise?: string | undefined;
   readonly httpListen?: string | undefined;
   readonly certsDir?: string | undefined;
   readonly insecureListen: boolean;
@@ -35,6 +37,10 @@ export function readSecurity(
   if (insecureListen) throw conflictWithCertsDir('--insecure-listen');
   if (calls !== undefined) throw conflictWithCertsDir('--consensus-ca-file');
   if (config.consensusCredentials !== undefined) throw conflictWithCertsDir('--consensus-credentials');
+  const wildcard = [config.advertise ?? listen, config.peerAdvertise ?? peerListen].find((each) => each && isWildcard(each));
+  if (wildcard !== undefined) {
+    throw new UsageError(`${wildcard} is no address that others can connect to; add --host with a host of the certificate`);
+  }
   const clients = nodeTlsFiles(certsDir, { role, nodeId }, 'client');
   const peers = peerListen === undefined ? undefined : nodeTlsFiles(certsDir, { role, nodeId }, 'peer');
   return { tls: { clients, peers, calls: clients }, warnings: [] };

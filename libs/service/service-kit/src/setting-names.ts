@@ -8,10 +8,12 @@ export interface Alias {
   readonly variablePrefix: string;
 }
 
-/** Setting with additional names, such as the name that etcd uses. */
+/** Setting with additional names, such as the name that etcd uses, or with an effect on other settings. */
 export interface AliasedSetting<S extends z.ZodType = z.ZodType> {
   readonly schema: S;
   readonly aliases: readonly Alias[];
+  /** Returns defaults for other settings, from the value of this one. `given` returns the value that another setting was given. */
+  readonly implies?: (value: string, given: (setting: string) => unknown) => Readonly<Record<string, string>>;
 }
 
 /** Settings of a service, by name. Each setting is a zod schema that accepts text or a JSON value. `--help` shows the description of the schema. */
@@ -28,6 +30,7 @@ export interface SettingNames {
   readonly setting: string;
   readonly schema: z.ZodType;
   readonly aliases: readonly Alias[];
+  readonly implies: AliasedSetting['implies'];
   readonly keys: readonly string[];
   readonly flags: readonly string[];
   readonly variables: readonly string[];
@@ -37,12 +40,13 @@ const OWN_PREFIX = 'SYNOD_';
 
 export function namesOf(settings: Settings): SettingNames[] {
   return Object.entries(settings).map(([setting, given]) => {
-    const { schema, aliases } = 'aliases' in given ? given : { schema: given, aliases: [] };
+    const { schema, aliases, implies }: AliasedSetting = 'aliases' in given ? given : { schema: given, aliases: [] };
     const names = [{ name: setting, variablePrefix: OWN_PREFIX }, ...aliases];
     return {
       setting,
       schema,
       aliases,
+      implies,
       keys: distinct(names.map(({ name }) => name)),
       flags: distinct(names.map(({ name }) => flagOf(name))),
       variables: names.map(({ name, variablePrefix }) => variableOf(name, variablePrefix)),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { type Endpoint, GRPC_ENGINES, type GrpcEngine, parseAddress, parseEndpoint } from '@synod/rpc';
+import { hostSetting } from './host-setting';
 
 /** Returns the schema for an address setting: `host:port` or `[ipv6]:port`. */
 export function addressSetting(description: string): z.ZodType<string> {
@@ -156,12 +157,13 @@ function logLevelSetting(): z.ZodType<(typeof LOG_LEVELS)[number]> {
     .describe('lowest level of log lines to print');
 }
 
-/** Returns the settings that every service has. */
-export function commonSettings(listenDefault: string) {
+/** Returns the settings that every service has, with the given default ports. */
+export function commonSettings(ports: { readonly client: number; readonly peer?: number }) {
   return {
     nodeId: nodeIdSetting(),
     dataDir: dataDirSetting(),
-    listen: addressSetting('address at which clients are served').default(listenDefault),
+    host: hostSetting(ports),
+    listen: addressSetting('address at which clients are served').default(`127.0.0.1:${ports.client}`),
     advertise: addressSetting('address at which others reach this node, if not --listen').optional(),
     httpListen: addressSetting('address at which /metrics, /healthz and /readyz are served').optional(),
     certsDir: certsDirSetting(),

@@ -1,0 +1,30 @@
+import { InvalidArgumentError } from 'commander';
+import { checkHolder, type Holder } from '@synod/certificates';
+import { SERVICES } from '@synod/metadata';
+
+/** Placeholder for the node id in a host name. */
+const NODE = '{node}';
+/** Number of nodes of each service that a pattern stands for. */
+const NODES_OF_PATTERN = 3;
+
+/**
+ * Returns the nodes for the option `--hosts`. The n-th host runs the nodes `consensus-n`, `storage-shard-n`, and so on.
+ * @throws {InvalidArgumentError} if a host is invalid
+ */
+export function nodesAt(text: string): Holder[] {
+  const listed = text.split(',').map((host) => host.trim());
+  const isPattern = listed.length === 1 && text.includes(NODE);
+  const hosts = isPattern ? Array.from({ length: NODES_OF_PATTERN }, () => text) : listed;
+  const nodes = SERVICES.flatMap((role) =>
+    hosts.map((host, index): Holder => {
+      const name = `${role}-${index + 1}`;
+      return { kind: 'node', name, role, hosts: [host.replaceAll(NODE, name)] };
+    }),
+  );
+  try {
+    nodes.forEach(checkHolder);
+  } catch (error) {
+    throw new InvalidArgumentError((error as Error).message);
+  }
+  return nodes;
+}

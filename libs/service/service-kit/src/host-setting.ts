@@ -1,0 +1,40 @@
+import { isIP, isIPv6 } from 'node:net';
+import { formatAddress } from '@synod/rpc';
+import * as z from 'zod';
+import type { AliasedSetting } from './setting-names';
+
+/** Difference between the default HTTP port and the client port. */
+const HTTP_PORT_OFFSET = 1_000;
+const HOST_WANTED = 'a name or an IP address without a port is wanted';
+
+/**
+ * Returns the setting `--host`, which opens a node to other machines. The setting supplies every address that is not given: the node
+ * listens on all interfaces, and advertises the host.
+ * @param ports default ports of the service
+ */
+export function hostSetting(ports: {
+  readonly client: number;
+  readonly peer?: number;
+}): AliasedSetting<z.ZodType<string | undefined>> {
+  return {
+    schema: z
+      .string({ error: HOST_WANTED })
+      .refine((host) => isIP(host) !== 0 || /^[\w.-]+$/.test(host), HOST_WANTED)
+      .optional()
+      .describe('name or IP address at which others reach this node; the node then listens on all interfaces'),
+    aliases: [],
+    implies: (host, given) => {
+      const everywhere = (port: number): string => formatAddress({ host: isIPv6(host) ? '::' : '0.0.0.0', port });
+      const portOf = (setting: string, fallback: number): number =>
+        Number(/:(\d+)$/.exec(String(given(setting)))?.[1] ?? fallback);
+      const client = portOf('listen', ports.client);
+      const peer = ports.peer && portOf('peerListen', ports.peer);
+      return {
+        listen: everywhere(client),
+        advertise: formatAddress({ host, port: client }),
+        httpListen: everywhere(client + HTTP_PORT_OFFSET),
+        ...(peer && { peerListen: everywhere(peer), peerAdvertise: formatAddress({ host, port: peer }) }),
+      };
+    },
+  };
+}
