@@ -62,12 +62,18 @@ export function withEndpoints(command: Command): Command {
  * @throws {SynodError} `unavailable` if no member accepts a connection
  */
 export async function targetOf(options: EndpointOptions): Promise<Target> {
+  return { ...(await namedTarget(options)), endpoints: await endpointsOf(options) };
+}
+
+/** Returns the target with all members that the options name, whether they run or not. May prompt for a password. */
+export async function namedTarget(options: EndpointOptions): Promise<Target> {
+  const { addresses: endpoints } = namedEndpoints(options);
   const identity = await identityOf(options, {
     env: process.env,
-    localCertsDir: (await localPlan(DEFAULT_FOLDER, namedEndpoints(options).addresses))?.security?.certsDir,
+    localCertsDir: (await localPlan(DEFAULT_FOLDER, endpoints))?.security?.certsDir,
     askPassword: isatty(0) ? (user) => askPassword(`Password of ${user}`) : undefined,
   });
-  return { ...identity, endpoints: await endpointsOf(options) };
+  return { ...identity, endpoints };
 }
 
 /**

@@ -1,5 +1,6 @@
 // Client of a cluster.
 export { connect, type ConnectOptions } from './connect';
+export { tlsMismatch } from './tls-mismatch';
 export { SynodClient, type ClusterStatus, type ShardStatus } from './synod-client';
 export type { Transaction } from './transaction';
 export { type Condition, oneShot, type OneShot, type Operation } from './one-shot';

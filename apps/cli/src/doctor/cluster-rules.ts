@@ -1,0 +1,185 @@
+import { Roster, type Service, STORE_VERSION, type StoreState, underReplicated, votersOf } from '@synod/metadata';
+import { SYNOD } from '../terminal';
+import { countText, durationText } from '../units';
+import { type Facts, type Finding, problem, warning } from './facts';
+import { totalOf } from './samples';
+
+const DAY_MS = 86_400_000;
+/** Remaining lifetime of a certificate that gives a warning, and a problem. */
+const EXPIRY_DAYS = { warning: 30, problem: 7 };
+/** Difference between clocks that gives a warning. A busy node may send a `Date` header that is a second or two old. */
+const SKEW_MS = 3_000;
+
+/** Services that clients miss if no node runs, with the consequence. */
+const NEEDED: readonly (readonly [Service, string])[] = [
+  ['txn-coordinator', 'transactions over several shards fail'],
+  ['mapreduce-master', 'no job can start or go on'],
+  ['mapreduce-worker', 'jobs wait'],
+];
+
+/** Rules about the cluster as a whole, the most fundamental first. */
+export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
+  coordinationService,
+  alarms,
+  ofStore(shards),
+  ofStore(missingServices),
+  ofStore(haltedMoves),
+  certificates,
+  releases,
+  clocks,
+];
+
+function ofStore(rule: (store: StoreState, facts: Facts) => Finding[]): (facts: Facts) => Finding[] {
+  return (facts) => (facts.coordination.state === 'available' ? rule(facts.coordination.store, facts) : []);
+}
+
+function coordinationService({ coordination, nodes }: Facts): Finding[] {
+  switch (coordination.state) {
+    case 'available':
+      return [];
+    case 'unreachable':
+      return [
+        problem(
+          'unreachable',
+          `No consensus member answers (${coordination.reason}).`,
+          `Start the cluster (on this machine: "${SYNOD} up"), or correct --endpoints and --certs-dir.`,
+        ),
+      ];
+    case 'failed':
+      return [
+        problem(
+          'unreadable',
+          `The members answer, but the state of the cluster cannot be read (${coordination.reason}).`,
+          'Check the user and the credentials. A complete examination needs the role root.',
+        ),
+      ];
+    case 'no-majority': {
+      const down = nodes.filter((node) => node.service === 'consensus' && node.down !== undefined);
+      const remedy = down.length > 0 ? `Start ${down.map(({ nodeId }) => nodeId).join(' and ')}.` : 'Start all members.';
+      return [
+        problem(
+          'no-majority',
+          'The consensus members have no majority, so reads, writes and jobs have stopped.',
+          `${remedy} If they run, check that they reach each other's peer ports. If their disks are lost, see "Lost quorum" in docs/operations.md.`,
+        ),
+      ];
+    }
+  }
+}
+
+function alarms({ coordination }: Facts): Finding[] {
+  return (coordination.state === 'available' ? coordination.alarms : []).map(({ member, type }) =>
+    type === 'NOSPACE'
+      ? problem(
+          'alarm',
+          `The alarm NOSPACE is raised for ${member}, so the coordination store refuses new data.`,
+          'Free disk space, or delete keys and compact; see "Space" in docs/operations.md.',
+        )
+      : problem(
+          'alarm',
+          `The alarm ${type} is raised for ${member}, so the coordination store refuses all changes.`,
+          'A member repairs itself within a minute. Otherwise see "Alarms" in docs/operations.md.',
+        ),
+  );
+}
+
+function shards(store: StoreState): Finding[] {
+  if (store.shards.length === 0) {
+    // Without any storage node, the members serve in place of etcd.
+    if (store.running.length === 0) return [];
+    const what = `The store has no shards yet. It has ${countText(store.running.length, 'storage node')}.`;
+    return [problem('no-shards', what, 'Start as many storage nodes as --founding-storage-nodes of the members says.')];
+  }
+  const roster = new Roster(store);
+  const lost = store.shards.filter(({ report }) => !roster.hasMajority(votersOf(report))).map(({ report }) => report.shard);
+  const thin = underReplicated(store).filter((shard) => !lost.includes(shard));
+  const part = ({ length }: readonly number[]): string => `${length} of ${store.shards.length} shards`;
+  return [
+    lost.length > 0 &&
+      problem(
+        'shards-unavailable',
+        `${part(lost)} have no majority, so their keys cannot be read or written.`,
+        `Start their storage nodes with the old data folders; "${SYNOD} shards" names them. If the disks are lost, restore a backup.`,
+      ),
+    thin.length > 0 &&
+      problem(
+        'under-replicated',
+        `${part(thin)} have too few replicas. They work, but another failure may stop them.`,
+        `Start the missing storage nodes, or add new ones. "${SYNOD} moves" shows repairs in progress.`,
+      ),
+  ].filter((finding) => finding !== false);
+}
+
+function missingServices(store: StoreState, { nodes }: Facts): Finding[] {
+  if (store.shards.length === 0) return [];
+  return NEEDED.filter(([service]) => !nodes.some((node) => node.service === service && node.down === undefined)).map(
+    ([service, consequence]) =>
+      // A cluster may do without jobs.
+      (service === 'txn-coordinator' ? problem : warning)(
+        'service-missing',
+        `No ${service} runs, so ${consequence}.`,
+        `Start a ${service}.`,
+      ),
+  );
+}
+
+function haltedMoves({ settings, shards }: StoreState): Finding[] {
+  return [
+    settings.paused && warning('moves-paused', 'Moves and repairs of replicas are paused.', `Run "${SYNOD} moves resume".`),
+    shards.length > 0 &&
+      settings.storeVersion < STORE_VERSION &&
+      warning('upgrade-pending', 'An upgrade is not finalized.', `"${SYNOD} upgrade" shows the next step.`),
+  ].filter((finding) => finding !== false);
+}
+
+/** Judges the certificates that the nodes use, and those of users and authorities on this machine. */
+function certificates({ nowMs, nodes, certificates: local }: Facts): Finding[] {
+  const expiries = [
+    ...nodes.map(({ nodeId, metrics }) => {
+      const seconds = totalOf(metrics, 'synod_certificate_expiry_timestamp_seconds');
+      // A node with an expired certificate cannot answer. Then the copy on this machine tells.
+      const copy = local.find(({ holder }) => holder.kind === 'node' && holder.name === nodeId);
+      return { name: nodeId, atMs: seconds === undefined ? (copy?.notAfter.getTime() ?? Infinity) : seconds * 1_000 };
+    }),
+    ...local
+      .filter(({ holder }) => holder.kind !== 'node')
+      .map(({ holder, notAfter }) => ({ name: `${holder.kind} ${holder.name}`, atMs: notAfter.getTime() })),
+  ].filter(({ atMs }) => atMs - nowMs < EXPIRY_DAYS.warning * DAY_MS);
+  if (expiries.length === 0) return [];
+  const firstMs = Math.min(...expiries.map(({ atMs }) => atMs));
+  const when = `${firstMs < nowMs ? 'expired' : 'expires'} on ${new Date(firstMs).toISOString().slice(0, 10)}`;
+  return [
+    (firstMs - nowMs < EXPIRY_DAYS.problem * DAY_MS ? problem : warning)(
+      'certificate-expiry',
+      `Certificates need renewal: ${expiries.map(({ name }) => name).join(', ')}. The first ${when}.`,
+      `Run "${SYNOD} certs renew" (for an authority, "${SYNOD} certs rotate"), and copy the files to their holders.`,
+    ),
+  ];
+}
+
+function releases({ nodes }: Facts): Finding[] {
+  const found = [...new Set(nodes.flatMap(({ release }) => release ?? []))];
+  if (found.length < 2) return [];
+  const users = (release: string): string[] => nodes.filter((node) => node.release === release).map(({ nodeId }) => nodeId);
+  const what = `The nodes run different releases: ${found.map((each) => `${each} (${users(each).join(', ')})`).join('; ')}.`;
+  return [warning('mixed-releases', what, 'Complete the upgrade; see "Upgrade" in docs/operations.md.')];
+}
+
+/** Compares all clocks with their median, so that one wrong clock does not make the others look wrong. */
+function clocks({ nodes }: Facts): Finding[] {
+  const readings = [
+    ...nodes.flatMap(({ nodeId, clockAheadMs }) => (clockAheadMs === undefined ? [] : { name: nodeId, clockAheadMs })),
+    { name: 'this machine', clockAheadMs: 0 },
+  ];
+  const medianMs = readings.map(({ clockAheadMs }) => clockAheadMs).sort((a, b) => a - b)[readings.length >> 1] ?? 0;
+  return readings
+    .map(({ name, clockAheadMs }) => ({ name, offsetMs: clockAheadMs - medianMs }))
+    .filter(({ offsetMs }) => Math.abs(offsetMs) > SKEW_MS)
+    .map(({ name, offsetMs }) =>
+      warning(
+        'clock-skew',
+        `The clock of ${name} is ${durationText(Math.round(Math.abs(offsetMs) / 1_000) * 1_000)} ${offsetMs > 0 ? 'ahead of' : 'behind'} the others.`,
+        'Run a time daemon on every machine. With a wrong clock, keys and certificates expire too early or too late.',
+      ),
+    );
+}

@@ -1,0 +1,145 @@
+import { CertsFolder } from '@synod/certificates';
+import { connect, NodeClient, type SynodClient, tlsMismatch } from '@synod/client';
+import { serviceDefinition } from '@synod/messages';
+import {
+  type EtcdCoordination,
+  nodeCodec,
+  nodeKey,
+  nodesPrefix,
+  prefixRange,
+  readStoreState,
+  SERVICES,
+  type StoreState,
+} from '@synod/metadata';
+import type { Channels } from '@synod/runtime';
+import { type Target, withChannels } from '../session';
+import { DEADLINE_MS, Examiner } from './examiner';
+import type { Coordination, Facts, KnownNode } from './facts';
+import { type LocalCluster, logFileOf, plannedNodes } from './local-cluster';
+
+const KV = serviceDefinition('etcdserverpb.KV');
+const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
+const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
+
+type Client = SynodClient<EtcdCoordination>;
+
+/** Nodes that one consensus member knows. */
+interface MemberView {
+  readonly nodes: readonly KnownNode[];
+  /** Names of the members, by their numbers in etcd's API. */
+  readonly names: ReadonlyMap<string, string>;
+}
+
+/** Collects the facts of a cluster, as far as the cluster still answers. Changes nothing. */
+export function collect(target: Target, local: LocalCluster | undefined): Promise<Facts> {
+  return withChannels(target, async (channels) => {
+    const examiner = new Examiner(channels, target.tls);
+    const { client, failure, running } = await reach(target, examiner);
+    try {
+      const token = client?.coordination.token;
+      const [member] = running;
+      const view =
+        member === undefined
+          ? undefined
+          : await examiner.attempt({ nodeId: member }, 'list of nodes', () => viewOf(member, channels, token));
+      const coordination = client === undefined ? failure : await readState(client, view);
+      const known = distinct([
+        ...(local === undefined ? [] : plannedNodes(local)),
+        ...(view?.nodes ?? []),
+        ...(coordination.state === 'available' ? storageNodesOf(coordination.store) : []),
+      ]);
+      const inside = new NodeClient({
+        channels,
+        secure: target.certsDir !== undefined,
+        token: () => token,
+        nodes: () => known.flatMap(({ address, ...node }) => (address === undefined ? [] : { ...node, address })),
+        deadlineMs: DEADLINE_MS,
+      });
+      const nodes = await Promise.all(
+        known.map(async (node) => ({
+          ...(await examiner.examine(node, inside)),
+          logFile: local && (await logFileOf(local, node.nodeId)),
+        })),
+      );
+      const { certsDir } = target;
+      const certificates = await examiner.attempt({ nodeId: 'this machine' }, 'certificates', () =>
+        Promise.resolve().then(() => (certsDir === undefined ? [] : new CertsFolder(certsDir).list())),
+      );
+      return { nowMs: Date.now(), coordination, nodes, certificates: certificates ?? [], gaps: examiner.gaps };
+    } finally {
+      client?.close();
+    }
+  });
+}
+
+/** Connects to the members that work, or finds out why none does. `running` lists the members that answer, working ones first. */
+async function reach(
+  target: Target,
+  examiner: Examiner,
+): Promise<{ running: string[] } & ({ client: Client; failure?: never } | { client?: never; failure: Coordination })> {
+  const members = await Promise.all(target.endpoints.map(async (at) => ({ at, ...(await examiner.health(at)) })));
+  const running = members.filter((member) => member.down === undefined);
+  const serving = running.filter((member) => member.serving).map(({ at }) => at);
+  if (running.length === 0) {
+    const reasons = members.map(({ at, down }) => `${at}: ${down ?? ''}`).join('; ');
+    const reason = (await tlsMismatch(target.endpoints, target.tls)) ?? reasons;
+    return { running: [], failure: { state: 'unreachable', reason } };
+  }
+  if (serving.length === 0) return { running: running.map(({ at }) => at), failure: { state: 'no-majority' } };
+  try {
+    return { running: serving, client: await connect({ ...target, endpoints: serving }) };
+  } catch (error) {
+    return { running: [], failure: { state: 'failed', reason: (error as Error).message } };
+  }
+}
+
+/** Asks one member for the members and the registered nodes. The member answers from its own state, so it needs no majority. */
+async function viewOf(member: string, channels: Channels, token: string | undefined): Promise<MemberView> {
+  const options = { deadlineMs: DEADLINE_MS, idempotent: true, metadata: token === undefined ? {} : { token } };
+  const { key, rangeEnd } = prefixRange(nodesPrefix());
+  const [{ members }, { kvs }] = await Promise.all([
+    channels.callUnary(member, CLUSTER.MemberList, {}, options),
+    channels.callUnary(member, KV.Range, { key, rangeEnd, serializable: true }, options),
+  ]);
+  const registered = kvs.flatMap((entry): KnownNode[] => {
+    try {
+      const { service, nodeId, address, httpAddress } = nodeCodec.decode(entry);
+      // Permissions protect only the key. A worker that posed as another service in the value would receive the user's token.
+      return entry.key.equals(nodeKey(service, nodeId)) ? [{ service, nodeId, address, httpAddress }] : [];
+    } catch {
+      return []; // Every node logs a damaged registration, and the doctor reports those lines.
+    }
+  });
+  const names = new Map(members.map(({ ID, name, peerURLs }) => [ID, name || peerURLs.join(',')]));
+  return { names, nodes: [...registered, ...[...names.values()].map((nodeId) => ({ service: 'consensus', nodeId }) as const)] };
+}
+
+async function readState({ coordination }: Client, view: MemberView | undefined): Promise<Coordination> {
+  try {
+    const [{ settings, nodes, running, shards }, { alarms }] = await Promise.all([
+      readStoreState(coordination),
+      coordination.read(MAINTENANCE.Alarm, { action: 'GET' }),
+    ]);
+    return {
+      state: 'available',
+      store: { settings, nodes, running, shards },
+      alarms: alarms.map(({ memberID, alarm }) => ({ member: view?.names.get(memberID) ?? 'the cluster', type: alarm })),
+    };
+  } catch (error) {
+    return { state: 'failed', reason: (error as Error).message };
+  }
+}
+
+function storageNodesOf({ nodes }: StoreState): KnownNode[] {
+  return nodes.filter(({ state }) => state !== 'removed').map(({ nodeId }) => ({ service: 'storage-shard', nodeId }));
+}
+
+/** Keeps the first entry of each node, and sorts the nodes by service and id. */
+function distinct(nodes: readonly KnownNode[]): KnownNode[] {
+  return SERVICES.flatMap((service) =>
+    nodes
+      .filter((node) => node.service === service)
+      .filter((node, index, all) => all.findIndex(({ nodeId }) => nodeId === node.nodeId) === index)
+      .sort((a, b) => a.nodeId.localeCompare(b.nodeId, 'en', { numeric: true })),
+  );
+}

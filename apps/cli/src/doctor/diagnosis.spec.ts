@@ -1,0 +1,143 @@
+import { DEFAULT_SETTINGS, SERVICES, STORE_VERSION, type StoreState } from '@synod/metadata';
+import { diagnose, diagnosisOf, diagnosisText } from './diagnosis';
+import type { Facts, NodeFacts } from './facts';
+import { parseSamples } from './samples';
+import { leastOffsetMs } from './status-page';
+
+const NOW_MS = Date.parse('2030-01-01');
+const DAY_MS = 86_400_000;
+const GIB = 2 ** 30;
+
+/** Returns a store with two shards on the nodes 1, 2 and 3, of which `running` are registered. */
+function aStore(running = [1, 2, 3], registration: object = {}): StoreState {
+  const folder = (number: number) => ({ nodeId: `storage-shard-${number}`, incarnation: 'a' });
+  const members = [1, 2, 3].map((replicaId) => ({ ...folder(replicaId), replicaId, learner: false }));
+  return {
+    settings: { ...DEFAULT_SETTINGS, storeVersion: STORE_VERSION },
+    nodes: [1, 2, 3].map((number) => ({ ...folder(number), weight: 1, state: 'active' })),
+    running: running.map((number) => ({
+      ...folder(number),
+      service: 'storage-shard',
+      address: 'm:2500',
+      ...(number === 1 && registration),
+    })),
+    shards: [0, 1].map((shard) => ({
+      report: { shard, version: 0, members, highestId: 3, leader: 'storage-shard-1', bytes: 0 },
+      target: undefined,
+    })),
+  };
+}
+
+/** Returns the facts of a healthy cluster with three nodes of each service, with changes to the nodes whose ids match. */
+function aCluster(changed = /^$/, change: Partial<NodeFacts> = {}, store = aStore()): Facts {
+  const nodes = SERVICES.flatMap((service) =>
+    [1, 2, 3].map((number): NodeFacts => {
+      const nodeId = `${service}-${number}`;
+      const settings = { diskReserveBytes: GIB };
+      const healthy = { service, nodeId, address: `m${number}:1`, release: '0.2.0', clockAheadMs: 0, settings };
+      return changed.test(nodeId) ? { ...healthy, ...change } : healthy;
+    }),
+  );
+  return { nowMs: NOW_MS, coordination: { state: 'available', store, alarms: [] }, nodes, certificates: [], gaps: [] };
+}
+
+const withStore = (store: StoreState): Facts => aCluster(undefined, {}, store);
+const withMetrics = (page: string): Facts => aCluster(/storage-shard-1/, { metrics: parseSamples(page) });
+const withExpiry = (days: number): Facts =>
+  withMetrics(`synod_certificate_expiry_timestamp_seconds{node="a"} ${(NOW_MS + days * DAY_MS) / 1_000}`);
+const withSyncs = (fast: number, all: number): Facts =>
+  withMetrics(`synod_wal_sync_seconds_bucket{le="0.1",node="a"} ${fast}
+synod_wal_sync_seconds_bucket{le="+Inf",node="a"} ${all}
+synod_wal_sync_seconds_count{node="a"} ${all}`);
+const withError = (minutesAgo: number): Facts =>
+  aCluster(/consensus-1/, { log: [{ timeMs: NOW_MS - minutesAgo * 60_000, level: 'error', message: 'oh', fields: {} }] });
+
+function summary(facts: Facts): string[] {
+  return diagnose(facts).map(({ severity, rule, what }) => `${severity} ${rule}: ${what}`);
+}
+
+it.each<[string, Facts]>([
+  ['a healthy cluster', aCluster()],
+  ['members in place of etcd', { ...withStore({ ...aStore([]), shards: [] }), nodes: aCluster().nodes.slice(0, 3) }],
+  ['a certificate with 31 days left', withExpiry(31)],
+  ['a disk with five reserves left', withMetrics(`synod_filesystem_free_bytes ${5 * GIB}`)],
+  ['a store at 70 % of its quota', withMetrics('synod_store_in_use_bytes 70\nsynod_store_quota_bytes 100')],
+  ['a few slow syncs among few', withSyncs(5, 10)],
+  ['a few slow syncs among many', withSyncs(99_900, 100_000)],
+  ['a commit in progress', withMetrics('synod_transactions_in_doubt{group="1"} 4')],
+  ['a clock that is two seconds off', aCluster(/-1/, { clockAheadMs: 2_000 })],
+  ['an old error', withError(16)],
+])('the doctor finds nothing in %s', (_, facts) => {
+  expect(summary(facts)).toEqual([]);
+});
+
+it.each<[string, Facts]>([
+  ['problem node-down: consensus-2 does not answer at m2:1: silence.', aCluster(/consensus-2/, { down: 'silence' })],
+  ['problem node-not-ready: consensus-2 runs, but is not ready: cut off', aCluster(/consensus-2/, { notReady: 'cut off' })],
+  ['problem under-replicated: 2 of 2 shards', withStore(aStore([1, 2]))],
+  ['problem shards-unavailable: 2 of 2 shards', withStore(aStore([1]))],
+  ['problem no-shards: The store has no shards yet. It has 2', withStore({ ...aStore([1, 2]), shards: [] })],
+  ['problem disk-full: The disk of storage-shard-1', withStore(aStore(undefined, { full: true }))],
+  ['warning disk-nearly-full: The disk of storage-shard-1 has 3 GiB', withMetrics(`synod_filesystem_free_bytes ${3 * GIB}`)],
+  ['warning quota-nearly-used', withMetrics('synod_store_in_use_bytes 90\nsynod_store_quota_bytes 100')],
+  ['problem corruption: storage-shard-1', withMetrics('synod_harm_found 1')],
+  ['warning quarantine: storage-shard-1', withMetrics('synod_harmed_folders 1')],
+  ['warning certificate-expiry: Certificates need renewal: storage-shard-1. The first expires on 2030-01-30', withExpiry(29)],
+  ['problem certificate-expiry', withExpiry(6)],
+  ['warning slow-syncs: Since storage-shard-1 started, 20 of 1000 syncs', withSyncs(980, 1_000)],
+  ['warning transactions-in-doubt: storage-shard-1 has 2', withMetrics('synod_transactions_overdue{group="1"} 2')],
+  ['warning recent-errors: consensus-1 has logged 1 error', withError(14)],
+  ['warning mixed-releases: The nodes run different releases: 0.3.0 (consensus-1);', aCluster(/consensus-1/, { release: '0.3.0' })],
+  ['warning clock-skew: The clock of consensus-1 is 1m behind', aCluster(/consensus-1/, { clockAheadMs: -60_000 })],
+  ['warning clock-skew: The clock of this machine is 1m behind', aCluster(/./, { clockAheadMs: 60_000 })],
+  ['warning moves-paused', withStore({ ...aStore(), settings: { ...aStore().settings, paused: true } })],
+  ['warning upgrade-pending', withStore({ ...aStore(), settings: { ...aStore().settings, storeVersion: 1 } })],
+  ['warning service-missing: No mapreduce-worker runs', { ...aCluster(), nodes: aCluster().nodes.slice(0, -3) }],
+  [
+    'problem alarm: The alarm NOSPACE is raised for c1',
+    { ...aCluster(), coordination: { state: 'available', store: aStore(), alarms: [{ member: 'c1', type: 'NOSPACE' }] } },
+  ],
+  [
+    'problem certificate-expiry: Certificates need renewal: user root. The first expired',
+    {
+      ...aCluster(),
+      certificates: [{ holder: { kind: 'user', name: 'root' }, file: '', notAfter: new Date(0), state: 'expired' }],
+    },
+  ],
+])('the doctor finds only this: %s', (expected, facts) => {
+  expect(summary(facts)).toEqual([expect.stringContaining(expected)]);
+});
+
+it('without a majority, the doctor names the cause and none of its effects', () => {
+  const { nodes, ...facts } = aCluster(/consensus-[12]/, { down: 'silence' });
+  const findings = diagnose({
+    ...facts,
+    coordination: { state: 'no-majority' },
+    nodes: nodes.map((node) => ({ ...node, notReady: 'no leader' })),
+  });
+  expect(findings.map(({ rule }) => rule)).toEqual(['no-majority', 'node-down', 'node-down']);
+  expect(findings[0]?.advice).toMatch(/^Start consensus-1 and consensus-2\./);
+});
+
+it('a stopped cluster is one finding, plus one for each node that ended with an error', () => {
+  const { nodes, ...facts } = aCluster(/consensus-1/, { logFile: { path: 'a.log', lines: ['{}', 'error: no disk'] } });
+  const coordination = { state: 'unreachable', reason: 'silence' } as const;
+  expect(summary({ ...facts, coordination, nodes: nodes.map((node) => ({ ...node, down: 'silence' })) })).toEqual([
+    'problem unreachable: No consensus member answers (silence).',
+    'problem node-down: consensus-1 does not answer at m1:1: silence. It ended with "error: no disk".',
+  ]);
+});
+
+it("the text joins equal gaps, and drops a node's control characters", () => {
+  const gaps = ['b', 'a'].map((nodeId) => ({ nodeId, what: 'log', reason: 'no\u001b[2J right' }));
+  expect(diagnosisText(diagnosisOf({ ...aCluster(), gaps }), {})).toBe(
+    'not checked: log of a, b: no [2J right\n\n15 of 15 nodes answered. Nothing wrong was found.\n',
+  );
+});
+
+it('neither a slow answer nor the rounding of a date looks like a wrong clock', () => {
+  expect(leastOffsetMs(10_000, 10_999, 30_000)).toBe(0);
+  expect(leastOffsetMs(30_000, 10_999, 30_000)).toBe(0);
+  expect(leastOffsetMs(35_000, 10_999, 30_000)).toBe(5_000);
+  expect(leastOffsetMs(5_000, 11_000, 30_000)).toBe(-5_000);
+});

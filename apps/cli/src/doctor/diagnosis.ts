@@ -1,0 +1,49 @@
+import { colorsOf, type TextStream } from '../terminal';
+import { countText } from '../units';
+import { CLUSTER_RULES } from './cluster-rules';
+import type { Facts, Finding } from './facts';
+import { NODE_RULES } from './node-rules';
+
+/** Applies all rules. Returns the problems first, then the warnings. */
+export function diagnose(facts: Facts): Finding[] {
+  const findings = [
+    ...CLUSTER_RULES.flatMap((rule) => rule(facts)),
+    ...NODE_RULES.flatMap((rule) => facts.nodes.flatMap((node) => rule(node, facts) ?? [])),
+  ];
+  return (['problem', 'warning'] as const).flatMap((level) => findings.filter(({ severity }) => severity === level));
+}
+
+/** Returns one sentence for each kind of fact that is missing for the same reason. */
+export function gapsOf({ gaps }: Facts): string[] {
+  const nodesByGap = new Map<string, string[]>();
+  for (const { nodeId, what, reason } of gaps) {
+    const gap = `${what} of NODES: ${reason}`;
+    nodesByGap.set(gap, [...(nodesByGap.get(gap) ?? []), nodeId]);
+  }
+  return [...nodesByGap].map(([gap, nodes]) => gap.replace('NODES', () => nodes.sort().join(', '))).sort();
+}
+
+export interface Diagnosis {
+  readonly nodes: { readonly known: number; readonly answering: number };
+  readonly findings: readonly Finding[];
+  readonly notChecked: readonly string[];
+}
+
+export function diagnosisOf(facts: Facts): Diagnosis {
+  const answering = facts.nodes.filter(({ down }) => down === undefined).length;
+  return { nodes: { known: facts.nodes.length, answering }, findings: diagnose(facts), notChecked: gapsOf(facts) };
+}
+
+export function diagnosisText({ nodes, findings, notChecked }: Diagnosis, stream: TextStream): string {
+  const { dim, green, red, yellow } = colorsOf(stream);
+  // Nodes supply parts of the texts, and must not control the terminal.
+  const plain = (text: string): string => text.replaceAll(/\p{Cc}+/gu, ' ');
+  const label = { problem: red('problem'), warning: yellow('warning') };
+  const paragraphs = findings.map(
+    ({ severity, what, advice }) => `${label[severity]}  ${plain(what)}\n         ${dim(plain(advice))}\n`,
+  );
+  if (notChecked.length > 0) paragraphs.push(notChecked.map((gap) => `not checked: ${plain(gap)}\n`).join(''));
+  const verdict = findings.length === 0 ? ` ${green('Nothing wrong was found.')}` : '';
+  if (nodes.known > 0) paragraphs.push(`${nodes.answering} of ${countText(nodes.known, 'node')} answered.${verdict}\n`);
+  return paragraphs.join('\n');
+}

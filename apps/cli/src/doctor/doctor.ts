@@ -1,0 +1,74 @@
+import { writeFile } from 'node:fs/promises';
+import type { Command } from 'commander';
+import { addressesOf, loadPlan } from '@synod/launcher';
+import { RELEASE } from '@synod/runtime';
+import { UsageError } from '../failure';
+import { DEFAULT_FOLDER } from '../foreground';
+import { namedTarget, type Target } from '../session';
+import { show, viewCommand, type ViewOptions } from '../store/admin-api';
+import { localPlan } from '../store/local-nodes';
+import { countText } from '../units';
+import { collect } from './collect';
+import { diagnosisOf, diagnosisText } from './diagnosis';
+import type { LocalCluster } from './local-cluster';
+import { redacted, secretsIn } from './redaction';
+
+interface DoctorOptions extends ViewOptions {
+  readonly data?: string;
+  readonly report?: string;
+}
+
+export function doctorCommand(): Command {
+  return viewCommand('doctor', 'Examine every node, and say what is wrong and what to do. Exit with 1 after a problem.')
+    .summary('Say what is wrong with a cluster, and what to do.')
+    .option('--report <file>', 'save status, settings, metrics and recent logs without secrets; - for standard output')
+    .option('--data <folder>', `examine the cluster of "synod up" in this folder (default: ${DEFAULT_FOLDER}, if it fits)`)
+    .action(doctor);
+}
+
+async function doctor(options: DoctorOptions): Promise<void> {
+  const { target, local } = await patientOf(options);
+  if (process.stderr.isTTY) process.stderr.write('Examining the cluster …\n\n');
+  const facts = await collect(target, local);
+  const { credentials } = target;
+  const own = credentials === undefined ? [] : ['token' in credentials ? credentials.token : credentials.password];
+  const secrets = [...own, ...secretsIn(process.env)];
+  const diagnosis = redacted(diagnosisOf(facts), secrets);
+  const { report } = options;
+  if (report !== '-') show(options, diagnosis, diagnosisText(diagnosis, process.stdout));
+  if (report !== undefined) {
+    const doctor = { release: RELEASE, node: process.version, platform: `${process.platform}-${process.arch}` };
+    await save(report, { ...diagnosis, doctor, endpoints: target.endpoints, facts: redacted(facts, secrets) });
+  }
+  const problems = diagnosis.findings.filter(({ severity }) => severity === 'problem').length;
+  if (problems === 0) return;
+  const hint = report === undefined ? '; --report FILE saves the details for a bug report' : '';
+  throw new Error(`found ${countText(problems, 'problem')}${hint}`);
+}
+
+/** Returns the cluster to examine, with its folder if `synod up` runs it on this machine. */
+async function patientOf(options: DoctorOptions): Promise<{ target: Target; local: LocalCluster | undefined }> {
+  const { data: folder } = options;
+  if (folder === undefined) {
+    const target = await namedTarget(options);
+    const plan = await localPlan(DEFAULT_FOLDER, target.endpoints);
+    return { target, local: plan && { folder: DEFAULT_FOLDER, plan } };
+  }
+  const plan = await loadPlan(folder);
+  if (plan === undefined) throw new UsageError(`${folder} has no cluster.json; give the --data of "synod up"`);
+  const target = await namedTarget({
+    endpoints: addressesOf(plan, 'consensus').join(','),
+    ...(plan.security && { certsDir: plan.security.certsDir }),
+    ...options,
+  });
+  return { target, local: { folder, plan } };
+}
+
+async function save(file: string, report: object): Promise<void> {
+  const text = `${JSON.stringify(report, undefined, 1)}\n`;
+  if (file === '-') return void process.stdout.write(text);
+  await writeFile(file, text, { mode: 0o600 }).catch((error: Error) => {
+    throw new Error(`the report cannot be written: ${error.message}`);
+  });
+  process.stderr.write(`Saved the report in ${file}. Its logs may name hosts, users and keys: read it before you share it.\n`);
+}

@@ -1,0 +1,93 @@
+import type { NodeClient } from '@synod/client';
+import { serviceDefinition } from '@synod/messages';
+import type { TlsFiles } from '@synod/rpc';
+import type { Channels } from '@synod/runtime';
+import type { Facts, KnownNode, NodeFacts } from './facts';
+import { parseSamples, type Sample } from './samples';
+import { fetchPage } from './status-page';
+
+const HEALTH = serviceDefinition('grpc.health.v1.Health');
+/** Time limit for each answer of a node. */
+export const DEADLINE_MS = 5_000;
+
+export type Health = { readonly down: string } | { readonly down?: undefined; readonly serving: boolean };
+
+/** Asks single nodes for their facts. A failed question becomes a gap, and never ends the examination. */
+export class Examiner {
+  readonly gaps: Facts['gaps'][number][] = [];
+  private readonly checks = new Map<string, Promise<Health>>();
+
+  constructor(
+    private readonly channels: Channels,
+    private readonly tls: TlsFiles | undefined,
+  ) {}
+
+  /** Checks the health of a client port, once for each address. Anybody may ask, and the answer needs no majority. */
+  health(address: string): Promise<Health> {
+    const check =
+      this.checks.get(address) ??
+      this.channels.callUnary(address, HEALTH.Check, {}, { deadlineMs: DEADLINE_MS, idempotent: true }).then(
+        ({ status }): Health => ({ serving: status === 'SERVING' }),
+        (error: Error): Health => ({ down: plainReason(error.message) }),
+      );
+    this.checks.set(address, check);
+    return check;
+  }
+
+  async examine(node: KnownNode, inside: NodeClient): Promise<NodeFacts> {
+    const { address } = node;
+    if (address === undefined) return { ...node, down: 'its registration has expired' };
+    const health = await this.health(address);
+    if (health.down !== undefined) return { ...node, down: health.down };
+    const [ready, metrics, settings, log] = await Promise.all([
+      this.attempt(node, 'clock', () => this.page(node, '/readyz')),
+      this.attempt(node, 'metrics', () => this.metrics(node)),
+      this.attempt(node, 'settings', () => inside.settings({ ...node, address })),
+      this.attempt(node, 'log', () => inside.log({ ...node, address })),
+    ]);
+    const isReady = ready?.ok ?? health.serving;
+    return {
+      ...node,
+      notReady: isReady ? undefined : (ready?.text ?? 'its health check fails'),
+      clockAheadMs: ready?.clockAheadMs,
+      ...settings,
+      metrics,
+      log,
+    };
+  }
+
+  /** Returns the result of `ask`; undefined if `ask` fails. */
+  async attempt<T>({ nodeId }: Pick<KnownNode, 'nodeId'>, what: string, ask: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await ask();
+    } catch (error) {
+      this.gaps.push({ nodeId, what, reason: plainReason((error as Error).message) });
+      return undefined;
+    }
+  }
+
+  private async metrics(node: KnownNode): Promise<Sample[]> {
+    const { ok, text } = await this.page(node, '/metrics');
+    if (!ok) throw new Error(text);
+    return parseSamples(text);
+  }
+
+  private page({ service, address, httpAddress }: KnownNode, path: string) {
+    // Consensus members serve the pages on their client port too. Only they use etcd's TLS flags.
+    const [at, tls] = service === 'consensus' ? [address, this.tls] : [httpAddress, this.tls?.cluster && this.tls];
+    if (at === undefined) throw new Error('the node runs without --http-listen');
+    return fetchPage(at, path, { tls, deadlineMs: DEADLINE_MS });
+  }
+}
+
+/** Errors of the network, in the words of an operator. */
+const PLAIN_REASONS: readonly (readonly [RegExp, string])[] = [
+  [/ECONNREFUSED/, 'nothing listens on the port'],
+  [/ENOTFOUND|EAI_AGAIN|Name resolution failed/, 'the host name is unknown here'],
+  [/EHOSTUNREACH|ENETUNREACH/, 'there is no route to the host'],
+  [/ETIMEDOUT|deadline|operation was aborted/i, `no answer within ${DEADLINE_MS / 1_000} s`],
+];
+
+function plainReason(message: string): string {
+  return PLAIN_REASONS.find(([pattern]) => pattern.test(message))?.[1] ?? message;
+}

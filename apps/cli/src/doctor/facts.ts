@@ -1,0 +1,72 @@
+import type { ListedCertificate } from '@synod/certificates';
+import type { LogLine } from '@synod/client';
+import type { Service, StoreState } from '@synod/metadata';
+import type { Sample } from './samples';
+
+/** Node that should be running. */
+export interface KnownNode {
+  readonly service: Service;
+  readonly nodeId: string;
+  /** Address for clients; absent for a member or storage node whose registration has expired. */
+  readonly address?: string | undefined;
+  readonly httpAddress?: string | undefined;
+}
+
+/** Answers of one node. A field is absent if the node did not give it. */
+export interface NodeFacts extends KnownNode {
+  /** Reason why the node did not answer a health check. */
+  readonly down?: string | undefined;
+  /** Reason why the running node cannot work. */
+  readonly notReady?: string | undefined;
+  /** Time by which the node's clock is at least ahead of this machine's clock. Negative if the node's clock is behind. */
+  readonly clockAheadMs?: number | undefined;
+  readonly release?: string | undefined;
+  readonly settings?: Readonly<Record<string, unknown>> | undefined;
+  readonly metrics?: readonly Sample[] | undefined;
+  readonly log?: readonly LogLine[] | undefined;
+  /** Last lines of the log file of a node of `synod up`. The file outlives the process. */
+  readonly logFile?: { readonly path: string; readonly lines: readonly string[] } | undefined;
+}
+
+/** Result of the attempt to read the state of the cluster. */
+export type Coordination =
+  | {
+      readonly state: 'available';
+      readonly store: StoreState;
+      readonly alarms: readonly { readonly member: string; readonly type: string }[];
+    }
+  /** No member answers. */
+  | { readonly state: 'unreachable'; readonly reason: string }
+  /** Some members answer, and none of them is confirmed by a majority. */
+  | { readonly state: 'no-majority' }
+  /** The members work, but the read failed; for example, the password is wrong. */
+  | { readonly state: 'failed'; readonly reason: string };
+
+/** Everything that the rules judge. */
+export interface Facts {
+  /** Time on this machine's clock, in milliseconds since 1970. */
+  readonly nowMs: number;
+  readonly coordination: Coordination;
+  readonly nodes: readonly NodeFacts[];
+  /** Certificates in this machine's certificate folder. */
+  readonly certificates: readonly ListedCertificate[];
+  /** Facts that could not be collected from a running node, with the reason. */
+  readonly gaps: readonly { readonly nodeId: string; readonly what: string; readonly reason: string }[];
+}
+
+export interface Finding {
+  /** A `problem` harms clients or has used up a safety margin. A `warning` may become a problem. */
+  readonly severity: 'problem' | 'warning';
+  /** Stable name of the rule, for scripts. */
+  readonly rule: string;
+  readonly what: string;
+  readonly advice: string;
+}
+
+export function problem(rule: string, what: string, advice: string): Finding {
+  return { severity: 'problem', rule, what, advice };
+}
+
+export function warning(rule: string, what: string, advice: string): Finding {
+  return { severity: 'warning', rule, what, advice };
+}

@@ -1,0 +1,120 @@
+import { SYNOD } from '../terminal';
+import { countText, sizeText } from '../units';
+import { type Facts, type Finding, type NodeFacts, problem, warning } from './facts';
+import { totalOf } from './samples';
+
+/** Free space that gives a warning, as a multiple of the node's reserve. */
+const RESERVES_MIN = 4;
+/** Used part of a member's quota that gives a warning. */
+const QUOTA_PART_MAX = 0.8;
+/** Histogram of the log's syncs, and the bucket above which a sync is slow. Such a sync takes longer than a heartbeat interval. */
+const SYNCS = { name: 'synod_wal_sync_seconds', slowSeconds: 0.1 };
+/** Part of all syncs that may be slow, and the number of slow syncs below which the part means nothing. */
+const SLOW_SYNCS = { partMax: 0.01, countMin: 10 };
+/** Age up to which an error in a log is reported. */
+const RECENT_MINUTES = 15;
+
+/** Rules about one node. Each returns undefined if it finds nothing. */
+export const NODE_RULES: readonly ((node: NodeFacts, facts: Facts) => Finding | undefined)[] = [
+  down,
+  notReady,
+  corruption,
+  diskSpace,
+  quota,
+  slowSyncs,
+  overdueTransactions,
+  recentErrors,
+];
+
+function down({ service, nodeId, address, down, logFile }: NodeFacts, { coordination }: Facts): Finding | undefined {
+  if (down === undefined) return undefined;
+  // A process prints the reason for its end as its last line, apart from a stack trace.
+  const lastWords = logFile?.lines.slice(-3).find((line) => line.startsWith('error: '));
+  // One finding covers a stopped cluster.
+  if (coordination.state === 'unreachable' && lastWords === undefined) return undefined;
+  const what = `${nodeId} does not answer${address === undefined ? '' : ` at ${address}`}: ${down}.`;
+  const start = `Read ${logFile?.path ?? 'its log'}, and start the node.`;
+  const replace = { consensus: 'Members', 'storage-shard': 'Replace a node' }[service as string];
+  return problem(
+    'node-down',
+    lastWords === undefined ? what : `${what} It ended with "${lastWords}".`,
+    replace === undefined ? start : `${start} If its disk is lost, see "${replace}" in docs/operations.md.`,
+  );
+}
+
+function notReady({ nodeId, notReady }: NodeFacts, { coordination }: Facts): Finding | undefined {
+  // Without a majority no node can work.
+  if (notReady === undefined || coordination.state !== 'available') return undefined;
+  return problem(
+    'node-not-ready',
+    `${nodeId} runs, but is not ready: ${notReady}.`,
+    'If the node has just started, wait. Otherwise read its log, and check that it reaches the other nodes.',
+  );
+}
+
+function corruption({ nodeId, metrics }: NodeFacts, { coordination }: Facts): Finding | undefined {
+  const registration = coordination.state === 'available' && coordination.store.running.find((each) => each.nodeId === nodeId);
+  if (totalOf(metrics, 'synod_harm_found') === 1 || (registration && registration.corrupt === true)) {
+    const advice = 'The node repairs itself once the others can do without it; its log names any obstacle. Check the disk.';
+    return problem('corruption', `${nodeId} has found corruption in its data folder.`, advice);
+  }
+  if ((totalOf(metrics, 'synod_harmed_folders') ?? 0) === 0) return undefined;
+  const advice = 'Check the disk, then remove the folders harmed-N from the data folder. The node refuses a third repair.';
+  return warning('quarantine', `${nodeId} has repaired a corrupt data folder.`, advice);
+}
+
+function diskSpace({ service, nodeId, metrics, settings }: NodeFacts, { coordination }: Facts): Finding | undefined {
+  const advice = `Enlarge the disk, delete keys${service === 'storage-shard' ? ', or add a storage node' : ' and compact'}.`;
+  const running = coordination.state === 'available' ? coordination.store.running : [];
+  if (running.some((each) => each.nodeId === nodeId && each.full === true)) {
+    return problem('disk-full', `The disk of ${nodeId} is full, so its shards refuse new data.`, advice);
+  }
+  const [freeBytes, reserveBytes] = [totalOf(metrics, 'synod_filesystem_free_bytes'), Number(settings?.['diskReserveBytes'])];
+  if (freeBytes === undefined || !(freeBytes < RESERVES_MIN * reserveBytes)) return undefined;
+  const what = `The disk of ${nodeId} has ${sizeText(freeBytes)} left. Below ${sizeText(reserveBytes)}, new data is refused.`;
+  return warning('disk-nearly-full', what, advice);
+}
+
+function quota({ nodeId, metrics }: NodeFacts): Finding | undefined {
+  const [used = 0, limit = 0] = ['in_use', 'quota'].map((name) => totalOf(metrics, `synod_store_${name}_bytes`));
+  if (limit === 0 || used <= QUOTA_PART_MAX * limit) return undefined;
+  return warning(
+    'quota-nearly-used',
+    `${nodeId} uses ${sizeText(used)} of its quota of ${sizeText(limit)}.`,
+    'Compact the history (--auto-compaction-retention), delete keys, or raise --quota-backend-bytes.',
+  );
+}
+
+function slowSyncs({ nodeId, metrics }: NodeFacts): Finding | undefined {
+  const all = totalOf(metrics, `${SYNCS.name}_count`) ?? 0;
+  const slow = all - (totalOf(metrics, `${SYNCS.name}_bucket`, `le="${SYNCS.slowSeconds}"`) ?? all);
+  if (slow < SLOW_SYNCS.countMin || slow <= SLOW_SYNCS.partMax * all) return undefined;
+  return warning(
+    'slow-syncs',
+    `Since ${nodeId} started, ${slow} of ${all} syncs of its log took more than ${SYNCS.slowSeconds * 1_000} ms.`,
+    'Writes wait for these syncs. Give the node a faster disk, or move other load off the machine.',
+  );
+}
+
+function overdueTransactions({ nodeId, metrics }: NodeFacts): Finding | undefined {
+  // Every commit over several shards is in doubt for a moment, so only overdue transactions count.
+  const count = totalOf(metrics, 'synod_transactions_overdue') ?? 0;
+  if (count === 0) return undefined;
+  return warning(
+    'transactions-in-doubt',
+    `${nodeId} has ${countText(count, 'transaction')} in doubt for seconds. Their keys stay locked.`,
+    `After the crash of a coordinator, this ends within seconds. If it stays, find the shard without a leader: "${SYNOD} shards".`,
+  );
+}
+
+function recentErrors({ nodeId, log = [], clockAheadMs = 0 }: NodeFacts, { nowMs }: Facts): Finding | undefined {
+  const sinceMs = nowMs + clockAheadMs - RECENT_MINUTES * 60_000;
+  const errors = log.filter(({ level, timeMs }) => level === 'error' && timeMs > sinceMs);
+  const last = errors.at(-1);
+  if (last === undefined) return undefined;
+  return warning(
+    'recent-errors',
+    `${nodeId} has logged ${countText(errors.length, 'error')} in the last ${RECENT_MINUTES} minutes. The last is "${last.message}".`,
+    'Read its log; --report saves the recent lines.',
+  );
+}

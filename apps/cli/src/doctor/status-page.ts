@@ -1,0 +1,43 @@
+import { readFileSync } from 'node:fs';
+import http, { type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { parseAddress, type TlsFiles } from '@synod/rpc';
+
+/** Maximum length of a page. A stranger's server must not fill the memory. */
+const PAGE_LENGTH_MAX = 16 * 2 ** 20;
+/** Resolution of the header `Date`. */
+const DATE_STEP_MS = 1_000;
+
+export interface StatusPage {
+  readonly ok: boolean;
+  readonly text: string;
+  /** Smallest difference between the server's clock and ours that explains the header `Date`. */
+  readonly clockAheadMs: number | undefined;
+}
+
+/** Fetches a page such as `/readyz` from a node. Sends the client certificate, but never a password or a token. */
+export async function fetchPage(
+  address: string,
+  path: string,
+  { tls, deadlineMs }: { readonly tls: TlsFiles | undefined; readonly deadlineMs: number },
+): Promise<StatusPage> {
+  const target = { ...parseAddress(address), path, agent: false, signal: AbortSignal.timeout(deadlineMs) };
+  const [ca, cert, key] = [tls?.ca, tls?.identity?.cert, tls?.identity?.key].map((file) => file && readFileSync(file.path));
+  const sentMs = Date.now();
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    (tls ? https.get({ ...target, ca, cert, key }, resolve) : http.get(target, resolve)).on('error', reject);
+  });
+  const clockAheadMs = leastOffsetMs(Date.parse(response.headers.date ?? ''), sentMs, Date.now());
+  let text = '';
+  for await (const part of response.setEncoding('utf8') as AsyncIterable<string>) {
+    text += part;
+    if (text.length > PAGE_LENGTH_MAX) throw new Error(`${path} is too long`);
+  }
+  return { ok: response.statusCode === 200, text: text.trim(), clockAheadMs };
+}
+
+/** Returns how far `dateMs` lies outside the time of the request. A slow answer therefore never looks like a wrong clock. */
+export function leastOffsetMs(dateMs: number, sentMs: number, receivedMs: number): number | undefined {
+  if (Number.isNaN(dateMs)) return undefined;
+  return dateMs > receivedMs ? dateMs - receivedMs : Math.min(0, dateMs + DATE_STEP_MS - sentMs);
+}
