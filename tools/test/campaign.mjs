@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Runs longer tests than `npm test`. Simulations run with many seeds, and end-to-end tests run repeatedly on a busy machine.
-//   npm run campaign [-- STAGE …]     stages: simulation mutants e2e http2
+//   npm run campaign [-- STAGE …]     stages: simulation mutants e2e http2 deploy
 import { spawn } from 'node:child_process';
 import { checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs';
 
@@ -12,6 +12,8 @@ const JOB_SEEDS = 100_000;
 const RUNS_UNDER_LOAD = 5;
 /** Number of random frame sequences in the differential test against node:http2. */
 const HTTP2_RUNS = 500_000;
+/** Tests that follow docs/deployment.md. They need root and further programs, and have their own stage. */
+const DEPLOYMENT = 'tools/deployment/e2e';
 /** Time limit for a stage. A stage that takes longer counts as hung. */
 const LIMIT = { minutesMax: 12 * 60 };
 
@@ -23,7 +25,7 @@ const seedsOf =
 async function underLoad() {
   const load = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
   try {
-    return await jest('e2e', ['--config', 'jest.campaign.config.cjs'], LIMIT);
+    return await jest('e2e', ['--config', 'jest.campaign.config.cjs', `--testPathIgnorePatterns=${DEPLOYMENT}`], LIMIT);
   } finally {
     load.kill('SIGKILL');
   }
@@ -50,6 +52,7 @@ const STAGES = {
   mutants: () => simulator(['--mutants'], LIMIT),
   e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),
   http2: besideNodeHttp2,
+  deploy: () => jest('deploy', ['--config', 'jest.campaign.config.cjs', DEPLOYMENT], LIMIT),
 };
 
 const wanted = process.argv.slice(2);

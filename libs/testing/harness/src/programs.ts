@@ -25,11 +25,12 @@ export function synod(args: readonly string[], options: RunOptions = {}): Promis
 }
 
 /**
- * Declares tests that need an installed program, such as etcdctl. If the program is missing, prints that they are
+ * Declares tests that need installed programs, such as etcdctl. If a program is missing, prints that they are
  * skipped.
  */
-export function whereInstalled(program: string, what: string, tests: () => void): void {
-  where(spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined, program, what, tests);
+export function whereInstalled(programs: string | readonly string[], what: string, tests: () => void): void {
+  const missing = [programs].flat().filter((program) => spawnSync(program, ['--version'], { stdio: 'ignore' }).error);
+  where(missing.length === 0, missing.join(', '), what, tests);
 }
 
 /** Declares tests that need a Python module. If the module is missing, prints that they are skipped. */

@@ -1,0 +1,43 @@
+# A pod for the command line, as the user root: kubectl exec -n synod deploy/admin -- synod status
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: admin
+spec:
+  selector:
+    matchLabels: { app.kubernetes.io/component: admin }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/component: admin }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 1
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: admin
+          image: synod
+          imagePullPolicy: IfNotPresent
+          command: [node, -e, 'setInterval(() => 0, 1e9)']
+          workingDir: /tmp
+          env:
+            - name: SYNOD_CERTS_DIR
+              value: /etc/synod
+            - name: SYNOD_ENDPOINTS
+              value: consensus-1.nodes.synod.svc:2379,consensus-2.nodes.synod.svc:2379,consensus-3.nodes.synod.svc:2379
+          resources:
+            requests: { cpu: 50m, memory: 128Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: authority, mountPath: /etc/synod, readOnly: true }
+            - { name: certs, mountPath: /etc/synod/users, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: authority, configMap: { name: authority } }
+        - { name: certs, secret: { secretName: root-certs } }
+        - { name: tmp, emptyDir: {} }

@@ -1,0 +1,44 @@
+# node.patch.yaml adds the image, the probes, the security context and the mounts.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: mapreduce-worker
+spec:
+  replicas: 3
+  selector:
+    matchLabels: { app.kubernetes.io/component: mapreduce-worker }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/component: mapreduce-worker }
+    spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app.kubernetes.io/component: mapreduce-worker }
+      # Makes the pause container collect the processes that a job leaves behind.
+      shareProcessNamespace: true
+      containers:
+        - name: node
+          command: [synod-mapreduce-worker]
+          ports:
+            - { name: client, containerPort: 2900 }
+            - { name: http, containerPort: 3900 }
+          resources:
+            requests: { cpu: 250m, memory: 1536Mi }
+      volumes:
+        - { name: certs, secret: { secretName: mapreduce-worker-certs } }
+        # The service stores nothing that the cluster needs.
+        - { name: data, emptyDir: {} }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: mapreduce-worker
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/component: mapreduce-worker }

@@ -1,0 +1,18 @@
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: synod
+  labels:
+    pod-security.kubernetes.io/enforce: restricted
+---
+# Gives each node the name POD.nodes.synod.svc. Clients connect to single nodes, so there is no load balancer.
+apiVersion: v1
+kind: Service
+metadata:
+  name: nodes
+spec:
+  clusterIP: None
+  # A node becomes ready only after it has found the others.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: synod

@@ -1,0 +1,217 @@
+// Follows docs/deployment.md as it is written. The last section of that page says what is real here, and what is a stand-in.
+import { statSync } from 'node:fs';
+import { eventually, whereInstalled } from '@synod/harness';
+import { block } from './guide';
+import { HANG_MS, Lab, type Terminal } from './lab';
+
+jest.setTimeout(HANG_MS);
+
+/** Time limit that only catches a hang, for a cluster to notice a change. */
+const NOTICE_MS = 10 * 60_000;
+const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker'];
+const LAB = 'tools/deployment/e2e/lab';
+
+interface Report {
+  readonly nodes: { readonly known: number; readonly answering: number };
+  readonly findings: readonly { readonly severity: string; readonly what: string }[];
+  readonly notChecked: readonly string[];
+  readonly facts: { readonly nodes: readonly { readonly metrics?: readonly { name: string; value: number }[] }[] };
+}
+
+let lab: Lab;
+let terminal: Terminal;
+
+/** Waits until the doctor's report meets a condition. */
+async function doctorFinds(what: string, holds: (report: Report) => boolean): Promise<void> {
+  let last = '';
+  const look = async (): Promise<boolean> => {
+    const { out, err } = await terminal.attempt('synod doctor --report -');
+    last = err + out.toString().slice(0, 4_000);
+    return out.length > 0 && holds(JSON.parse(out.toString()) as Report);
+  };
+  await eventually(what, look, NOTICE_MS).catch((error: Error) => {
+    throw new Error(`${error.message}; the doctor said: ${last}`);
+  });
+}
+
+function becomesHealthy(): Promise<void> {
+  return doctorFinds(
+    'a healthy cluster',
+    ({ nodes, findings, notChecked }) =>
+      nodes.answering === 15 && notChecked.length === 0 && findings.every(({ severity }) => severity !== 'problem'),
+  );
+}
+
+function missesOneNodeOfEachService(): Promise<void> {
+  return doctorFinds(
+    'the loss of a machine',
+    ({ findings }) =>
+      [/^consensus-\d does not answer/, /^storage-shard-\d does not answer/, /^16 of 16 shards have too few/].every(
+        (expected) => findings.some(({ what }) => expected.test(what)),
+      ) && !findings.some(({ what }) => what.includes('not ready')),
+  );
+}
+
+async function writesTransactsAndRunsAJob(): Promise<void> {
+  expect(await terminal.run(block('Try the cluster', 1))).toMatch(/\b4\n?$/);
+  // The next call must write the keys again to find four words.
+  await terminal.run(`printf 'del "poem/1"\\ndel "poem/2"\\ndel "poem/3"\\n' | synod txn`);
+}
+
+async function renews(heading: string): Promise<void> {
+  const earliest = Math.floor(Date.now() / 1_000) + 365 * 86_400;
+  await terminal.run(block(heading));
+  await doctorFinds('new certificates', ({ facts }) => {
+    const metrics = facts.nodes.flatMap((node) => node.metrics ?? []);
+    const expiries = metrics.filter(({ name }) => name === 'synod_certificate_expiry_timestamp_seconds');
+    return expiries.filter(({ value }) => value >= earliest).length === 15;
+  });
+}
+
+function threeMachines(): void {
+  const unit = 'synod@storage-shard.service';
+
+  beforeAll(async () => {
+    terminal = lab.terminal();
+    await terminal.run(`${LAB}/machines.sh`);
+  });
+  afterAll(() => terminal.run('podman rm --force --time 0 m1 m2 m3'));
+
+  it('the commands lead to a secure cluster that works', async () => {
+    await terminal.run(block('Three machines'));
+    await terminal.run(block('Try the cluster'));
+    await becomesHealthy();
+    await writesTransactsAndRunsAJob();
+    expect((await terminal.attempt('SYNOD_CERTS_DIR= synod status')).err).toContain('requires TLS');
+    expect(await terminal.run('ssh m1 grep -v ^# /etc/synod/storage-shard/config.yaml')).toBe(block('Three machines', 1));
+  });
+
+  it('systemd accepts the unit, and rates its exposure below 2 of 10', async () => {
+    expect(await terminal.run(`ssh m1 systemd-analyze verify ${unit} 2>&1`)).toBe('');
+    expect(await terminal.run(`ssh m1 systemd-analyze security --threshold 19 ${unit}`)).toContain('Overall exposure');
+  });
+
+  it('a worker sees a read-only system, and no key but its own', async () => {
+    const worker = '$(systemctl show --value --property MainPID synod@mapreduce-worker)';
+    const keys = 'runuser -u synod-mapreduce-worker -- find /etc/synod /var/lib/synod /root /tmp -name "*.key" -readable';
+    expect((await terminal.attempt(`ssh m1 '${keys}'`)).out.toString()).toBe(
+      '/etc/synod/mapreduce-worker/nodes/mapreduce-worker-1.key\n',
+    );
+    expect(await terminal.run(`ssh m1 'findmnt --noheadings --output OPTIONS --task ${worker} /'`)).toMatch(/^ro,/);
+  });
+
+  it('a wrong line stops its node with the file and the line, and changes no data', async () => {
+    const config = '/etc/synod/storage-shard/config.yaml';
+    const checksums = 'ssh m1 "find /var/lib/synod/storage-shard -type f | sort | xargs sha256sum"';
+    await terminal.run(`ssh m1 'systemctl stop ${unit} && echo weight: heavy >>${config}'`);
+    const before = await terminal.run(checksums);
+    await terminal.attempt(`ssh m1 systemctl start ${unit}`);
+    await eventually('the failure', async () => (await terminal.attempt(`ssh m1 systemctl is-failed ${unit}`)).code === 0);
+    expect(await terminal.run(`ssh m1 'journalctl --sync; journalctl --output cat --unit ${unit}'`)).toContain(
+      block('Three machines', 2),
+    );
+    expect(await terminal.run(checksums)).toBe(before);
+    await terminal.run(`ssh m1 'sed -i /heavy/d ${config} && systemctl start ${unit}'`);
+  });
+
+  it('the nodes take renewed certificates', () => renews('Renew the certificates of the machines'));
+
+  it('the cluster works while a machine is off, and heals when the machine boots', async () => {
+    await terminal.run('podman kill m1');
+    await missesOneNodeOfEachService();
+    await writesTransactsAndRunsAJob();
+    await terminal.run('podman start m1');
+    await becomesHealthy();
+  });
+}
+
+function compose(): void {
+  beforeAll(() => void (terminal = lab.terminal()));
+  afterAll(() => terminal.run(block('Remove the containers')));
+
+  it('the commands lead to a secure cluster that works', async () => {
+    await terminal.run(block('Compose'));
+    await terminal.run(block('Try the cluster'));
+    await becomesHealthy();
+    await writesTransactsAndRunsAJob();
+  });
+
+  it('a worker is not root, has a read-only root, and has only the keys of workers', async () => {
+    const inWorker = (commands: string) => terminal.attempt(`podman exec synod-mapreduce-worker-1-1 sh -c '${commands}'`);
+    expect((await inWorker('node -p "process.getuid()"')).output).toBe('10001\n');
+    expect((await inWorker('mkdir /srv/certs/consensus/x')).output).toContain('Read-only file system');
+    expect((await inWorker('cd /etc/synod; echo * */*.key')).output).toBe(
+      'ca.pem nodes nodes/mapreduce-worker-1.key nodes/mapreduce-worker-2.key nodes/mapreduce-worker-3.key\n',
+    );
+  });
+
+  it('a job in TypeScript reads and writes files of the shared volume', async () => {
+    const job = 'export default { map({ value, emit }: any) { emit(value, 1); } };';
+    const output = await terminal.run(`docker compose run --rm --no-TTY --entrypoint sh synod -ec '
+      echo tide >in.txt; echo "${job}" >job.ts
+      synod mr run job.ts --input in.txt --output out >&2; read line <out/part-00000; echo $line'`);
+    expect(output).toBe('tide 1\n');
+  });
+
+  it('the nodes take renewed certificates', () => renews('Renew the certificates of Compose'));
+
+  it('the cluster works without one node of each service, and heals when they return', async () => {
+    const nodes = SERVICES.map((service) => `${service}-1`).join(' ');
+    await terminal.run(`docker compose stop --timeout 0 ${nodes}`);
+    await missesOneNodeOfEachService();
+    await writesTransactsAndRunsAJob();
+    await terminal.run('docker compose up --detach');
+    await becomesHealthy();
+  });
+}
+
+function kubernetes(): void {
+  const kubectl = (args: string): Promise<string> => terminal.run(`kubectl --namespace synod ${args}`);
+
+  beforeAll(async () => {
+    terminal = lab.terminal();
+    await terminal.run(`${LAB}/kubernetes.sh`);
+  });
+
+  it('the commands lead to a secure cluster that works', async () => {
+    await terminal.run(block('Kubernetes'));
+    await terminal.run(block('Try the cluster'));
+    await becomesHealthy();
+    await writesTransactsAndRunsAJob();
+  });
+
+  it('the nodes take renewed certificates', () => renews('Renew the certificates in Kubernetes'));
+
+  it('the nodes find replaced pods at their new addresses', async () => {
+    await kubectl(`delete pod ${SERVICES.map((service) => `${service}-2`).join(' ')}`);
+    await becomesHealthy();
+  });
+
+  it('the cluster works while a Kubernetes node is off, and the budget then refuses an eviction', async () => {
+    const placeOfAdmin = await kubectl('get pod -l app.kubernetes.io/component=admin -o jsonpath={..nodeName}');
+    const lost = placeOfAdmin === 'k1' ? 'k2' : 'k1';
+    await terminal.run(`ip link set ${lost} down; kill -KILL $(cat /run/${lost}.pid)`);
+    await missesOneNodeOfEachService();
+    await writesTransactsAndRunsAJob();
+
+    await kubectl('wait pdb/consensus --for jsonpath={.status.currentHealthy}=2 --timeout 10m');
+    const drain = 'kubectl drain k3 --pod-selector app.kubernetes.io/component=consensus --timeout 3s';
+    expect((await terminal.attempt(`${drain} --delete-emptydir-data`)).err).toContain('disruption budget');
+  });
+}
+
+whereInstalled(['podman', 'docker', 'slirp4netns', 'debootstrap', 'catatonit'], 'docs/deployment.md', () => {
+  beforeAll(async () => {
+    lab = await Lab.start();
+    await lab.terminal().run(block('The command line') + block('The image'));
+  });
+  afterAll(() => lab.stop());
+
+  it('the image adds less than 75 MB to Node.js', async () => {
+    const bytes = Number(await lab.terminal().run('podman image inspect --format {{.Size}} synod'));
+    expect(bytes - statSync(process.execPath).size).toBeLessThan(75e6);
+  });
+  whereInstalled('ssh', 'three machines', threeMachines);
+  whereInstalled('docker-compose', 'Compose', compose);
+  whereInstalled(['kubectl', 'kube-apiserver', 'kubelet', 'containerd', 'coredns'], 'Kubernetes', kubernetes);
+});
