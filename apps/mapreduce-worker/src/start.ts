@@ -6,8 +6,10 @@ import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
   DataFolder,
+  exposeSpace,
   Metrics,
   nodeService,
+  nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
@@ -41,6 +43,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const log = new ServiceLog(identity, config.logLevel, context.output);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
@@ -80,6 +83,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const worker = new Worker(
     {
       ...ports,
+      tracer,
       pool,
       outputs,
       files: new JobFiles(scratch, log),
@@ -97,6 +101,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     worker.receive(session, message),
   );
   exposeWorker(metrics, { pool, outputs, shuffledBytes: () => shuffledBytes });
+  exposeSpace(metrics, data.folder);
   const status = new StatusServer(
     metrics,
     () => (worker.registered ? undefined : 'no master is connected'),
@@ -120,6 +125,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
       tls.close();
       await rm(scratch, { recursive: true, force: true, maxRetries: 3 });
       await data.release();
+      await tracer?.close();
     },
   };
 }

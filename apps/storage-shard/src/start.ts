@@ -5,13 +5,16 @@ import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc'
 import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
+  exposeSpace,
   Metrics,
   nodeService,
+  nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  timedDisk,
 } from '@synod/service-kit';
 import { readConfig } from './config';
 import { DiskWatch } from './disk/disk-watch';
@@ -35,6 +38,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const log = new ServiceLog(identity, config.logLevel, context.output);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
   const { dataDir: folder, nodeId, diskReserveBytes: reserveBytes, checkPeriodUs } = config;
@@ -44,9 +48,11 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     clock: systemClock,
     timers: systemTimers,
     random: systemRandom,
-    disk: openDisk(data.folder),
+    disk: timedDisk(openDisk(data.folder), metrics),
     log,
     probes: noProbes,
+    tracer,
+    requests: metrics.requests,
   };
 
   // Peers and clients have separate servers and connections. Otherwise, a large scan or snapshot could delay heartbeats.
@@ -54,7 +60,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const bulkChannels = new GrpcChannels({}, channelTls(tls.peers));
   const channels = new GrpcChannels({}, channelTls(tls.calls));
   const peerServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit' });
-  const clientServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit' });
+  const clientServer = new GrpcServer({ log, fault: end, observer: metrics.rpc, tracing: 'explicit', tracer });
   const transport = { log, fault: end, observer: metrics.rpc };
   const coordination = new EtcdCoordination(
     { ...ports, channels },
@@ -101,6 +107,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   });
   const watch = new DiskWatch({ storage, store, withdrawal: node.withdrawal, periodUs: checkPeriodUs, end, ports });
   exposeNode(metrics, node);
+  exposeSpace(metrics, data.folder);
   clientServer.addService('synod.storage.v1.Storage', storageService(node, guard), {
     identify: identifyWith(guard, 'synod.storage.v1.Storage'),
   });
@@ -139,6 +146,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
       if (config.httpListen !== undefined) await status.stop();
       tls.close();
       await watch.close();
+      await tracer?.close();
     },
   };
 }
