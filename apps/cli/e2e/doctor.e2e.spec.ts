@@ -65,7 +65,9 @@ describe('synod doctor', () => {
       expect(node).toMatchObject({ settings: { nodeId: node.nodeId }, clockAheadMs: expect.any(Number) as number });
       expect(node.log).not.toEqual([]);
     }
-    const rules = ['node', 'cluster'].map((kind) => readFileSync(`${__dirname}/../src/doctor/${kind}-rules.ts`, 'utf8'));
+    const rules = ['node', 'cluster'].map((kind) =>
+      readFileSync(`${__dirname}/../src/doctor/${kind}-rules.ts`, 'utf8'),
+    );
     const samples = facts.nodes.flatMap(({ metrics = [] }) => metrics.map(({ name, labels }) => `${name}{${labels}`));
     const wanted = [...rules.join().matchAll(/'(synod_\w+)'/g)].map(([, name = '']) => name);
     expect(wanted.length).toBeGreaterThan(5);
@@ -105,14 +107,18 @@ describe('synod doctor', () => {
 
   it('names a dead node, and exits with 1', async () => {
     kill('consensus-1');
-    const report = await reportWhere('one problem', (found) => problemsOf(found).length === 1 && found.nodes.answering === 6);
+    const report = await reportWhere(
+      'one problem',
+      (found) => problemsOf(found).length === 1 && found.nodes.answering === 6,
+    );
     expect(problemsOf(report)[0]).toMatch(/^node-down: consensus-1 does not answer/);
     expect(report.code).toBe(1);
   });
 
   it('examines the remaining nodes of a cluster without a majority', async () => {
     kill('consensus-2');
-    const isLost = (report: Report) => report.facts.coordination.state === 'no-majority' && report.nodes.answering === 5;
+    const isLost = (report: Report) =>
+      report.facts.coordination.state === 'no-majority' && report.nodes.answering === 5;
     const { findings } = await reportWhere('the loss of the majority', isLost);
     expect(findings[0]).toMatchObject({ rule: 'no-majority' });
     expect(findings[0]?.advice).toContain('Start consensus-1 and consensus-2.');
@@ -122,7 +128,9 @@ describe('synod doctor', () => {
     up.kill('SIGTERM');
     await up.ended();
     const { facts } = await reportWhere('a report', () => true, ['--data', place.data]);
-    expect(facts.nodes.filter(({ logFile }) => logFile?.lines.some((line) => line.includes('"level"')))).toHaveLength(7);
+    expect(facts.nodes.filter(({ logFile }) => logFile?.lines.some((line) => line.includes('"level"')))).toHaveLength(
+      7,
+    );
     const { code, out, err } = await run('doctor', ...connection());
     expect(out).toContain(`problem  No consensus member answers (${place.endpoint}: nothing listens on the port;`);
     expect({ code, err }).toEqual({ code: 1, err: expect.stringMatching(/^error: found 1 problem;/) as string });

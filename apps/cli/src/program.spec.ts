@@ -39,6 +39,12 @@ describe('synod', () => {
     ['a password as an argument', ['user', 'add', 'ann', 'secret'], /^error: too many arguments(?!.*secret)/],
     ['a name with a password', ['user', 'add', 'ann:secret'], /^error: a user name has no colon(?!.*secret)/],
     ['a --user with a password', ['status', '--user', 'ann:secret'], /^error: a user name has no colon(?!.*secret)/],
+    [
+      'a host with a port',
+      ['certs', 'create', '--certs-dir', '/nowhere', '--hosts', 'm1,m2:1'],
+      /"m2:1" is not a host/,
+    ],
+    ['a --data without a cluster', ['doctor', '--data', '/nowhere'], /^error: \/nowhere has no cluster.json;/],
     ['an unknown service', ['serve', 'frob', '--data', '/nowhere'], /^error: unknown service frob; one of .*\n$/],
     [
       'an unknown program',

@@ -83,7 +83,9 @@ function threeMachines(): void {
     await becomesHealthy();
     await writesTransactsAndRunsAJob();
     expect((await terminal.attempt('SYNOD_CERTS_DIR= synod status')).err).toContain('requires TLS');
-    expect(await terminal.run('ssh m1 grep -v ^# /etc/synod/storage-shard/config.yaml')).toBe(block('Three machines', 1));
+    expect(await terminal.run('ssh m1 grep -v ^# /etc/synod/storage-shard/config.yaml')).toBe(
+      block('Three machines', 1),
+    );
   });
 
   it('systemd accepts the unit, and rates its exposure below 2 of 10', async () => {
@@ -93,7 +95,8 @@ function threeMachines(): void {
 
   it('a worker sees a read-only system, and no key but its own', async () => {
     const worker = '$(systemctl show --value --property MainPID synod@mapreduce-worker)';
-    const keys = 'runuser -u synod-mapreduce-worker -- find /etc/synod /var/lib/synod /root /tmp -name "*.key" -readable';
+    const keys =
+      'runuser -u synod-mapreduce-worker -- find /etc/synod /var/lib/synod /root /tmp -name "*.key" -readable';
     expect((await terminal.attempt(`ssh m1 '${keys}'`)).out.toString()).toBe(
       '/etc/synod/mapreduce-worker/nodes/mapreduce-worker-1.key\n',
     );
@@ -106,7 +109,10 @@ function threeMachines(): void {
     await terminal.run(`ssh m1 'systemctl stop ${unit} && echo weight: heavy >>${config}'`);
     const before = await terminal.run(checksums);
     await terminal.attempt(`ssh m1 systemctl start ${unit}`);
-    await eventually('the failure', async () => (await terminal.attempt(`ssh m1 systemctl is-failed ${unit}`)).code === 0);
+    await eventually(
+      'the failure',
+      async () => (await terminal.attempt(`ssh m1 systemctl is-failed ${unit}`)).code === 0,
+    );
     expect(await terminal.run(`ssh m1 'journalctl --sync; journalctl --output cat --unit ${unit}'`)).toContain(
       block('Three machines', 2),
     );
@@ -137,7 +143,8 @@ function compose(): void {
   });
 
   it('a worker is not root, has a read-only root, and has only the keys of workers', async () => {
-    const inWorker = (commands: string) => terminal.attempt(`podman exec synod-mapreduce-worker-1-1 sh -c '${commands}'`);
+    const inWorker = (commands: string) =>
+      terminal.attempt(`podman exec synod-mapreduce-worker-1-1 sh -c '${commands}'`);
     expect((await inWorker('node -p "process.getuid()"')).output).toBe('10001\n');
     expect((await inWorker('mkdir /srv/certs/consensus/x')).output).toContain('Read-only file system');
     expect((await inWorker('cd /etc/synod; echo * */*.key')).output).toBe(
@@ -182,9 +189,12 @@ function kubernetes(): void {
 
   it('the nodes take renewed certificates', () => renews('Renew the certificates in Kubernetes'));
 
-  it('the nodes find replaced pods at their new addresses', async () => {
-    await kubectl(`delete pod ${SERVICES.map((service) => `${service}-2`).join(' ')}`);
+  it('a rolling update gives all pods new addresses, and keeps the data', async () => {
+    await terminal.run('synod kv put kept yes');
+    await kubectl('rollout restart statefulset');
+    await kubectl('rollout status statefulset');
     await becomesHealthy();
+    expect(await terminal.run('synod kv get kept')).toBe('yes');
   });
 
   it('the cluster works while a Kubernetes node is off, and the budget then refuses an eviction', async () => {

@@ -31,7 +31,8 @@ export class Lab {
     const folder = mkdtempSync(path.join(tmpdir(), 'synod-lab-'));
     const keeper = spawn(path.join(__dirname, 'lab/start.sh'), [folder]);
     let output = '';
-    for (const stream of [keeper.stdout, keeper.stderr]) stream.on('data', (text: Buffer) => (output += text.toString()));
+    for (const stream of [keeper.stdout, keeper.stderr])
+      stream.on('data', (text: Buffer) => (output += text.toString()));
     const lab = new Lab(folder, keeper);
     try {
       await eventually('the lab', () => {
@@ -65,7 +66,10 @@ export class Lab {
     };
     const attempt = (commands: string): Promise<Finished> => {
       const script = `cd ${folder}/synod; touch ${state}; . ${state}; trap '{ export -p; declare -f; } >${state}' EXIT\n${commands}`;
-      return finished(path.join(folder, 'enter'), ['bash', '-eo', 'pipefail', '-c', script], { env, withinMs: HANG_MS });
+      return finished(path.join(folder, 'enter'), ['bash', '-eo', 'pipefail', '-c', script], {
+        env,
+        withinMs: HANG_MS,
+      });
     };
     return {
       attempt,

@@ -55,7 +55,8 @@ function coordinationService({ coordination, nodes }: Facts): Finding[] {
       ];
     case 'no-majority': {
       const down = nodes.filter((node) => node.service === 'consensus' && node.down !== undefined);
-      const remedy = down.length > 0 ? `Start ${down.map(({ nodeId }) => nodeId).join(' and ')}.` : 'Start all members.';
+      const remedy =
+        down.length > 0 ? `Start ${down.map(({ nodeId }) => nodeId).join(' and ')}.` : 'Start all members.';
       return [
         problem(
           'no-majority',
@@ -91,7 +92,9 @@ function shards(store: StoreState): Finding[] {
     return [problem('no-shards', what, 'Start as many storage nodes as --founding-storage-nodes of the members says.')];
   }
   const roster = new Roster(store);
-  const lost = store.shards.filter(({ report }) => !roster.hasMajority(votersOf(report))).map(({ report }) => report.shard);
+  const lost = store.shards
+    .filter(({ report }) => !roster.hasMajority(votersOf(report)))
+    .map(({ report }) => report.shard);
   const thin = underReplicated(store).filter((shard) => !lost.includes(shard));
   const part = ({ length }: readonly number[]): string => `${length} of ${store.shards.length} shards`;
   return [
@@ -125,7 +128,8 @@ function missingServices(store: StoreState, { nodes }: Facts): Finding[] {
 
 function haltedMoves({ settings, shards }: StoreState): Finding[] {
   return [
-    settings.paused && warning('moves-paused', 'Moves and repairs of replicas are paused.', `Run "${SYNOD} moves resume".`),
+    settings.paused &&
+      warning('moves-paused', 'Moves and repairs of replicas are paused.', `Run "${SYNOD} moves resume".`),
     shards.length > 0 &&
       settings.storeVersion < STORE_VERSION &&
       warning('upgrade-pending', 'An upgrade is not finalized.', `"${SYNOD} upgrade" shows the next step.`),
@@ -160,7 +164,8 @@ function certificates({ nowMs, nodes, certificates: local }: Facts): Finding[] {
 function releases({ nodes }: Facts): Finding[] {
   const found = [...new Set(nodes.flatMap(({ release }) => release ?? []))];
   if (found.length < 2) return [];
-  const users = (release: string): string[] => nodes.filter((node) => node.release === release).map(({ nodeId }) => nodeId);
+  const users = (release: string): string[] =>
+    nodes.filter((node) => node.release === release).map(({ nodeId }) => nodeId);
   const what = `The nodes run different releases: ${found.map((each) => `${each} (${users(each).join(', ')})`).join('; ')}.`;
   return [warning('mixed-releases', what, 'Complete the upgrade; see "Upgrade" in docs/operations.md.')];
 }

@@ -111,7 +111,10 @@ async function viewOf(member: string, channels: Channels, token: string | undefi
     }
   });
   const names = new Map(members.map(({ ID, name, peerURLs }) => [ID, name || peerURLs.join(',')]));
-  return { names, nodes: [...registered, ...[...names.values()].map((nodeId) => ({ service: 'consensus', nodeId }) as const)] };
+  return {
+    names,
+    nodes: [...registered, ...[...names.values()].map((nodeId) => ({ service: 'consensus', nodeId }) as const)],
+  };
 }
 
 async function readState({ coordination }: Client, view: MemberView | undefined): Promise<Coordination> {
@@ -123,7 +126,10 @@ async function readState({ coordination }: Client, view: MemberView | undefined)
     return {
       state: 'available',
       store: { settings, nodes, running, shards },
-      alarms: alarms.map(({ memberID, alarm }) => ({ member: view?.names.get(memberID) ?? 'the cluster', type: alarm })),
+      alarms: alarms.map(({ memberID, alarm }) => ({
+        member: view?.names.get(memberID) ?? 'the cluster',
+        type: alarm,
+      })),
     };
   } catch (error) {
     return { state: 'failed', reason: (error as Error).message };

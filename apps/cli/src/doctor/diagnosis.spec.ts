@@ -50,7 +50,9 @@ const withSyncs = (fast: number, all: number): Facts =>
 synod_wal_sync_seconds_bucket{le="+Inf",node="a"} ${all}
 synod_wal_sync_seconds_count{node="a"} ${all}`);
 const withError = (minutesAgo: number): Facts =>
-  aCluster(/consensus-1/, { log: [{ timeMs: NOW_MS - minutesAgo * 60_000, level: 'error', message: 'oh', fields: {} }] });
+  aCluster(/consensus-1/, {
+    log: [{ timeMs: NOW_MS - minutesAgo * 60_000, level: 'error', message: 'oh', fields: {} }],
+  });
 
 function summary(facts: Facts): string[] {
   return diagnose(facts).map(({ severity, rule, what }) => `${severity} ${rule}: ${what}`);
@@ -73,21 +75,33 @@ it.each<[string, Facts]>([
 
 it.each<[string, Facts]>([
   ['problem node-down: consensus-2 does not answer at m2:1: silence.', aCluster(/consensus-2/, { down: 'silence' })],
-  ['problem node-not-ready: consensus-2 runs, but is not ready: cut off', aCluster(/consensus-2/, { notReady: 'cut off' })],
+  [
+    'problem node-not-ready: consensus-2 runs, but is not ready: cut off',
+    aCluster(/consensus-2/, { notReady: 'cut off' }),
+  ],
   ['problem under-replicated: 2 of 2 shards', withStore(aStore([1, 2]))],
   ['problem shards-unavailable: 2 of 2 shards', withStore(aStore([1]))],
   ['problem no-shards: The store has no shards yet. It has 2', withStore({ ...aStore([1, 2]), shards: [] })],
   ['problem disk-full: The disk of storage-shard-1', withStore(aStore(undefined, { full: true }))],
-  ['warning disk-nearly-full: The disk of storage-shard-1 has 3 GiB', withMetrics(`synod_filesystem_free_bytes ${3 * GIB}`)],
+  [
+    'warning disk-nearly-full: The disk of storage-shard-1 has 3 GiB',
+    withMetrics(`synod_filesystem_free_bytes ${3 * GIB}`),
+  ],
   ['warning quota-nearly-used', withMetrics('synod_store_in_use_bytes 90\nsynod_store_quota_bytes 100')],
   ['problem corruption: storage-shard-1', withMetrics('synod_harm_found 1')],
   ['warning quarantine: storage-shard-1', withMetrics('synod_harmed_folders 1')],
-  ['warning certificate-expiry: Certificates need renewal: storage-shard-1. The first expires on 2030-01-30', withExpiry(29)],
+  [
+    'warning certificate-expiry: Certificates need renewal: storage-shard-1. The first expires on 2030-01-30',
+    withExpiry(29),
+  ],
   ['problem certificate-expiry', withExpiry(6)],
   ['warning slow-syncs: Since storage-shard-1 started, 20 of 1000 syncs', withSyncs(980, 1_000)],
   ['warning transactions-in-doubt: storage-shard-1 has 2', withMetrics('synod_transactions_overdue{group="1"} 2')],
   ['warning recent-errors: consensus-1 has logged 1 error', withError(14)],
-  ['warning mixed-releases: The nodes run different releases: 0.3.0 (consensus-1);', aCluster(/consensus-1/, { release: '0.3.0' })],
+  [
+    'warning mixed-releases: The nodes run different releases: 0.3.0 (consensus-1);',
+    aCluster(/consensus-1/, { release: '0.3.0' }),
+  ],
   ['warning clock-skew: The clock of consensus-1 is 1m behind', aCluster(/consensus-1/, { clockAheadMs: -60_000 })],
   ['warning clock-skew: The clock of this machine is 1m behind', aCluster(/./, { clockAheadMs: 60_000 })],
   ['warning moves-paused', withStore({ ...aStore(), settings: { ...aStore().settings, paused: true } })],
@@ -95,7 +109,10 @@ it.each<[string, Facts]>([
   ['warning service-missing: No mapreduce-worker runs', { ...aCluster(), nodes: aCluster().nodes.slice(0, -3) }],
   [
     'problem alarm: The alarm NOSPACE is raised for c1',
-    { ...aCluster(), coordination: { state: 'available', store: aStore(), alarms: [{ member: 'c1', type: 'NOSPACE' }] } },
+    {
+      ...aCluster(),
+      coordination: { state: 'available', store: aStore(), alarms: [{ member: 'c1', type: 'NOSPACE' }] },
+    },
   ],
   [
     'problem certificate-expiry: Certificates need renewal: user root. The first expired',

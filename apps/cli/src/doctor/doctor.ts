@@ -22,7 +22,10 @@ export function doctorCommand(): Command {
   return viewCommand('doctor', 'Examine every node, and say what is wrong and what to do. Exit with 1 after a problem.')
     .summary('Say what is wrong with a cluster, and what to do.')
     .option('--report <file>', 'save status, settings, metrics and recent logs without secrets; - for standard output')
-    .option('--data <folder>', `examine the cluster of "synod up" in this folder (default: ${DEFAULT_FOLDER}, if it fits)`)
+    .option(
+      '--data <folder>',
+      `examine the cluster of "synod up" in this folder (default: ${DEFAULT_FOLDER}, if it fits)`,
+    )
     .action(doctor);
 }
 
@@ -70,5 +73,7 @@ async function save(file: string, report: object): Promise<void> {
   await writeFile(file, text, { mode: 0o600 }).catch((error: Error) => {
     throw new Error(`the report cannot be written: ${error.message}`);
   });
-  process.stderr.write(`Saved the report in ${file}. Its logs may name hosts, users and keys: read it before you share it.\n`);
+  process.stderr.write(
+    `Saved the report in ${file}. Its logs may name hosts, users and keys: read it before you share it.\n`,
+  );
 }

@@ -32,7 +32,10 @@ export async function logFileOf({ folder, plan }: LocalCluster, nodeId: string):
     const { buffer, bytesRead } = await file.read(Buffer.alloc(TAIL_BYTES), 0, TAIL_BYTES, position);
     const lines = buffer.toString('utf8', 0, bytesRead).trimEnd().split('\n');
     // Audit lines name users and their rights. The first line may be incomplete.
-    return { path: name, lines: lines.slice(position > 0 ? 1 : 0).filter((line) => !line.includes('"message":"audit"')) };
+    return {
+      path: name,
+      lines: lines.slice(position > 0 ? 1 : 0).filter((line) => !line.includes('"message":"audit"')),
+    };
   } finally {
     await file.close();
   }

@@ -53,13 +53,16 @@ function notReady({ nodeId, notReady }: NodeFacts, { coordination }: Facts): Fin
 }
 
 function corruption({ nodeId, metrics }: NodeFacts, { coordination }: Facts): Finding | undefined {
-  const registration = coordination.state === 'available' && coordination.store.running.find((each) => each.nodeId === nodeId);
+  const registration =
+    coordination.state === 'available' && coordination.store.running.find((each) => each.nodeId === nodeId);
   if (totalOf(metrics, 'synod_harm_found') === 1 || (registration && registration.corrupt === true)) {
-    const advice = 'The node repairs itself once the others can do without it; its log names any obstacle. Check the disk.';
+    const advice =
+      'The node repairs itself once the others can do without it; its log names any obstacle. Check the disk.';
     return problem('corruption', `${nodeId} has found corruption in its data folder.`, advice);
   }
   if ((totalOf(metrics, 'synod_harmed_folders') ?? 0) === 0) return undefined;
-  const advice = 'Check the disk, then remove the folders harmed-N from the data folder. The node refuses a third repair.';
+  const advice =
+    'Check the disk, then remove the folders harmed-N from the data folder. The node refuses a third repair.';
   return warning('quarantine', `${nodeId} has repaired a corrupt data folder.`, advice);
 }
 
@@ -69,7 +72,10 @@ function diskSpace({ service, nodeId, metrics, settings }: NodeFacts, { coordina
   if (running.some((each) => each.nodeId === nodeId && each.full === true)) {
     return problem('disk-full', `The disk of ${nodeId} is full, so its shards refuse new data.`, advice);
   }
-  const [freeBytes, reserveBytes] = [totalOf(metrics, 'synod_filesystem_free_bytes'), Number(settings?.['diskReserveBytes'])];
+  const [freeBytes, reserveBytes] = [
+    totalOf(metrics, 'synod_filesystem_free_bytes'),
+    Number(settings?.['diskReserveBytes']),
+  ];
   if (freeBytes === undefined || !(freeBytes < RESERVES_MIN * reserveBytes)) return undefined;
   const what = `The disk of ${nodeId} has ${sizeText(freeBytes)} left. Below ${sizeText(reserveBytes)}, new data is refused.`;
   return warning('disk-nearly-full', what, advice);

@@ -22,5 +22,9 @@ it('JSON inside a line of JSON loses its secrets', () => {
 it('fields with secret names and known values are hidden, also in their escaped form', () => {
   const secrets = secretsIn({ DB_PASSWORD: 'plan"ted', HOME: '/home/ann', EMPTY_TOKEN: '' });
   const data = { token: 'x', tokenTtl: 5, lines: ['plan"ted in /home/ann', JSON.stringify('plan"ted')] };
-  expect(redacted(data, secrets)).toEqual({ token: '(hidden)', tokenTtl: 5, lines: ['(hidden) in /home/ann', '"(hidden)"'] });
+  expect(redacted(data, secrets)).toEqual({
+    token: '(hidden)',
+    tokenTtl: 5,
+    lines: ['(hidden) in /home/ann', '"(hidden)"'],
+  });
 });

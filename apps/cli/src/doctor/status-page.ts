@@ -22,7 +22,9 @@ export async function fetchPage(
   { tls, deadlineMs }: { readonly tls: TlsFiles | undefined; readonly deadlineMs: number },
 ): Promise<StatusPage> {
   const target = { ...parseAddress(address), path, agent: false, signal: AbortSignal.timeout(deadlineMs) };
-  const [ca, cert, key] = [tls?.ca, tls?.identity?.cert, tls?.identity?.key].map((file) => file && readFileSync(file.path));
+  const [ca, cert, key] = [tls?.ca, tls?.identity?.cert, tls?.identity?.key].map(
+    (file) => file && readFileSync(file.path),
+  );
   const sentMs = Date.now();
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     (tls ? https.get({ ...target, ca, cert, key }, resolve) : http.get(target, resolve)).on('error', reject);

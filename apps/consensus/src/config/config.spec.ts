@@ -300,7 +300,9 @@ describe("etcd's configuration file", () => {
 
   it('a wrong value is an error with the file and the line', () => {
     const name = file('name: infra0\npeer-transport-security:\n  auto-tls: perhaps\n');
-    expect(errorOf(['--config-file', name])).toBe(`${name}:3: peer-transport-security.auto-tls "perhaps": true or false`);
+    expect(errorOf(['--config-file', name])).toBe(
+      `${name}:3: peer-transport-security.auto-tls "perhaps": true or false`,
+    );
   });
 
   it('must exist, and contain settings', () => {

@@ -43,12 +43,15 @@ describe('Registration', () => {
     expect(coordination.get(nodeKey('storage-shard', 's1'))).toBeUndefined();
   });
 
-  it.each(['0.0.0.0:3500', '[::]:3500'])('announces the HTTP address %s under the advertised host', async (httpAddress) => {
-    const { coordination, time, ports } = bench();
-    new Registration(ports, { ...s1, address: 'm1:2500', httpAddress }).start();
-    await time.settle();
-    expect(nodeCodec.decode(coordination.get(nodeKey('storage-shard', 's1'))!).httpAddress).toBe('m1:3500');
-  });
+  it.each(['0.0.0.0:3500', '[::]:3500'])(
+    'announces the HTTP address %s under the advertised host',
+    async (httpAddress) => {
+      const { coordination, time, ports } = bench();
+      new Registration(ports, { ...s1, address: 'm1:2500', httpAddress }).start();
+      await time.settle();
+      expect(nodeCodec.decode(coordination.get(nodeKey('storage-shard', 's1'))!).httpAddress).toBe('m1:3500');
+    },
+  );
 
   it('does not wait for a store that no longer answers when it stops', async () => {
     const { coordination, time, ports } = bench();

@@ -36,7 +36,12 @@ export function readConfigFile(path: string): FileEntry[] {
     (isMap(node) ? node.items : []).map(({ key, value }) => {
       const place = placeAt((isNode(key) ? key.range?.[0] : undefined) ?? 0);
       try {
-        return { key: String(key), value: isNode(value) ? value.toJS(document) : null, place, section: entriesOf(value) };
+        return {
+          key: String(key),
+          value: isNode(value) ? value.toJS(document) : null,
+          place,
+          section: entriesOf(value),
+        };
       } catch (cause) {
         // YAML takes a value that begins with * for a reference.
         throw new UsageError(`${place}: this value cannot be read (${(cause as Error).message}); put it in quotes`);

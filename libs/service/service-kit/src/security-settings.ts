@@ -37,9 +37,13 @@ export function readSecurity(
   if (insecureListen) throw conflictWithCertsDir('--insecure-listen');
   if (calls !== undefined) throw conflictWithCertsDir('--consensus-ca-file');
   if (config.consensusCredentials !== undefined) throw conflictWithCertsDir('--consensus-credentials');
-  const wildcard = [config.advertise ?? listen, config.peerAdvertise ?? peerListen].find((each) => each && isWildcard(each));
+  const wildcard = [config.advertise ?? listen, config.peerAdvertise ?? peerListen].find(
+    (each) => each && isWildcard(each),
+  );
   if (wildcard !== undefined) {
-    throw new UsageError(`${wildcard} is no address that others can connect to; add --host with a host of the certificate`);
+    throw new UsageError(
+      `${wildcard} is no address that others can connect to; add --host with a host of the certificate`,
+    );
   }
   const clients = nodeTlsFiles(certsDir, { role, nodeId }, 'client');
   const peers = peerListen === undefined ? undefined : nodeTlsFiles(certsDir, { role, nodeId }, 'peer');

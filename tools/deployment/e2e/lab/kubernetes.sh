@@ -55,7 +55,6 @@ start kube-apiserver kube-apiserver --etcd-servers http://127.0.0.1:2379 --cert-
 
 mkdir -p pause /var/lib/cni && cp "$(command -v catatonit)" pause
 tar -C pause -c . | podman import --quiet --change 'ENTRYPOINT ["/catatonit", "-P"]' - localhost/pause
-podman tag synod docker.io/library/synod
 podman save --quiet --output synod.tar docker.io/library/synod
 podman save --quiet --output pause.tar localhost/pause
 cat >kubelet.yaml <<END

@@ -1,0 +1,103 @@
+// Fast checks that the files in deploy/ fit the programs. `npm run campaign -- deploy` really starts them.
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { parse, parseAllDocuments } from 'yaml';
+import { WORKSPACE } from '@synod/harness';
+import { type Service, SERVICES } from '@synod/metadata';
+import { nodesAt } from '../../apps/cli/src/security/node-hosts';
+import { readConfig as consensus } from '../../apps/consensus/src/config/config';
+import { readConfig as master } from '../../apps/mapreduce-master/src/config';
+import { readConfig as worker } from '../../apps/mapreduce-worker/src/config';
+import { readConfig as storage } from '../../apps/storage-shard/src/config';
+import { readConfig as coordinator } from '../../apps/txn-coordinator/src/config';
+
+type Environment = Record<string, string>;
+
+interface Container {
+  readonly command: string[];
+  readonly env?: { readonly name: string; readonly value?: string }[];
+  readonly ports: { readonly containerPort: number }[];
+}
+
+const READERS = {
+  'storage-shard': storage,
+  'txn-coordinator': coordinator,
+  'mapreduce-master': master,
+  'mapreduce-worker': worker,
+};
+
+const read = (file: string): string => readFileSync(path.join(WORKSPACE, 'deploy', file), 'utf8');
+const [, dataDir = ''] = /SYNOD_DATA_DIR=(\S+)/.exec(read('Containerfile')) ?? [];
+
+/** Gives the arguments to the service's own parser, and returns the addresses that result. */
+function start(service: Service, argv: readonly string[], variables: Environment) {
+  const sources = { argv, env: { SYNOD_DATA_DIR: dataDir, ...variables } };
+  if (service !== 'consensus') {
+    const config = READERS[service](sources);
+    const listens = [config.listen, 'peerListen' in config ? config.peerListen : [], config.httpListen ?? []].flat();
+    return { ...config, listens, members: config.consensus };
+  }
+  const { clients, peers, http, initialMembers, ...config } = consensus(sources);
+  return {
+    ...config,
+    advertise: clients.advertised[0]?.address,
+    listens: [...clients.listeners, ...peers.listeners, ...http].map(({ address }) => address),
+    members: initialMembers.map(({ address }) => address.replace(':2380', ':2379')),
+  };
+}
+
+/** Returns the nodes of `synod certs create --hosts`, with the settings that each must have. */
+function expectedNodes(hosts: string) {
+  const nodes = nodesAt(hosts).flatMap((node) => (node.kind === 'node' ? node : []));
+  const members = nodes.filter(({ role }) => role === 'consensus').map(({ hosts: [host] }) => `${host}:2379`);
+  return SERVICES.flatMap((service) =>
+    nodes
+      .filter(({ role }) => role === service)
+      .map(({ name, hosts: [host] }) => {
+        const advertise = expect.stringMatching(`^${host}:\\d+$`) as string;
+        return { service, name, settings: { nodeId: name, advertise, members, certsDir: '/etc/synod', warnings: [] } };
+      }),
+  );
+}
+
+it.each(expectedNodes('{node}'))(
+  'Compose starts $name with valid settings and its own disk',
+  ({ service, name, settings }) => {
+    const { services } = parse(read('compose/compose.yaml'), { merge: true }) as {
+      services: Record<string, { command: string; environment: Environment; volumes: string[] }>;
+    };
+    const { command, environment, volumes } = services[name]!;
+    const [program, ...argv] = command.split(' ');
+    expect(program).toBe(`synod-${service}`);
+    expect(start(service, argv, environment)).toMatchObject(settings);
+    expect(volumes.slice(0, 2)).toEqual([`${name}:${path.dirname(dataDir)}`, `${service}-certs:/etc/synod:ro`]);
+  },
+);
+
+function containerIn(file: string): Container {
+  const set = parseAllDocuments(read(`kubernetes/${file}`))[0]?.toJS() as {
+    spec: { template: { spec: { containers: [Container] } } };
+  };
+  return set.spec.template.spec.containers[0];
+}
+
+it.each(expectedNodes('{node}.nodes.synod.svc'))(
+  'Kubernetes starts $name with valid settings, ports and keys',
+  ({ service, name, settings }) => {
+    const { command, ports, env = [] } = containerIn(`${service}.yaml`);
+    const variables = [...(containerIn('node.patch.yaml').env ?? []), ...env].map(
+      (variable) => [variable.name, variable.value?.replace('$(SYNOD_NODE_ID)', name) ?? name] as const,
+    );
+    expect(command).toEqual([`synod-${service}`]);
+    expect(start(service, [], Object.fromEntries(variables))).toMatchObject({
+      ...settings,
+      listens: ports.map(({ containerPort }) => `0.0.0.0:${containerPort}`),
+    });
+    const { secretGenerator } = parse(read('kubernetes/kustomization.yaml')) as {
+      secretGenerator: { name: string; files: string[] }[];
+    };
+    expect(secretGenerator.filter(({ files }) => files.includes(`certs/nodes/${name}.key`))).toMatchObject([
+      { name: `${service}-certs` },
+    ]);
+  },
+);
