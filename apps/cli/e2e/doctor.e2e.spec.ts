@@ -79,9 +79,10 @@ describe('synod doctor', () => {
     const key = readFileSync(path.join(cluster.certsDir!, 'users/root.key'), 'utf8');
     const leak = `leak of ${PASSWORD}, postgres://ann:planted-in-url@db, token=planted-token, ${key}`;
     const [job, input, file] = ['job.ts', 'input', 'report.json'].map((name) => path.join(place.folder, name));
-    writeFileSync(job!, `export default { map() { throw new Error(${JSON.stringify(leak)}); } };`);
+    writeFileSync(job!, `export default { reduce: 'sum', map() { throw new Error(${JSON.stringify(leak)}); } };`);
     writeFileSync(input!, 'line\n');
-    await run('mr', 'run', job!, '--input', input!, '--output', `${input}.out`, ...connection());
+    const failed = await run('mr', 'run', job!, '--input', input!, '--output', `${input}.out`, ...connection());
+    expect(failed.err).toContain('leak of');
     const secrets = [PASSWORD, 'planted-in-url', 'planted-token', key.split('\n')[1]!];
     const log = path.join(place.data, 'logs/mapreduce-master-1.log');
     await eventually('the leak', () => secrets.every((secret) => readFileSync(log, 'utf8').includes(secret)));
@@ -103,6 +104,11 @@ describe('synod doctor', () => {
     const { notChecked, facts } = await reportWhere('all nodes', ({ nodes }) => nodes.answering === 7, flags);
     expect(notChecked).toContainEqual(expect.stringMatching(/^log of .*consensus-1/));
     expect(facts.nodes.filter(({ log, settings }) => log ?? settings)).toEqual([]);
+  });
+
+  it('tells a caller without certificates that the cluster needs them', async () => {
+    const said = async () => (await place.synod(['doctor'])).output.includes(`${place.endpoint} requires TLS`);
+    await eventually('the advice', said);
   });
 
   it('names a dead node, and exits with 1', async () => {

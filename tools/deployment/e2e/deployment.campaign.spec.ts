@@ -153,7 +153,7 @@ function compose(): void {
   });
 
   it('a job in TypeScript reads and writes files of the shared volume', async () => {
-    const job = 'export default { map({ value, emit }: any) { emit(value, 1); } };';
+    const job = 'export default { reduce: \\"sum\\", map({ value, emit }: any) { emit(value, 1); } };';
     const output = await terminal.run(`docker compose run --rm --no-TTY --entrypoint sh synod -ec '
       echo tide >in.txt; echo "${job}" >job.ts
       synod mr run job.ts --input in.txt --output out >&2; read line <out/part-00000; echo $line'`);

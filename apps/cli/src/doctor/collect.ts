@@ -82,7 +82,9 @@ async function reach(
   const serving = running.filter((member) => member.serving).map(({ at }) => at);
   if (running.length === 0) {
     const reasons = members.map(({ at, down }) => `${at}: ${down ?? ''}`).join('; ');
-    const reason = (await tlsMismatch(target.endpoints, target.tls)) ?? reasons;
+    // The sockets of this check do not keep the process alive.
+    const alive = setInterval(() => undefined, DEADLINE_MS);
+    const reason = (await tlsMismatch(target.endpoints, target.tls).finally(() => clearInterval(alive))) ?? reasons;
     return { running: [], failure: { state: 'unreachable', reason } };
   }
   if (serving.length === 0) return { running: running.map(({ at }) => at), failure: { state: 'no-majority' } };
