@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { CertsFolder, DAY_MS } from '@synod/certificates';
-import { connect } from '@synod/client';
+import { connect, NodeClient } from '@synod/client';
 import { descendantsOf, eventually, succeeds } from '@synod/harness';
 import {
   jobRowKey,
@@ -12,7 +12,8 @@ import {
   type ServiceName,
 } from '@synod/messages';
 import { type Service, SERVICES } from '@synod/metadata';
-import { clientTlsFiles } from '@synod/rpc';
+import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
+import { silentLog } from '@synod/runtime';
 import { PEER_SERVICES, type Probe, probeTable } from './security/probes';
 import type { RawCaller } from './security/raw-caller';
 import {
@@ -65,7 +66,9 @@ async function attempt(caller: RawCaller, port: number, method: Method, request:
  * Sends one test request once as each test caller. Returns one line of text for each caller that did not get the expected verdict
  * (`admitted` or `refused`).
  */
-async function violations(node: Service, method: Method, { admits, request }: Probe): Promise<string[]> {
+async function violations(node: Service, method: Method, probe: Probe): Promise<string[]> {
+  const { request } = probe;
+  const admits = (node === 'mapreduce-worker' ? probe.workerAdmits : undefined) ?? probe.admits;
   const found: string[] = [];
   for (const name of SUSPECTS) {
     const { verdict, text } = await attempt(cluster.callers[name], cluster.portsOf(node).client, method, request);
@@ -195,6 +198,32 @@ describe('a secure cluster', () => {
     expect(await logIn('ann', PASSWORD)).toBe(true);
     expect(await Promise.all(guesses)).not.toContain(true);
     expect(cluster.logs().match(/"kind":"login"/g)?.length).toBeLessThan(guesses.length / 4);
+  });
+
+  it('shows root the log and the settings of every node, without secrets', async () => {
+    const tls = clientTlsFiles(cluster.certs.path, 'root');
+    const client = await connect({ endpoints: [place.endpoint], tls });
+    const material = new TlsMaterial(tls, silentLog);
+    const channels = new GrpcChannels({}, channelTls(material));
+    try {
+      const { nodes } = await client.status();
+      const inside = new NodeClient({ channels, secure: true, nodes: () => nodes });
+      for (const service of SERVICES) {
+        const node = nodes.find(({ nodeId }) => nodeId === `${service}-1`);
+        if (node === undefined) throw new Error(`${service}-1 is not registered`);
+        const [log, { settings }] = [await inside.log(node), await inside.settings(node)];
+        expect(log.map(({ message }) => message)).toContain('listening');
+        expect(settings).toMatchObject({ nodeId: node.nodeId });
+        cluster.errorTexts.push(JSON.stringify([log, settings]));
+      }
+      const [storage] = nodes.filter(({ service }) => service === 'storage-shard');
+      const posing = { service: 'txn-coordinator', nodeId: 'posing', address: storage?.address ?? '' } as const;
+      await expect(inside.log(posing)).rejects.toMatchObject({ kind: 'unavailable' });
+    } finally {
+      client.close();
+      channels.close();
+      material.close();
+    }
   });
 
   it('refuses a scan that leaves the granted prefix', async () => {

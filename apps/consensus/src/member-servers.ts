@@ -1,6 +1,6 @@
 import { formatUrl, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import type { RefusalLog, Transport } from '@synod/runtime';
-import { type Metrics, type NodeTls, openTls, type ServiceLog, StatusServer } from '@synod/service-kit';
+import { type Metrics, nodeService, type NodeTls, openTls, type ServiceLog, StatusServer } from '@synod/service-kit';
 import type { ConsensusConfig } from './config/config';
 import type { Listener } from './config/listeners';
 import type { MemberHashes } from './health/initial-check';
@@ -90,7 +90,8 @@ export class MemberServers {
   async serveClients(node: ConsensusNode): Promise<void> {
     const { http, peers, clients } = this.config;
     this.node = node;
-    addEtcdServices(this.clients, node, new Passwords(this.config.passwordCostLog2));
+    const inside = nodeService({ log: this.ports.log, config: this.config });
+    addEtcdServices(this.clients, node, new Passwords(this.config.passwordCostLog2), inside);
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     this.clients.health.set(false);
     for (const { address, tls } of clients.listeners) {

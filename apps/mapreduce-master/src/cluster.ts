@@ -4,6 +4,8 @@ import {
   EtcdCoordination,
   type EtcdCredentials,
   type LeaderRecord,
+  nodeCodec,
+  nodeKey,
   type NodeRegistration,
   Registration,
 } from '@synod/metadata';
@@ -55,6 +57,12 @@ export class ClusterMembership {
     const followLeader = (address: string, signal: AbortSignal) =>
       this.ports.channels.callServerStream(address, FollowLeader, {}, { idempotent: true, signal });
     this.election = new Election({ ...this.ports, coordination: this.coordination, followLeader }, self, candidate);
+  }
+
+  /** Returns the address of a registered worker; undefined if no worker has this id. */
+  async workerAddress(nodeId: string): Promise<string | undefined> {
+    const [entry] = (await this.coordination.range(nodeKey('mapreduce-worker', nodeId))).entries;
+    return entry && nodeCodec.decode(entry).address;
   }
 
   async leave(): Promise<void> {

@@ -1,11 +1,12 @@
 import path from 'node:path';
-import { clusterGuard, identifyWith, openGuard } from '@synod/access';
+import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeService,
   openTls,
   type Running,
   type ServiceContext,
@@ -20,6 +21,7 @@ import { leadAlone } from './leadership/term';
 import { Master } from './master';
 import { exposeMaster } from './master-metrics';
 import { noStore } from './store/job-store';
+import { withWorkerRelay } from './workers/node-relay';
 import { refusesConnections } from './workers/port-probe';
 import { workerSessionProtocol } from './workers/session-protocol';
 import { acceptCertifiedWorker, masterService } from './workers/worker-service';
@@ -63,6 +65,8 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     identify,
   });
   server.addService('synod.mapreduce.v1.Master', masterService(master, guard, systemTimers), { identify });
+  const relaying = withWorkerRelay(nodeService({ log, config }), channels, async (id) => cluster?.workerAddress(id));
+  server.addService('synod.node.v1.Node', guardedNode(guard, relaying), { identify });
   transport.serve(workerSessionProtocol(), (connection) =>
     secure ? acceptCertifiedWorker(sessions, refusals, connection) : sessions.accept(connection),
   );

@@ -7,6 +7,7 @@ import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeService,
   openTls,
   type Running,
   type ServiceContext,
@@ -19,6 +20,7 @@ import { JobFiles } from './jobs/job-files';
 import { MapOutputs } from './map-outputs';
 import { fetchBundle } from './masters/fetch-bundle';
 import { type MasterDirectory, MasterLinks } from './masters/master-links';
+import { mastersOnly } from './masters/masters-only';
 import { ExecutorPool } from './pool/executor-pool';
 import { shuffleService } from './shuffle-service';
 import { Worker } from './worker';
@@ -57,6 +59,8 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     'synod.mapreduce.v1.Shuffle',
     shuffleService(outputs, (bytes) => (shuffledBytes += bytes), certsDir === undefined ? undefined : refusals),
   );
+  const inside = nodeService({ log, config });
+  server.addService('synod.node.v1.Node', certsDir === undefined ? inside : mastersOnly(inside, refusals));
   const listening = formatAddress(await server.listen(config.listen, tls.clients));
   const address = config.advertise ?? listening;
 

@@ -1,4 +1,4 @@
-import { clusterGuard, identifyWith, openGuard } from '@synod/access';
+import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
 import { reportQuarantine } from '@synod/membership';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
@@ -6,6 +6,7 @@ import { noProbes, openDisk, systemClock, systemRandom, systemTimers } from '@sy
 import {
   countedRefusals,
   Metrics,
+  nodeService,
   openTls,
   type Running,
   type ServiceContext,
@@ -102,6 +103,9 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   exposeNode(metrics, node);
   clientServer.addService('synod.storage.v1.Storage', storageService(node, guard), {
     identify: identifyWith(guard, 'synod.storage.v1.Storage'),
+  });
+  clientServer.addService('synod.node.v1.Node', guardedNode(guard, nodeService({ log, config })), {
+    identify: identifyWith(guard, 'synod.node.v1.Node'),
   });
   clientServer.health.set(false);
   const status = new StatusServer(metrics, () => node.obstacle, tls.clients);

@@ -1,4 +1,4 @@
-import { clusterGuard, identifyWith, openGuard } from '@synod/access';
+import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, systemClock, systemRandom, systemTimers } from '@synod/runtime';
@@ -6,6 +6,7 @@ import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeService,
   openTls,
   type Running,
   type ServiceContext,
@@ -67,6 +68,9 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     fault: end,
   });
   server.addService(GRPC_SERVICE, coordinatorService(node, guard), { identify: identifyWith(guard, GRPC_SERVICE) });
+  server.addService('synod.node.v1.Node', guardedNode(guard, nodeService({ log, config })), {
+    identify: identifyWith(guard, 'synod.node.v1.Node'),
+  });
   setServing(server, false);
   exposeLoad(metrics, node);
   const status = new StatusServer(metrics, () => node.obstacle(), tls.clients);

@@ -1,3 +1,4 @@
+import type { NodeRole } from './certified-node';
 import type { SynodError } from './errors';
 
 /** Description of a gRPC method for clients: its path, and the codecs for its messages. */
@@ -15,6 +16,8 @@ export interface CallOptions {
   readonly idempotent?: boolean;
   /** Signal that cancels the call. */
   readonly signal?: AbortSignal | undefined;
+  /** Role that the server's certificate must name. Only for unary methods that nodes of several roles serve. */
+  readonly serverRole?: NodeRole;
 }
 
 /** Client callbacks for a stream's message and end events. */

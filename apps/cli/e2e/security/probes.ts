@@ -16,6 +16,8 @@ import { type Suspect, type Fixtures, LEASE, SECRET_KEY, STOLEN_WORKER, SUSPECTS
 export interface Probe<Request = unknown> {
   readonly admits: readonly Suspect[];
   readonly request: Request;
+  /** Callers that a worker admits instead, for a method that every node serves. */
+  readonly workerAdmits?: readonly Suspect[];
 }
 
 type ProbesOf<Method> = Method extends MethodShape ? readonly Probe<Method['request']['input']>[] : never;
@@ -39,6 +41,8 @@ const only = <const Request>(admits: readonly Suspect[], ...requests: Request[])
   requests.map((request) => ({ admits, request }));
 const root = <const Request>(...requests: Request[]) => only(['root'], ...requests);
 const anybody = <const Request>(request: Request) => only(SUSPECTS, request);
+/** Returns the probe of a method that shows the inside of a node. A worker admits only masters, which forward the requests of users. */
+const inside = (admits: readonly Suspect[]): Probe<object>[] => [{ admits, request: {}, workerAdmits: ['master'] }];
 /** Wraps a single request in a batch message, for sending on a stream. */
 const batch = <const Body>(body: Body) => ({ requests: [{ id: 1, ...body }] });
 
@@ -59,6 +63,7 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
     },
     'grpc.reflection.v1.ServerReflection': reflection,
     'grpc.reflection.v1alpha.ServerReflection': reflection,
+    'synod.node.v1.Node': { at: 'every node', methods: { GetLog: inside(['root']), GetSettings: inside(['root']) } },
     ...coordinationProbes(),
     ...administrationProbes(),
     ...storeProbes(fixtures),

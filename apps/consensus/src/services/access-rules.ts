@@ -29,7 +29,8 @@ export type ServedService =
   | 'synod.consensus.v1.Access'
   | 'synod.consensus.v1.StoreAdmin'
   | 'synod.consensus.v1.TimestampOracle'
-  | 'synod.consensus.v1.KvStream';
+  | 'synod.consensus.v1.KvStream'
+  | 'synod.node.v1.Node';
 
 type Rules = { readonly [Service in ServedService]: { readonly [Method in keyof ServiceTypes[Service]]: AccessRule } };
 
@@ -113,6 +114,7 @@ export const ACCESS_RULES = {
   'synod.consensus.v1.TimestampOracle': { Exchange: 'open', GetTimestamp: 'open' },
   // Each request in the stream follows the rule of the same request as a single call.
   'synod.consensus.v1.KvStream': { Exchange: 'by-permission' },
+  'synod.node.v1.Node': { GetLog: 'administrator', GetSettings: 'administrator' },
 } as const satisfies Rules;
 
 /**

@@ -26,11 +26,15 @@ const WAITING = { deadlineMsMax: Infinity };
 /** Options for services that receive only small requests. The largest field in such a request is a credential. */
 const SMALL = { messageBytesMax: 64 * 1024 };
 
-/** Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately. */
+/**
+ * Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately.
+ * @param inside handlers of the service `Node`; absent if the member is no process of its own, as in a simulation
+ */
 export function addEtcdServices(
   server: Pick<GrpcServer, 'addService'>,
   node: ConsensusNode,
   passwords: Passwords,
+  inside?: ServiceHandlers<'synod.node.v1.Node'>,
 ): void {
   const member = new ServedMember(node);
   const { gatekeeper, limits, security } = node.host;
@@ -70,5 +74,6 @@ export function addEtcdServices(
   const stream = 'synod.consensus.v1.KvStream';
   server.addService(stream, checked(stream, kvStreamService(kv, member)));
   add('synod.consensus.v1.StoreAdmin', storeAdminService(member), SMALL);
+  if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside), SMALL);
   if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), SMALL);
 }

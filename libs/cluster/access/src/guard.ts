@@ -70,5 +70,6 @@ export class SecureGuard implements Guard {
 function remedyFor(audiences: readonly Audience[]): string | undefined {
   if (audiences.includes('store-user')) return grantHint('--read PREFIX --write PREFIX');
   if (audiences.includes('submitter')) return grantHint('--jobs');
+  if (audiences.includes('administrator')) return 'only users with the role root may';
   return audiences.includes('operator') ? grantHint('--operate') : undefined;
 }

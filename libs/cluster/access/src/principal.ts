@@ -1,5 +1,5 @@
 import type { Service } from '@synod/metadata';
-import type { Rights } from './rights';
+import { Rights } from './rights';
 
 export interface User {
   readonly kind: 'user';
@@ -19,10 +19,11 @@ export type Principal =
  * - `user`: any user who calls directly, not through a job
  * - `submitter`: users with the `jobs` right
  * - `operator`: users with the `operate` right
+ * - `administrator`: users with the role root
  * - `job`: the code of a running job
  * - `store-user`: users and jobs that may access at least one key of the store
  */
-export type Audience = Service | 'user' | 'submitter' | 'operator' | 'job' | 'store-user';
+export type Audience = Service | 'user' | 'submitter' | 'operator' | 'administrator' | 'job' | 'store-user';
 
 export function belongsTo(principal: Principal, audience: Audience): boolean {
   if (principal.kind === 'anyone') return true;
@@ -34,6 +35,8 @@ export function belongsTo(principal: Principal, audience: Audience): boolean {
       return person && principal.rights.jobs;
     case 'operator':
       return person && principal.rights.operate;
+    case 'administrator':
+      return person && principal.rights === Rights.ALL;
     case 'job':
       return principal.kind === 'user' && !person;
     case 'store-user':

@@ -7,6 +7,7 @@ export type { Committed, TransactionOptions } from './transaction-client';
 export type { ScanOptions, ScanPage } from './key-value-client';
 export type { AttemptOutcome } from './committer';
 export { formatHandle, OutcomeUnknownError, parseHandle } from './outcome-unknown-error';
+export { NodeClient, type LogLine, type NodeAddress } from './node-client';
 export type { Bytes } from './limits';
 export { KEY_BYTES_MAX, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 

@@ -13,6 +13,7 @@ import {
   type CallOptions,
   type Channels,
   type ClientStream,
+  type NodeRole,
   type StreamHandler,
 } from '@synod/runtime';
 import { parseAddress } from './address';
@@ -59,7 +60,7 @@ export class GrpcChannels implements Channels {
     options: CallOptions & { readonly deadlineMs: number },
   ): Promise<Response> {
     const bytes = encoded(method, request);
-    const client = this.client(address, method.path);
+    const client = this.client(address, method.path, options.serverRole);
     const deadline = Date.now() + options.deadlineMs;
     const answer = await new Promise<Buffer>((resolve, reject) => {
       const call = client.makeUnaryRequest(
@@ -187,13 +188,13 @@ export class GrpcChannels implements Channels {
     this.dialler.close();
   }
 
-  private materialFor(path: string): TlsMaterial | undefined {
-    return this.tls?.covers?.(path) === false ? undefined : this.tls?.material;
+  private materialFor(path: string, serverRole?: NodeRole): TlsMaterial | undefined {
+    return this.tls?.covers?.(path, serverRole) === false ? undefined : this.tls?.material;
   }
 
-  private client(address: string, path: string): Client {
-    const material = this.materialFor(path);
-    const role = material?.serverRole(path);
+  private client(address: string, path: string, serverRole?: NodeRole): Client {
+    const material = this.materialFor(path, serverRole);
+    const role = material?.serverRole(path) ?? (material?.isCluster === true ? serverRole : undefined);
     const url = `${material === undefined ? 'http' : 'https'}://${address}`;
     // The handshake checks the server's role, so methods of different roles must not share a connection.
     const key = role === undefined ? url : `${url} ${role}`;

@@ -26,6 +26,7 @@ export { createFolder, DataFolder, FIXTURES, isDataFolder, type Version } from '
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';
 export { ServiceLog } from './service-log';
+export { nodeService } from './node-service';
 export { StatusServer } from './status-server';
 export { notifySystemd } from './systemd';
 export { runService, RestartRequested, type Running, type ServiceContext } from './run-service';

@@ -2,9 +2,12 @@ import winston from 'winston';
 import { currentTraceId } from '@synod/rpc';
 import type { Log, LogFields } from '@synod/runtime';
 import { lineFormat, type LogFormat } from './log-format';
+import { LogTail } from './log-tail';
 
 /** Log that writes lines to streams, by default in JSON. Each line contains the service and the node. Lines that belong to a request also contain its trace id. */
 export class ServiceLog implements Log {
+  /** Newest lines, which the gRPC service `Node` returns. */
+  readonly tail = new LogTail();
   private readonly logger: winston.Logger;
 
   constructor(
@@ -38,7 +41,10 @@ export class ServiceLog implements Log {
   }
 
   private write(level: string, message: string, fields: LogFields | undefined): void {
+    if (!this.logger.isLevelEnabled(level)) return;
     const traceId = currentTraceId();
-    this.logger.log(level, message, { ...fields, ...(traceId === undefined ? {} : { traceId }) });
+    const all = { ...fields, ...(traceId === undefined ? {} : { traceId }) };
+    this.tail.add(level, message, all);
+    this.logger.log(level, message, all);
   }
 }

@@ -1,3 +1,4 @@
+import type { NodeRole } from '@synod/runtime';
 import { roleServing } from './server-roles';
 import type { TlsMaterial } from './tls-material';
 
@@ -5,7 +6,7 @@ import type { TlsMaterial } from './tls-material';
 export interface ChannelTls {
   readonly material: TlsMaterial;
   /** Selects the methods that use TLS, by path (`/package.Service/Method`). By default, all methods do. */
-  readonly covers?: (path: string) => boolean;
+  readonly covers?: (path: string, serverRole?: NodeRole) => boolean;
 }
 
 /**
@@ -15,5 +16,8 @@ export interface ChannelTls {
 export function channelTls(material: TlsMaterial | undefined): ChannelTls | undefined {
   if (material === undefined) return undefined;
   if (material.isCluster) return { material };
-  return { material, covers: (path) => roleServing(path) === 'consensus' || path.startsWith('/grpc.health.') };
+  return {
+    material,
+    covers: (path, serverRole = roleServing(path)) => serverRole === 'consensus' || path.startsWith('/grpc.health.'),
+  };
 }

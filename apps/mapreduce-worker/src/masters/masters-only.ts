@@ -1,0 +1,19 @@
+import type { CallContext, ServiceHandlers } from '@synod/rpc';
+import { type RefusalLog, SynodError } from '@synod/runtime';
+
+type NodeHandlers = Required<ServiceHandlers<'synod.node.v1.Node'>>;
+
+/**
+ * Restricts the service `Node` of a secure cluster's worker to masters. A worker cannot check users, so a master checks them and forwards
+ * their requests.
+ */
+export function mastersOnly(node: NodeHandlers, refusals: Pick<RefusalLog, 'note'>): NodeHandlers {
+  const checked =
+    <Request, Response>(answer: (request: Request, context: CallContext) => Response) =>
+    (request: Request, context: CallContext): Response => {
+      if (context.node?.role === 'mapreduce-master') return answer(request, context);
+      refusals.note('permission-denied', { method: context.method, peer: context.peer });
+      throw new SynodError('permission-denied', 'a worker answers only masters; ask a master, and name this worker');
+    };
+  return { GetLog: checked(node.GetLog), GetSettings: checked(node.GetSettings) };
+}
