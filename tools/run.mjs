@@ -13,7 +13,7 @@ const PROGRAMS = {
   test: { build: [], main: 'tools/test/main.mjs' },
   campaign: { build: ['apps', 'tools/simulator'], main: 'tools/test/campaign.mjs' },
   sim: { build: ['tools/simulator'], main: 'dist/tools/simulator/main.js' },
-  pictures: { build: ['apps', 'tools/playground'], main: 'tools/playground/pictures.mjs' },
+  pictures: { build: ['apps', 'tools/playground'], main: 'tools/pictures.mjs' },
   package: { build: ['apps', 'tools/playground'], main: 'tools/package/main.mjs' },
   bench: { build: ['apps', 'tools/bench', 'tools/playground'], main: 'dist/tools/bench/main.js' },
 };

@@ -1,10 +1,7 @@
-#!/usr/bin/env node
 // Takes the pictures of the playground that the documents show.
-//   npm run pictures
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
-import { chromium } from 'playwright-core';
 import { WORKSPACE } from '../build/ensure.mjs';
 
 /** Pictures by file name. Each shows a chapter after some steps of its tour. */
@@ -13,21 +10,15 @@ const PICTURES = {
   'playground.zh-CN.png': { lang: 'zh-CN', chapter: 'leader-dies', steps: 2 },
 };
 
-const executablePath = spawnSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).stdout.trim();
-if (executablePath === '') {
-  process.stderr.write('error: the pictures need Chromium; install it so that the command "chromium" exists\n');
-  process.exit(1);
-}
-
-const play = [path.join(WORKSPACE, 'dist/apps/cli/main.js'), 'play', '--port', '0', '--no-open'];
-const server = spawn(process.execPath, play, { stdio: ['ignore', 'pipe', 'inherit'] });
-try {
-  const [address] = /http\S+/.exec(await once(server.stdout, 'data'));
-  const browser = await chromium.launch({ executablePath });
-  for (const [name, picture] of Object.entries(PICTURES)) await take(browser, address, name, picture);
-  await browser.close();
-} finally {
-  server.kill();
+export default async function takePictures(browser) {
+  const play = [path.join(WORKSPACE, 'dist/apps/cli/main.js'), 'play', '--port', '0', '--no-open'];
+  const server = spawn(process.execPath, play, { stdio: ['ignore', 'pipe', 'inherit'] });
+  try {
+    const [address] = /http\S+/.exec(await once(server.stdout, 'data'));
+    for (const [name, picture] of Object.entries(PICTURES)) await take(browser, address, name, picture);
+  } finally {
+    server.kill();
+  }
 }
 
 async function take(browser, address, name, { lang, chapter, steps }) {

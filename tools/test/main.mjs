@@ -31,7 +31,7 @@ const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEE
 const lint = (files = []) => check(bin('oxlint'), ['--type-aware', '-c', 'oxlint.config.mjs', ...files]);
 const tsc = (project) => () => check(process.execPath, ['node_modules/ts7/bin/tsc', '--noEmit', '-p', project]);
 // Code for the browser has its own project, so that no other code sees the types of the DOM.
-const typecheck = inSequence(tsc('tsconfig.json'), tsc('tools/playground/browser'));
+const typecheck = inSequence(tsc('tsconfig.json'), tsc('tools/playground/browser'), tsc('apps/console/browser'));
 const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
 
 /**

@@ -31,6 +31,7 @@ export interface ReadyLine {
   readonly coordinators: readonly string[];
   readonly masters: readonly string[];
   readonly workers: readonly string[];
+  readonly console: string;
   readonly processes: readonly RunningProcess[];
 }
 

@@ -32,6 +32,7 @@ describe('synod up', () => {
       coordinators: [at(321), at(322)],
       masters: [at(421), at(422)],
       workers: [at(521), at(522), at(523)],
+      console: `http://${at(1001)}/`,
       processes: expect.any(Array) as unknown,
     });
     expect(Object.keys(first)).toEqual([
@@ -41,6 +42,7 @@ describe('synod up', () => {
       'coordinators',
       'masters',
       'workers',
+      'console',
       'processes',
     ]);
     expect(first.processes).toHaveLength(13);

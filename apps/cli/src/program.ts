@@ -5,6 +5,7 @@ import { CONNECTION_OPTIONS } from './session';
 import { colorsOf, SYNOD, type TextStream } from './terminal';
 import { backupCommand } from './commands/backup';
 import { completionCommand } from './commands/completion';
+import { consoleCommand } from './commands/console';
 import { kvCommand } from './commands/kv';
 import { lockCommand } from './commands/lock';
 import { mrCommand } from './jobs/mr';
@@ -30,7 +31,7 @@ const HELP = 'Get help';
 /** Commands, grouped and ordered as in the help text. */
 const COMMANDS = {
   'Run a cluster': () => [upCommand(), serveCommand()],
-  'Look at a cluster': () => [statusCommand(), shardsCommand()],
+  'Look at a cluster': () => [statusCommand(), shardsCommand(), consoleCommand()],
   'Operate the sharded store': () => [nodeCommand(), movesCommand(), settingsCommand(), upgradeCommand()],
   'Use the sharded store': () => [kvCommand(), txnCommand(), backupCommand()],
   'Run jobs': () => [mrCommand()],

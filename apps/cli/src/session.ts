@@ -88,7 +88,7 @@ async function endpointsOf(options: EndpointOptions): Promise<string[]> {
 }
 
 /** Returns the endpoint addresses and their `source`: the flag or environment variable that set them. Default addresses have no `source`. */
-function namedEndpoints({ endpoints }: EndpointOptions): { addresses: readonly string[]; source?: string } {
+export function namedEndpoints({ endpoints }: EndpointOptions): { addresses: readonly string[]; source?: string } {
   const text = endpoints ?? process.env['SYNOD_ENDPOINTS'] ?? '';
   if (endpoints === undefined && text === '') return { addresses: DEFAULT_ENDPOINTS };
   const source = endpoints === undefined ? 'SYNOD_ENDPOINTS' : '--endpoints';

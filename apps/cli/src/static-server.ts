@@ -1,26 +1,12 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
-import path from 'node:path';
+import { readStaticFiles } from '@synod/service-kit';
 
-const CONTENT_TYPES: Readonly<Record<string, string>> = {
-  '.html': 'text/html; charset=utf-8',
-  '.js': 'text/javascript; charset=utf-8',
-  '.css': 'text/css; charset=utf-8',
-};
-
-/**
- * Returns an HTTP server for the files of a small folder without subfolders. The files are read once, here, so no request can reach
- * another file.
- */
+/** Returns an HTTP server for the files of a small folder without subfolders. */
 export function staticServer(folder: string): Server {
-  if (!existsSync(folder)) throw new Error(`${folder} is missing; install the package again`);
-  const files = new Map(readdirSync(folder).map((name) => [`/${name}`, readFileSync(path.join(folder, name))]));
+  const fileAt = readStaticFiles(folder);
   return createServer(({ url = '' }, response) => {
-    const name = url.replace(/\?.*/s, '').replace(/^\/$/, '/index.html');
-    const file = files.get(name);
+    const file = fileAt(url);
     if (file === undefined) return void response.writeHead(404, { 'content-type': 'text/plain' }).end('not found\n');
-    response
-      .writeHead(200, { 'content-type': CONTENT_TYPES[path.extname(name)] ?? 'application/octet-stream' })
-      .end(file);
+    response.writeHead(200, { 'content-type': file.type }).end(file.body);
   });
 }

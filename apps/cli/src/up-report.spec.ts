@@ -7,6 +7,7 @@ const CLUSTER: ReadyCluster = {
   coordinators: ['127.0.0.1:2700'],
   masters: ['127.0.0.1:2800'],
   workers: ['127.0.0.1:2900'],
+  console: 'http://127.0.0.1:3380/',
   processes: [],
 };
 
@@ -14,6 +15,7 @@ describe('the summary of synod up', () => {
   it('names no endpoints for a cluster on the default ports, because commands find it', () => {
     const text = summaryOf(CLUSTER, '/data', {});
     expect(text).toContain('\n  storage-shard     127.0.0.1:2500 127.0.0.1:2501\n');
+    expect(text).toContain('\n  http://127.0.0.1:3380/\n');
     expect(text).not.toContain('SYNOD_ENDPOINTS');
   });
 

@@ -12,6 +12,8 @@ export interface ReadyCluster {
   readonly coordinators: readonly string[];
   readonly masters: readonly string[];
   readonly workers: readonly string[];
+  /** Address of the web console, for a browser. */
+  readonly console: string;
   readonly processes: readonly RunningProcess[];
   /** Folder with the certificates. Only a secure cluster has the folder. */
   readonly certsDir?: string;
@@ -53,6 +55,7 @@ export function summaryOf(cluster: ReadyCluster, folder: string, stream: TextStr
   return [
     `${green('Synod is ready.')} Ctrl-C stops it. The next start continues with the same data.\n`,
     indented(table([...rows, ['data', folder]])),
+    ...section('Watch it in your browser:', [cluster.console]),
     ...section('Try in another terminal:', commands),
     ...(certsDir === undefined
       ? []

@@ -1,6 +1,15 @@
-import { formatUrl, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
+import type { nodeV1 } from '@synod/messages';
+import { formatUrl, GrpcChannels, GrpcServer, grpcTransport, type RpcObserver } from '@synod/rpc';
 import type { RefusalLog, Transport } from '@synod/runtime';
-import { type Metrics, nodeService, type NodeTls, openTls, type ServiceLog, StatusServer } from '@synod/service-kit';
+import {
+  type Metrics,
+  nodeService,
+  type NodeTls,
+  openTls,
+  type ServiceLog,
+  StatusServer,
+  Vitals,
+} from '@synod/service-kit';
 import type { ConsensusConfig } from './config/config';
 import type { Listener } from './config/listeners';
 import type { MemberHashes } from './health/initial-check';
@@ -34,6 +43,9 @@ export class MemberServers {
   private readonly channels: readonly [GrpcChannels, GrpcChannels];
   private readonly peers: GrpcServer;
   private readonly status: StatusServer;
+  private readonly vitals: Vitals;
+  /** Circumstances of the latest change of leader. */
+  private takeover: nodeV1.Leadership | undefined;
   /** Consensus node that handles the servers' requests; undefined until it has started. */
   private node: ConsensusNode | undefined;
 
@@ -46,6 +58,7 @@ export class MemberServers {
     const peerTls =
       config.peers.advertised[0]?.scheme === 'https' && this.tls.peers ? { material: this.tls.peers } : undefined;
     const [channels, bulkChannels] = (this.channels = [new GrpcChannels({}, peerTls), new GrpcChannels({}, peerTls)]);
+    this.vitals = new Vitals(config.dataDir);
     const obstacle = (): string | undefined => this.obstacle();
     this.status = new StatusServer(
       metrics,
@@ -60,6 +73,7 @@ export class MemberServers {
     this.peers = new GrpcServer(serving);
     this.clients = new GrpcServer({
       ...serving,
+      observer: withVitals(metrics.rpc, this.vitals),
       limits: clientLimits,
       pages: this.status.answer,
       access: config.httpAccess,
@@ -90,7 +104,13 @@ export class MemberServers {
   async serveClients(node: ConsensusNode): Promise<void> {
     const { http, peers, clients } = this.config;
     this.node = node;
-    const inside = nodeService({ log: this.ports.log, config: this.config });
+    const inside = nodeService({
+      log: this.ports.log,
+      config: this.config,
+      vitals: this.vitals,
+      obstacle: () => this.obstacle(),
+      leadership: () => (node.host.isLeader ? this.takeover : undefined),
+    });
     addEtcdServices(this.clients, node, new Passwords(this.config.passwordCostLog2), inside);
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     this.clients.health.set(false);
@@ -102,6 +122,12 @@ export class MemberServers {
       peers: listed(peers.listeners),
       ...(http.length === 0 ? {} : { http: listed(http) }),
     });
+  }
+
+  /** Records when and why the leader has changed, for the service `Node`. */
+  leaderChanged({ membership }: ConsensusNode, previous: string | undefined): void {
+    const predecessor = previous === undefined ? {} : { previous, previousSilent: !membership.isHeard(previous) };
+    this.takeover = { sinceMs: Date.now(), ...predecessor };
   }
 
   /** Updates the gRPC health status and logs the change. A member is ready if it can serve linearizable requests. */
@@ -118,11 +144,23 @@ export class MemberServers {
 
   /** Closes the remaining servers and all connections. Must be called after the node has stopped. */
   async close(): Promise<void> {
+    this.vitals.stop();
     await this.peers.stop({ drainMs: 0 });
     for (const channels of this.channels) channels.close();
     this.tls.close();
     await this.status.stop();
   }
+}
+
+/** Returns an observer that also records the answered calls of the service `KV`. */
+function withVitals(observer: RpcObserver, vitals: Vitals): RpcObserver {
+  return {
+    ...observer,
+    callEnded: (method, code, seconds) => {
+      observer.callEnded(method, code, seconds);
+      if (code === 'OK' && method.startsWith('/etcdserverpb.KV/')) vitals.record('coordination', seconds * 1e6);
+    },
+  };
 }
 
 function listed(listeners: readonly Listener[]): string {

@@ -92,7 +92,11 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   node.tasks.add(
     new ClusterPlanner({ ...ports, ...security, coordination }, { ...config, clusterId: cluster.clusterId }),
   );
-  const leaderChanges = new LeaderChanges(ports.timers, () => host.group.status().leader);
+  const leaderChanges = new LeaderChanges(
+    ports.timers,
+    () => host.group.status().leader,
+    (previous) => servers.leaderChanged(node, previous),
+  );
   exposeNode(metrics, node, repair);
   exposeAsEtcd(metrics, node, servers.clients, leaderChanges);
   await servers.serveClients(node);

@@ -12,6 +12,7 @@ import {
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  Vitals,
 } from '@synod/service-kit';
 import { clientService } from './clients/client-service';
 import { ClusterMembership } from './cluster';
@@ -65,7 +66,10 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     identify,
   });
   server.addService('synod.mapreduce.v1.Master', masterService(master, guard, systemTimers), { identify });
-  const relaying = withWorkerRelay(nodeService({ log, config }), channels, async (id) => cluster?.workerAddress(id));
+  const vitals = new Vitals(data.folder);
+  const leadership = () => master.leader && { sinceMs: master.leader.sinceMs };
+  const inside = nodeService({ log, config, vitals, leadership, obstacle: () => master.obstacle() });
+  const relaying = withWorkerRelay(inside, channels, async (id) => cluster?.workerAddress(id));
   server.addService('synod.node.v1.Node', guardedNode(guard, relaying), { identify });
   transport.serve(workerSessionProtocol(), (connection) =>
     secure ? acceptCertifiedWorker(sessions, refusals, connection) : sessions.accept(connection),
@@ -86,6 +90,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
 
   return {
     stop: async () => {
+      vitals.stop();
       // All jobs go on under the next leader.
       await alone?.stop();
       await cluster?.leave();

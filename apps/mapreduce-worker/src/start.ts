@@ -13,6 +13,7 @@ import {
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  Vitals,
 } from '@synod/service-kit';
 import { ClusterMembership } from './cluster';
 import { readConfig } from './config';
@@ -59,7 +60,9 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     'synod.mapreduce.v1.Shuffle',
     shuffleService(outputs, (bytes) => (shuffledBytes += bytes), certsDir === undefined ? undefined : refusals),
   );
-  const inside = nodeService({ log, config });
+  const vitals = new Vitals(data.folder);
+  let obstacle = (): string | undefined => 'starting';
+  const inside = nodeService({ log, config, vitals, obstacle: () => obstacle() });
   server.addService('synod.node.v1.Node', certsDir === undefined ? inside : mastersOnly(inside, refusals));
   const listening = formatAddress(await server.listen(config.listen, tls.clients));
   const address = config.advertise ?? listening;
@@ -97,11 +100,8 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     worker.receive(session, message),
   );
   exposeWorker(metrics, { pool, outputs, shuffledBytes: () => shuffledBytes });
-  const status = new StatusServer(
-    metrics,
-    () => (worker.registered ? undefined : 'no master is connected'),
-    tls.clients,
-  );
+  obstacle = () => (worker.registered ? undefined : 'no master is connected');
+  const status = new StatusServer(metrics, obstacle, tls.clients);
   await status.listen(config.httpListen, tls.clients);
   links.start();
   log.info('listening', { clients: listening, http: config.httpListen });
@@ -111,6 +111,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
 
   return {
     stop: async () => {
+      vitals.stop();
       links.stop();
       worker.stop();
       // Close the port early. The master reassigns this worker's tasks as soon as the port refuses connections.

@@ -2,6 +2,7 @@ import type { Guard } from '@synod/access';
 import type { LogLimits, NodeId, ReplicationObserver, ReplicationTimes } from '@synod/groups';
 import type { Coordination } from '@synod/metadata';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Transport } from '@synod/runtime';
+import type { StorageHandler } from './activity/request-meter';
 import type { ShardHostOptions } from './host/options';
 
 export interface StorageNodeOptions {
@@ -49,6 +50,8 @@ export interface StorageNodeOptions {
   readonly consensus: readonly string[];
   /** Called once if the log or the store fails. The node must then stop. */
   readonly failed: (error: unknown) => void;
+  /** Wraps the handler of all requests, to measure them. */
+  readonly metered?: (handle: StorageHandler) => StorageHandler;
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;
   readonly observer?: ReplicationObserver;

@@ -88,7 +88,8 @@ export class StorageNode {
       new Collection(ports.log, this.replicas.hosts, this.routing),
     );
     this.tasks.add({ tick: () => this.replicas.hosts.forEach((host) => host.sweep()) });
-    serveRequests(ports, storageProtocol(), (request, caller) => this.handle(request, caller), {
+    const handle = this.handle.bind(this);
+    serveRequests(ports, storageProtocol(), options.metered?.(handle) ?? handle, {
       identify: identifyWith(this.options.guard, 'synod.storage.v1.Storage/Exchange'),
       inflightMax: REQUESTS_INFLIGHT_MAX,
       clusterId: () => this.routing.cluster?.clusterId,

@@ -12,7 +12,11 @@ import {
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  Vitals,
 } from '@synod/service-kit';
+import { activityService } from './activity/activity-service';
+import { HotKeys } from './activity/hot-keys';
+import { requestMeter } from './activity/request-meter';
 import { readConfig } from './config';
 import { DiskWatch } from './disk/disk-watch';
 import { NodeStorage } from './disk/node-storage';
@@ -73,6 +77,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const { incarnation, clusterId, returnsTo } = data.version;
   const guard =
     config.certsDir === undefined ? openGuard : clusterGuard({ clock: systemClock, coordination, refusals });
+  const vitals = new Vitals(data.folder);
+  const hotKeys = new HotKeys(ports);
   const node = new StorageNode({
     nodeId,
     incarnation,
@@ -98,13 +104,16 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     guard,
     consensus: config.consensus,
     failed,
+    metered: requestMeter(ports.clock, vitals, hotKeys),
   });
   const watch = new DiskWatch({ storage, store, withdrawal: node.withdrawal, periodUs: checkPeriodUs, end, ports });
   exposeNode(metrics, node);
-  clientServer.addService('synod.storage.v1.Storage', storageService(node, guard), {
+  const handlers = { ...storageService(node, guard), ...activityService(node.replicas.hosts, hotKeys, guard) };
+  const inside = nodeService({ log, config, vitals, obstacle: () => node.obstacle });
+  clientServer.addService('synod.storage.v1.Storage', handlers, {
     identify: identifyWith(guard, 'synod.storage.v1.Storage'),
   });
-  clientServer.addService('synod.node.v1.Node', guardedNode(guard, nodeService({ log, config })), {
+  clientServer.addService('synod.node.v1.Node', guardedNode(guard, inside), {
     identify: identifyWith(guard, 'synod.node.v1.Node'),
   });
   clientServer.health.set(false);
@@ -127,6 +136,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   return {
     stop: async () => {
       clearInterval(health);
+      vitals.stop();
       await node.resign();
       // Stop the client server first, so that no new requests arrive. Close the log last.
       await clientServer.stop({ drainMs: DRAIN_MS });

@@ -12,6 +12,7 @@ import {
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  Vitals,
 } from '@synod/service-kit';
 import { readConfig } from './config';
 import { CoordinatorNode } from './node';
@@ -68,7 +69,9 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     fault: end,
   });
   server.addService(GRPC_SERVICE, coordinatorService(node, guard), { identify: identifyWith(guard, GRPC_SERVICE) });
-  server.addService('synod.node.v1.Node', guardedNode(guard, nodeService({ log, config })), {
+  const vitals = new Vitals(data.folder);
+  const inside = nodeService({ log, config, vitals, obstacle: () => node.obstacle() });
+  server.addService('synod.node.v1.Node', guardedNode(guard, inside), {
     identify: identifyWith(guard, 'synod.node.v1.Node'),
   });
   setServing(server, false);
@@ -85,6 +88,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   return {
     stop: async () => {
       stopWatching();
+      vitals.stop();
       await node.drain(DRAIN_MS * 1_000);
       await server.stop({ drainMs: DRAIN_MS });
       await node.stop();

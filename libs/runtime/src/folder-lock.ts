@@ -51,6 +51,12 @@ export async function lockFolder(folder: string, name = 'synod.lock'): Promise<F
   };
 }
 
+/** Returns the id of the running process that holds a lock; undefined if no process does. */
+export async function lockHolder(folder: string, name: string): Promise<number | undefined> {
+  const holder = await readHolder(path.join(folder, name));
+  return holder !== undefined && isAlive(holder) ? holder.pid : undefined;
+}
+
 interface Holder {
   readonly pid: number;
   /** Start time of the process, in clock ticks of the kernel. Empty if the system does not report it. */

@@ -17,6 +17,9 @@ import type { EtcdCoordination, EtcdCredentials, Service } from '@synod/metadata
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 
+/** Folder with the bundled programs of all services. */
+export const PROGRAMS = path.resolve(__dirname, '../../apps');
+
 /** A cluster of processes on free loopback ports, with its data in a temporary folder. */
 export class DemoCluster {
   /** Certificate of the `root` user, if the cluster is secure. */
@@ -37,7 +40,7 @@ export class DemoCluster {
     const supervisor = new Supervisor({
       plan,
       folder,
-      programs: path.resolve(__dirname, '../../apps'),
+      programs: PROGRAMS,
       restart: true,
       report: (event) => {
         if (event.kind === 'died') say(`${event.id} died unexpectedly: ${event.error ?? event.cause}`);

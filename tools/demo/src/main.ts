@@ -1,8 +1,9 @@
 import path from 'node:path';
+import { startLocalConsole } from '@synod/console';
 import { Command } from 'commander';
 import { showCoordination } from './coordination';
 import { collectCorpus } from './corpus';
-import { DemoCluster } from './demo-cluster';
+import { DemoCluster, PROGRAMS } from './demo-cluster';
 import { showGrowth } from './growth';
 import { loadText } from './load';
 import { showMapReduce } from './map-reduce';
@@ -62,6 +63,10 @@ async function run(report: Report, cluster: DemoCluster, input: string | undefin
     const running = cluster.supervisor.running();
     report.check('start: every process is ready', running.length === 13, `${running.length} processes`);
     report.say(`${running.length} processes started in ${((performance.now() - startedAt) / 1000).toFixed(1)} s.`);
+    // The console ends with this process. It has no buttons here, because the demo chooses its own faults.
+    const { folder, supervisor } = cluster;
+    const page = await startLocalConsole(PROGRAMS, { folder, plan: () => supervisor.plan, control: 'none' });
+    report.say(`Watch the cluster in your browser: ${page.url}`);
     return { processes: running.length };
   });
   await report.phase(COORDINATION, () => showCoordination(report, cluster));

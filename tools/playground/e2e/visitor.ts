@@ -1,24 +1,8 @@
-import { readFileSync } from 'node:fs';
-import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
+import { BrowserTab } from '@synod/harness';
+import type { Browser, BrowserContextOptions } from 'playwright-core';
 
-/** Time limit for each wait. The limit only stops a test that hangs. */
-const PATIENCE_MS = 120_000;
-
-/** Browser tab on the playground. It collects everything that must not happen. */
-export class Visitor {
-  /** Errors and warnings in the browser's log, and requests to other hosts. */
-  readonly complaints: string[] = [];
-
-  private constructor(
-    readonly page: Page,
-    private readonly address: string,
-  ) {
-    page.setDefaultTimeout(PATIENCE_MS);
-    page.on('console', (message) => this.complaints.push(message.text()));
-    page.on('pageerror', (error) => this.complaints.push(String(error)));
-    page.on('request', (request) => request.url().startsWith(address) || this.complaints.push(request.url()));
-  }
-
+/** Browser tab on the playground. */
+export class Visitor extends BrowserTab {
   static async arrive(browser: Browser, address: string, options: BrowserContextOptions = {}): Promise<Visitor> {
     return new Visitor(await browser.newPage({ viewport: { width: 1400, height: 900 }, ...options }), address);
   }
@@ -36,14 +20,6 @@ export class Visitor {
     await this.page.locator('.stage[aria-busy=false]').waitFor();
   }
 
-  button(name: string | RegExp): Locator {
-    return this.page.getByRole('button', { name, exact: true });
-  }
-
-  text(selector: string): Promise<string> {
-    return this.page.locator(selector).innerText();
-  }
-
   /** Takes the next steps of the tour, and skips their animations. Stops at a broken invariant. */
   async takeSteps(count: number): Promise<void> {
     const { page } = this;
@@ -59,18 +35,5 @@ export class Visitor {
   async link(): Promise<string> {
     await this.page.locator('.sharing button').dispatchEvent('click');
     return this.page.evaluate<string>('location.hash');
-  }
-
-  /** Returns the accessibility rules that the page breaks, each with the offending elements. */
-  async inaccessible(): Promise<string[]> {
-    if (await this.page.evaluate('typeof axe === "undefined"'))
-      await this.page.evaluate(readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8'));
-    return this.page.evaluate(`axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) =>
-      violations.map(({ id, nodes }) => id + ': ' + nodes.map(({ html }) => html).join(' ')))`);
-  }
-
-  /** Returns the number of pixels by which the page is wider than its window. */
-  overflow(): Promise<number> {
-    return this.page.evaluate('document.documentElement.scrollWidth - innerWidth');
   }
 }

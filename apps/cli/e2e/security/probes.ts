@@ -63,7 +63,10 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
     },
     'grpc.reflection.v1.ServerReflection': reflection,
     'grpc.reflection.v1alpha.ServerReflection': reflection,
-    'synod.node.v1.Node': { at: 'every node', methods: { GetLog: inside(['root']), GetSettings: inside(['root']) } },
+    'synod.node.v1.Node': {
+      at: 'every node',
+      methods: { GetVitals: inside(['operator', 'root']), GetLog: inside(['root']), GetSettings: inside(['root']) },
+    },
     ...coordinationProbes(),
     ...administrationProbes(),
     ...storeProbes(fixtures),
@@ -146,6 +149,7 @@ function coordinationProbes() {
         GetTimestamp: only([...USERS, ...TRUSTED_NODES, 'jobOfAnn'], {}),
       },
     },
+    'synod.consensus.v1.Watchers': { at, methods: { ListWatches: root({}) } },
     'synod.consensus.v1.Access': { at, methods: { Resolve: only(TRUSTED_NODES, { certifiedUser: 'ann' }) } },
   } satisfies Partial<ProbeTable>;
 }
@@ -232,6 +236,7 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
         Mutate: root({ mutations }),
         Scan: [...root({ prefix: key }), ...root({ prefix: Buffer.from('an'), after: Buffer.from('ann/'), readTs })],
         Status: only(['operator', 'root'], {}),
+        Activity: only(['operator', 'root'], {}),
         Exchange: [
           ...only(['storage', 'root'], batch({ get: { shard, keys } })),
           ...only(['storage', 'root'], batch({ getRecent: { shard, keys, maxAgeUs: 1_000_000 } })),

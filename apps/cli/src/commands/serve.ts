@@ -1,6 +1,8 @@
 import path from 'node:path';
 import { Command } from 'commander';
+import { startLocalConsole } from '@synod/console';
 import {
+  type ClusterPlan,
   DEFAULT_PORT_BASE,
   DEFAULT_SHAPE,
   fixedPorts,
@@ -26,21 +28,20 @@ interface ServeOptions {
 export function serveCommand(): Command {
   return new Command('serve')
     .description('Run all processes of one service. "nx serve" calls this command.')
-    .argument('<service>', SERVICES.join(', '))
+    .argument('<service>', `${SERVICES.join(', ')}, or console`)
     .option('--data <folder>', 'shared with the other services of the cluster', DEFAULT_FOLDER)
     .option('--watch', 'rebuild and restart when a source changes')
     .action((service: string, options: ServeOptions) => serve(service, options));
 }
 
 async function serve(name: string, options: ServeOptions): Promise<void> {
+  if (name === 'console') return serveConsole(path.resolve(options.data));
   const service = SERVICES.find((known) => known === name);
   if (service === undefined) throw new UsageError(`unknown service ${name}; one of ${SERVICES.join(', ')}`);
   const folder = path.resolve(options.data);
   const lock = await lockFolder(folder, serviceLock(service));
   try {
-    const plan = await loadOrCreatePlan(folder, () =>
-      Promise.resolve(planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE))),
-    );
+    const plan = await sharedPlan(folder);
     const processes = plan.processes.filter((process) => process.service === service);
     await checkPortsAreFree(processes);
     const ids = processes.map(({ id }) => id);
@@ -48,9 +49,7 @@ async function serve(name: string, options: ServeOptions): Promise<void> {
     if (service === 'storage-shard') void followPlan(folder, supervisor);
     const currentIds = () => supervisor.plan.processes.filter((each) => each.service === service).map(({ id }) => id);
     if (options.watch === true) rebuildOnChange(service, () => supervisor.restart(currentIds()));
-    // Nx stops its tasks with a signal. A killed Nx sends no signal, so also check whether the parent process still runs.
-    const stop = Promise.race([stopRequested(), new Promise<void>((resolve) => watchParent(resolve))]);
-    await runInForeground(supervisor, stop, {
+    await runInForeground(supervisor, taskStopped(), {
       ids,
       // There is no time limit, because services start in any order and wait for one another.
       readyMs: Infinity,
@@ -59,4 +58,23 @@ async function serve(name: string, options: ServeOptions): Promise<void> {
   } finally {
     await lock.release();
   }
+}
+
+async function serveConsole(folder: string): Promise<void> {
+  const stop = taskStopped();
+  const plan = await sharedPlan(folder);
+  const running = await startLocalConsole(PROGRAMS, { folder, plan: () => plan, control: 'signals' });
+  process.stdout.write(`console: ${running.url} ready\n`);
+  await stop;
+  await running.stop();
+}
+
+/** Returns the plan that the commands of all services share. */
+function sharedPlan(folder: string): Promise<ClusterPlan> {
+  return loadOrCreatePlan(folder, () => Promise.resolve(planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE))));
+}
+
+/** Resolves when Nx stops this task with a signal. A killed Nx sends no signal, so the end of the parent process counts too. */
+function taskStopped(): Promise<void> {
+  return Promise.race([stopRequested(), new Promise<void>((resolve) => watchParent(resolve))]);
 }

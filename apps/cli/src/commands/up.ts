@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { startLocalConsole } from '@synod/console';
 import { type Service, SERVICES } from '@synod/metadata';
 import { type FolderLock, lockFolder, SynodError } from '@synod/runtime';
 import {
@@ -97,10 +98,18 @@ async function up(options: UpOptions, command: Command): Promise<void> {
     if (isSingle(plan)) process.stderr.write(unreplicated(folder));
     if (!single) announceStart(plan, json);
     const cluster = await clusterOf(plan, folder, options);
-    await runInForeground(cluster, stopRequested(), {
-      readyMs: READY_MS,
-      onReady: () => announceReady(readyCluster(cluster, plan), folder, json),
+    const supervisor = cluster instanceof Supervisor ? cluster : undefined;
+    const page = await startLocalConsole(PROGRAMS, {
+      folder,
+      plan: () => supervisor?.plan ?? plan,
+      control: supervisor ?? 'none',
     });
+    // The console stops first, because it resumes the nodes that a visitor has paused.
+    const stop = stopRequested().then(() => page.stop());
+    await runInForeground(cluster, stop, {
+      readyMs: READY_MS,
+      onReady: () => announceReady(readyCluster(cluster, plan, page.url), folder, json),
+    }).finally(() => page.stop());
   } finally {
     await Promise.all(locks.map((lock) => lock.release()));
   }
@@ -211,7 +220,7 @@ function freshPlan(options: UpOptions): ClusterPlan {
   return planCluster(shape, fixedPorts(options.portBase ?? DEFAULT_PORT_BASE));
 }
 
-function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan): ReadyCluster {
+function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan, consoleUrl: string): ReadyCluster {
   const of = (service: Service): string[] => addressesOf(plan, service);
   return {
     ready: true,
@@ -220,6 +229,7 @@ function readyCluster(cluster: ForegroundCluster, plan: ClusterPlan): ReadyClust
     coordinators: of('txn-coordinator'),
     masters: of('mapreduce-master'),
     workers: of('mapreduce-worker'),
+    console: consoleUrl,
     processes: cluster.running(),
     ...(plan.security && { certsDir: plan.security.certsDir }),
   };

@@ -1,7 +1,15 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CertsFolder, DAY_MS, type Holder, LIFETIME_DAYS, type ListedCertificate, validFor } from '@synod/certificates';
+import {
+  CertsFolder,
+  CONSOLE,
+  DAY_MS,
+  type Holder,
+  LIFETIME_DAYS,
+  type ListedCertificate,
+  validFor,
+} from '@synod/certificates';
 import { certsDirOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, holdersOf, planCluster } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
@@ -31,7 +39,7 @@ export function certsCommand(): Command {
     .description('Create an authority, and certificates for the user root and for the nodes of "synod up".')
     .option('--no-nodes', 'leave out the nodes, for a cluster on several machines')
     .action(create);
-  const addCommand = certs.command('add').description('Create the certificate of a node or a user.');
+  const addCommand = certs.command('add').description('Create the certificate of a node, a user or the console.');
   adding(addCommand.command('node <id>'))
     .description('Create the certificate of the node with the given --node-id.')
     .addOption(new Option('--service <service>', 'role of the node').choices(SERVICES).makeOptionMandatory())
@@ -40,6 +48,10 @@ export function certsCommand(): Command {
   adding(addCommand.command('user <name>'))
     .description('Create the certificate of a user. The cluster must know the user too: see "synod user add".')
     .action((name: string, options: AddOptions) => add({ kind: 'user', name }, options));
+  adding(addCommand.command('console'))
+    .description('Create the certificate with which "synod console" serves HTTPS.')
+    .requiredOption('--host <host>', 'name or IP address that browsers use; may be repeated', repeated)
+    .action((options: AddOptions & { readonly host: string[] }) => add({ ...CONSOLE, hosts: options.host }, options));
   inFolder(certs.command('list'))
     .description('Show the certificates, and when they expire.')
     .option('--json', 'one JSON object for each certificate')

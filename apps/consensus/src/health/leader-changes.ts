@@ -8,15 +8,19 @@ const CHECK_US = 100_000;
 export class LeaderChanges implements BackgroundTask {
   private changes = 0;
   private known: string | undefined;
+  /** Latest leader, even while no member leads. */
+  private latest: string | undefined;
   private cancel: Cancel = () => undefined;
 
   /**
    * Starts counting leader changes.
    * @param leader returns the id of the current leader; undefined if there is none
+   * @param changed receives the leader before each change; undefined if this member knew none
    */
   constructor(
     private readonly timers: Timers,
     private readonly leader: () => string | undefined,
+    private readonly changed: (previous: string | undefined) => void = () => undefined,
   ) {
     this.check();
   }
@@ -31,7 +35,11 @@ export class LeaderChanges implements BackgroundTask {
 
   private check(): void {
     const leader = this.leader();
-    if (leader !== undefined && leader !== this.known) this.changes++;
+    if (leader !== undefined && leader !== this.known) {
+      this.changes++;
+      this.changed(this.latest === leader ? undefined : this.latest);
+      this.latest = leader;
+    }
     this.known = leader;
     this.cancel = this.timers.after(CHECK_US, () => this.check());
   }

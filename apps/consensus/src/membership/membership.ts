@@ -122,7 +122,8 @@ export class Membership {
     }
   }
 
-  private isHeard(nodeId: NodeId | undefined): boolean {
+  /** Reports whether a member has sent a message within the last election timeout. */
+  isHeard(nodeId: NodeId | undefined): boolean {
     return nodeId !== undefined && this.options.replicas.isResponsive(nodeId);
   }
 }

@@ -30,6 +30,7 @@ export type ServedService =
   | 'synod.consensus.v1.StoreAdmin'
   | 'synod.consensus.v1.TimestampOracle'
   | 'synod.consensus.v1.KvStream'
+  | 'synod.consensus.v1.Watchers'
   | 'synod.node.v1.Node';
 
 type Rules = { readonly [Service in ServedService]: { readonly [Method in keyof ServiceTypes[Service]]: AccessRule } };
@@ -114,7 +115,8 @@ export const ACCESS_RULES = {
   'synod.consensus.v1.TimestampOracle': { Exchange: 'open', GetTimestamp: 'open' },
   // Each request in the stream follows the rule of the same request as a single call.
   'synod.consensus.v1.KvStream': { Exchange: 'by-permission' },
-  'synod.node.v1.Node': { GetLog: 'administrator', GetSettings: 'administrator' },
+  'synod.consensus.v1.Watchers': { ListWatches: 'administrator' },
+  'synod.node.v1.Node': { GetVitals: 'administrator', GetLog: 'administrator', GetSettings: 'administrator' },
 } as const satisfies Rules;
 
 /**

@@ -18,6 +18,7 @@ import { storeAdminService } from './store-admin';
 import { timestampOracleService } from './timestamp-oracle';
 import { undecodable } from './undecodable';
 import { watchService } from './watch';
+import { watchersService } from './watchers';
 
 /** Number of bytes by which a gRPC message may exceed `--max-request-bytes`. Source: etcd, `grpcOverheadBytes`. */
 const OVERHEAD_BYTES = 512 * 1024;
@@ -74,6 +75,7 @@ export function addEtcdServices(
   const stream = 'synod.consensus.v1.KvStream';
   server.addService(stream, checked(stream, kvStreamService(kv, member)));
   add('synod.consensus.v1.StoreAdmin', storeAdminService(member), SMALL);
+  add('synod.consensus.v1.Watchers', watchersService(member), SMALL);
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside), SMALL);
   if (security !== undefined) add('synod.consensus.v1.Access', accessService(member), SMALL);
 }

@@ -41,6 +41,7 @@ const AUDIENCES: { readonly [Name in ServedService]?: { [Method in keyof Service
       ChangeSettings: ['operator'],
       FinalizeUpgrade: ['operator'],
     },
+    'synod.node.v1.Node': { GetVitals: ['operator'] },
     'synod.consensus.v1.Access': { Resolve: ['storage-shard', 'txn-coordinator', 'mapreduce-master'] },
   };
 

@@ -101,6 +101,10 @@ export class WatchHub implements BackgroundTask {
     return [...this.watchers].filter(({ live }) => !live).length;
   }
 
+  list(): { readonly span: Span; readonly live: boolean }[] {
+    return [...this.watchers].map(({ request, live }) => ({ span: request.span, live }));
+  }
+
   watch(request: WatchRequest, sink: WatchSink): Watch {
     const next = request.startRevision > 0n ? request.startRevision : this.now + 1n;
     const watcher: Watcher = { request, sink, next, live: next > this.now, ready: true, cancelled: false };

@@ -37,6 +37,11 @@ export class Watches implements BackgroundTask {
     return this.clients.behindCount + this.cluster.behindCount;
   }
 
+  /** Returns the range of each watch on the clients' keys, and whether the watch has caught up. */
+  ofClients(): ReturnType<WatchHub['list']> {
+    return this.clients.list();
+  }
+
   watch(request: WatchRequest, sink: WatchSink): Watch {
     const isCluster = this.keySpaces.covering(this.store, request.span) === this.keySpaces.cluster;
     return (isCluster ? this.cluster : this.clients).watch(request, sink);

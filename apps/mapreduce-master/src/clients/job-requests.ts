@@ -64,12 +64,18 @@ export class JobRequests {
     return { jobId: await this.start(requestId, spec, bundle), repeats };
   }
 
-  async get({ jobId, withTasks, withSkipped }: mapreduceV1.GetJobRequest__Output): Promise<mapreduceV1.GetJobResponse> {
-    const { state } = this.leader;
+  async get(request: mapreduceV1.GetJobRequest__Output): Promise<mapreduceV1.GetJobResponse> {
+    const { jobId, withTasks, withSkipped, withTimeline } = request;
+    const { state, timelines } = this.leader;
     return {
       job: this.describe(await this.find(jobId)),
       tasks: withTasks ? state.tasks(jobId).map(taskMessage) : [],
       skipped: withSkipped ? [...state.skipped(jobId)] : [],
+      timeline: (withTimeline ? timelines.of(jobId) : []).map((span) => ({
+        ...span,
+        startedMs: Math.round(span.startedMs),
+        endedMs: Math.round(span.endedMs ?? this.leader.nowMs),
+      })),
     };
   }
 

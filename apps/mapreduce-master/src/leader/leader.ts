@@ -1,9 +1,11 @@
 import type { Guard } from '@synod/access';
 import { invariant } from '@synod/invariant';
 import {
+  type AttemptId,
   type JobId,
   type JournalEntry,
   type JournalWrite,
+  parseAttemptId,
   Scheduler,
   type SchedulerEffect,
   type SchedulerEvent,
@@ -21,6 +23,7 @@ import { Admission, jobIdOf, type Submission } from './admission';
 import { Bundles } from './bundles';
 import { JobResources, type ResourcePorts } from './job-resources';
 import { JobTokens } from './job-tokens';
+import { Timelines } from './timelines';
 
 /** Prefix of the scheduler's entries in the journal. */
 const SCHEDULER = 'scheduler/';
@@ -43,6 +46,9 @@ interface RunningJob {
 /** Host of the scheduler for one term. Passes events to the scheduler and carries out its effects. */
 export class Leader {
   readonly bundles: Bundles;
+  readonly timelines = new Timelines();
+  /** Start of the term, in milliseconds since 1970. */
+  readonly sinceMs: number;
   private readonly scheduler: Scheduler<JobPayloads>;
   private readonly admission: Admission;
   private readonly tokens: JobTokens;
@@ -66,6 +72,7 @@ export class Leader {
     entries: ReadonlyMap<string, string>,
   ) {
     this.originMs = parts.clock.wallMs() - parts.clock.monotonicUs() / 1_000;
+    this.sinceMs = Math.round(this.nowMs);
     const journal = [...entries]
       .filter(([key]) => key.startsWith(SCHEDULER))
       .map(([, json]) => JSON.parse(json) as JournalEntry<JobPayloads>);
@@ -121,7 +128,7 @@ export class Leader {
     return running && (this.term.writer?.obstacle ?? running.resources.obstacle);
   }
 
-  private get nowMs(): number {
+  get nowMs(): number {
     return this.originMs + this.parts.clock.monotonicUs() / 1_000;
   }
 
@@ -180,15 +187,29 @@ export class Leader {
     this.cancelTick = this.parts.timers.after(TICK_MS * 1_000, () => this.tick());
     this.parts.sessions.tick();
     this.step({ kind: 'tick' });
+    this.timelines.sweep((attempt) => this.fateOf(attempt), this.nowMs);
     this.flush();
+  }
+
+  /** Returns the outcome of an attempt that has sent no final report. */
+  private fateOf(attempt: AttemptId): 'running' | 'stopped' | 'lost' {
+    if (this.scheduler.workers().some(({ busy }) => busy.has(attempt))) return 'running';
+    const phase = this.scheduler.view(parseAttemptId(attempt)?.job ?? '')?.phase;
+    return phase === 'mapping' || phase === 'reducing' ? 'lost' : 'stopped';
   }
 
   private step(event: SchedulerEvent<JobPayloads>): void {
     if (this.term.ended.aborted) return;
+    if (event.kind === 'report') this.timelines.reported(event.report, this.nowMs);
+    if (event.kind === 'register') for (const report of event.reports) this.timelines.reported(report, this.nowMs);
     for (const effect of this.scheduler.step(event, this.nowMs)) this.obey(effect);
   }
 
   private obey(effect: SchedulerEffect<JobPayloads>): void {
+    if (effect.kind === 'assign-map' || effect.kind === 'assign-reduce') {
+      const node = this.scheduler.workers().find(({ worker }) => worker === effect.worker)?.node ?? '';
+      this.timelines.assigned(effect.job, effect.attempt, node, this.nowMs);
+    }
     if ('worker' in effect) return this.parts.sessions.send(effect.worker, messageOf(effect, this.scheduler));
     if (effect.kind === 'journal') return this.write(effect.write, effect.position);
     const id = effect.job;
@@ -208,6 +229,7 @@ export class Leader {
       case 'ended':
         return this.end(id);
       case 'evicted':
+        this.timelines.forget(id);
         return void this.retryable.delete(id);
     }
   }

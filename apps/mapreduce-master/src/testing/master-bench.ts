@@ -181,7 +181,9 @@ export class BenchMaster {
   }
 
   async job(jobId: string, user?: string) {
-    return (await this.service.GetJob({ jobId, withTasks: false, withSkipped: false }, callerNamed(user))).job;
+    return (
+      await this.service.GetJob({ jobId, withTasks: false, withSkipped: false, withTimeline: false }, callerNamed(user))
+    ).job;
   }
 
   async cancel(jobId: string, user?: string) {

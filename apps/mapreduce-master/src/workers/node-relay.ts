@@ -33,6 +33,7 @@ export function withWorkerRelay(
     };
   return {
     GetLog: relayed(NODE.GetLog, own.GetLog),
+    GetVitals: relayed(NODE.GetVitals, own.GetVitals),
     GetSettings: relayed(NODE.GetSettings, own.GetSettings),
   };
 }

@@ -16,7 +16,14 @@ import {
 import type { Group, NodeId } from '@synod/groups';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Log, type Probes, SynodError, type Timers } from '@synod/runtime';
-import { type Decision, type ShardId, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
+import {
+  type Decision,
+  type Lock,
+  type ShardId,
+  type Timestamp,
+  type TxnHandle,
+  txnName,
+} from '@synod/two-phase-commit';
 import { KeyExpiry } from '../expiry/key-expiry';
 import { DigestingMachine } from '../health/digesting-machine';
 import { FloorRequests, outcomeExpired } from '../forgetting/floor-requests';
@@ -122,6 +129,11 @@ export class ShardHost {
   /** Number of in-doubt transactions on this shard: prepared, but with no known outcome. Always 0 on a follower. */
   get inDoubtCount(): number {
     return this.inDoubt.size;
+  }
+
+  /** Returns the locks of the transactions in doubt, each with the time since this leader first saw the lock. */
+  doubts(): { readonly lock: Lock; readonly ageUs: number }[] {
+    return [...this.inDoubt.olderThan(0)].map((lock) => ({ lock, ageUs: this.inDoubt.ageUs(lock) }));
   }
 
   /** Connects this host to its Paxos group. Call this method once, before any other method. */

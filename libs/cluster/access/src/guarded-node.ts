@@ -8,6 +8,7 @@ type NodeHandlers = Required<ServiceHandlers<'synod.node.v1.Node'>>;
 export function guardedNode(guard: Guard, node: NodeHandlers): ServiceHandlers<'synod.node.v1.Node'> {
   return guardedService(guard, 'synod.node.v1.Node', {
     GetLog: { admits: ['administrator'], handle: node.GetLog },
+    GetVitals: { admits: ['operator'], handle: node.GetVitals },
     GetSettings: { admits: ['administrator'], handle: node.GetSettings },
   });
 }

@@ -13,11 +13,15 @@ const NODE_URI = 'synod://node/';
 const NAME = /^\w[\w.@-]{0,63}$/;
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/;
 
+/** Name and role in the certificate of the console. The console is only a server, so its key admits nobody to the cluster. */
+export const CONSOLE = { kind: 'node', name: 'console', role: 'console' } as const;
+
 /** Returns the certificate fields for a node or a user. Only nodes get a `synod://node/` URI, and only nodes may act as servers. */
 export function profileOf(holder: Holder): Profile {
   if (holder.kind === 'user') return { commonName: holder.name, hosts: [], uris: [], usages: ['clientAuth'] };
   const { name, role, hosts } = holder;
-  return { commonName: name, hosts, uris: [`${NODE_URI}${role}/${name}`], usages: ['serverAuth', 'clientAuth'] };
+  const usages: Profile['usages'] = role === CONSOLE.role ? ['serverAuth'] : ['serverAuth', 'clientAuth'];
+  return { commonName: name, hosts, uris: [`${NODE_URI}${role}/${name}`], usages };
 }
 
 /** Returns the user or node to which a certificate was issued. Does not verify the certificate, so use it only for listing and renewal. */

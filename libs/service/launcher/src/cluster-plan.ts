@@ -57,6 +57,17 @@ export const DEFAULT_PORT_BASE = 2379;
 /** Offset from a node's client port to its HTTP port for metrics and health checks. */
 const HTTP_OFFSET = 1000;
 
+/** Default port of the console. It follows the HTTP port of the first consensus node, where no node of any cluster shape listens. */
+export const DEFAULT_CONSOLE_PORT = DEFAULT_PORT_BASE + HTTP_OFFSET + 1;
+
+/** Returns the usual port of a cluster's console. It moves with `--port-base`, like all other ports. */
+export function consolePortOf({ processes }: ClusterPlan): number {
+  const base = processes.find(({ service }) => service === 'consensus')?.ports.client ?? DEFAULT_PORT_BASE;
+  const port = base - DEFAULT_PORT_BASE + DEFAULT_CONSOLE_PORT;
+  // The ports of a plan from `listedPorts` follow no pattern.
+  return port > 65_535 || processes.some(({ ports }) => Object.values(ports).includes(port)) ? 0 : port;
+}
+
 /** Function that assigns ports to a process. `index` is the process's 0-based index within its service. */
 export type PortAllocator = (service: Service, index: number) => Ports;
 

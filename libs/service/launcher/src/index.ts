@@ -2,6 +2,8 @@
 export {
   addressesOf,
   addressOf,
+  consolePortOf,
+  DEFAULT_CONSOLE_PORT,
   DEFAULT_PORT_BASE,
   DEFAULT_SHAPE,
   SINGLE_SHAPE,
@@ -18,7 +20,7 @@ export {
   type ProcessPlan,
 } from './cluster-plan';
 export { certsDirOf, loadOrCreatePlan, loadPlan, savePlan } from './cluster-folder';
-export { holdersOf, securePlan, withProcess } from './secure-plan';
+export { holdersOf, LOCAL_HOSTS, securePlan, withProcess } from './secure-plan';
 export { freePorts, checkPortsAreFree } from './free-ports';
 // Functions and types for running the processes of a cluster.
 export { nodeEnvironment } from './node-environment';

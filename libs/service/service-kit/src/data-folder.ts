@@ -3,7 +3,7 @@ import { lstat, mkdir, open, readdir, readFile, readlink, rename, stat, symlink 
 import path from 'node:path';
 import { invariant } from '@synod/invariant';
 import * as z from 'zod';
-import { type FolderLock, lockFolder, SynodError } from '@synod/runtime';
+import { type FolderLock, lockFolder, lockHolder, SynodError } from '@synod/runtime';
 
 /** Contents of the `VERSION` file, which records the format and the owner of a data folder. */
 export interface Version {
@@ -69,6 +69,11 @@ export async function isDataFolder(folder: string): Promise<boolean> {
     if (error instanceof SyntaxError) return false;
     throw error;
   }
+}
+
+/** Returns the id of the process that uses a data folder; undefined if no process does. */
+export function processUsing(folder: string): Promise<number | undefined> {
+  return lockHolder(folder, LOCK);
 }
 
 /**

@@ -22,11 +22,13 @@ export { checkPlaintext, conflictWithCertsDir, consensusTlsSettings, readSecurit
 export { UsageError } from './usage-error';
 // Parts of a running service.
 export { countedRefusals, openTls, type NodeTls } from './node-tls';
-export { createFolder, DataFolder, FIXTURES, isDataFolder, type Version } from './data-folder';
+export { createFolder, DataFolder, FIXTURES, isDataFolder, processUsing, type Version } from './data-folder';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';
 export { ServiceLog } from './service-log';
 export { nodeService } from './node-service';
+export { Vitals } from './vitals';
+export { readStaticFiles, type StaticFiles } from './static-files';
 export { StatusServer } from './status-server';
 export { notifySystemd } from './systemd';
 export { runService, RestartRequested, type Running, type ServiceContext } from './run-service';

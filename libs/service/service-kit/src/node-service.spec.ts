@@ -7,7 +7,12 @@ const context = {} as CallContext;
 
 function aNode(config: object = {}) {
   const log = new ServiceLog({ service: 'consensus', node: 'a' }, 'info', new PassThrough().resume());
-  const service = nodeService({ log, config });
+  const service = nodeService({
+    log,
+    config,
+    vitals: { report: () => Promise.resolve({}) },
+    obstacle: () => undefined,
+  });
   const lines = async (limit = 0) => (await service.GetLog({ worker: '', limit }, context)).lines ?? [];
   return { log, service, lines };
 }

@@ -1,6 +1,8 @@
+import type { nodeV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { RELEASE } from '@synod/runtime';
 import type { ServiceLog } from './service-log';
+import type { Vitals } from './vitals';
 
 /** Names of settings that may hold a secret, at any depth. Numbers and switches with such names stay visible. */
 const SECRET_NAME = /password|secret|token|credential|header/i;
@@ -10,11 +12,23 @@ export interface NodeParts {
   readonly log: ServiceLog;
   /** Settings that the node runs with. */
   readonly config: object;
+  readonly vitals: Pick<Vitals, 'report'>;
+  /** Returns the reason why the node is not ready; undefined if the node is ready. */
+  readonly obstacle: () => string | undefined;
+  /** Returns undefined unless the node leads its service. */
+  readonly leadership?: () => nodeV1.Leadership | undefined;
 }
 
 /** Returns the handlers of the gRPC service `Node`. The handlers check no rights: each service puts its own guard in front of them. */
-export function nodeService({ log, config }: NodeParts): Required<ServiceHandlers<'synod.node.v1.Node'>> {
+export function nodeService(parts: NodeParts): Required<ServiceHandlers<'synod.node.v1.Node'>> {
+  const { log, config, vitals, obstacle, leadership } = parts;
   return {
+    GetVitals: async ({ afterMs }) => ({
+      ...(await vitals.report(Number(afterMs))),
+      release: RELEASE,
+      obstacle: obstacle() ?? '',
+      leadership: leadership?.() ?? null,
+    }),
     GetLog: ({ limit }) => ({ lines: log.tail.newest(limit) }),
     GetSettings: () => ({
       release: RELEASE,

@@ -9,3 +9,5 @@ export { IN_CAMPAIGN } from './campaign';
 export { freePortBase, freePorts, type PortsFrom } from './free-ports';
 // Functions that wait until a condition holds.
 export { eventually, succeeds } from './eventually';
+// Pages in a real browser.
+export { BrowserTab, installedChromium } from './browser-tab';

@@ -61,6 +61,12 @@ export type BadRecord = Omit<mapreduceV1.BadRecord__Output, 'offset'> & { readon
 /** Console output of one attempt. */
 export type AttemptLog = Omit<mapreduceV1.AttemptLog__Output, 'droppedBytes'> & { readonly droppedBytes: number };
 
+/** Life of one attempt. The times are in milliseconds since 1970. */
+export type AttemptSpan = Omit<mapreduceV1.AttemptSpan__Output, 'startedMs' | 'endedMs'> & {
+  readonly startedMs: number;
+  readonly endedMs: number;
+};
+
 /** State of one worker in a job. */
 export interface JobWorker {
   readonly nodeId: string;
@@ -116,6 +122,10 @@ export function progressOf(job: mapreduceV1.Job__Output | null): JobProgress {
 
 export function badRecordOf(record: mapreduceV1.BadRecord__Output): BadRecord {
   return { ...record, offset: Number(record.offset) };
+}
+
+export function attemptSpanOf(span: mapreduceV1.AttemptSpan__Output): AttemptSpan {
+  return { ...span, startedMs: Number(span.startedMs), endedMs: Number(span.endedMs) };
 }
 
 export function taskStatus(task: mapreduceV1.Task__Output): TaskStatus {

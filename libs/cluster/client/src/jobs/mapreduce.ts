@@ -5,6 +5,8 @@ import type { GrpcChannels } from '@synod/rpc';
 import { type CalledMethod, SynodError, type TokenSource } from '@synod/runtime';
 import {
   type AttemptLog,
+  type AttemptSpan,
+  attemptSpanOf,
   type BadRecord,
   badRecordOf,
   failureOf,
@@ -99,6 +101,13 @@ export class MapReduceClient {
 
   async skipped(jobId: string): Promise<BadRecord[]> {
     return (await this.call(this.methods.GetJob, { jobId, withSkipped: true }, READ)).skipped.map(badRecordOf);
+  }
+
+  /** Returns a job with its skipped records and the time line of its attempts, all from the same moment. */
+  async details(jobId: string): Promise<{ job: JobProgress; skipped: BadRecord[]; timeline: AttemptSpan[] }> {
+    const request = { jobId, withSkipped: true, withTimeline: true };
+    const { job, skipped, timeline } = await this.call(this.methods.GetJob, request, READ);
+    return { job: progressOf(job), skipped: skipped.map(badRecordOf), timeline: timeline.map(attemptSpanOf) };
   }
 
   /** Returns all running jobs and the most recent finished jobs, oldest first. */

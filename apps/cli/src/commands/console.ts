@@ -1,0 +1,83 @@
+import { existsSync } from 'node:fs';
+import { Command, InvalidArgumentError } from 'commander';
+import { consoleIdentity, startConsole } from '@synod/console';
+import { DEFAULT_CONSOLE_PORT } from '@synod/launcher';
+import { type Address, clientTlsFiles, parseAddress, TlsMaterial } from '@synod/rpc';
+import { silentLog } from '@synod/runtime';
+import { UsageError } from '../failure';
+import { DEFAULT_FOLDER, PROGRAMS, stopRequested } from '../foreground';
+import { CONNECTION_OPTIONS, namedEndpoints } from '../session';
+import { localPlan } from '../store/local-nodes';
+import { SYNOD } from '../terminal';
+
+interface ConsoleOptions {
+  readonly listen?: Address;
+  readonly endpoints?: string;
+  readonly certsDir?: string;
+}
+
+export function consoleCommand(): Command {
+  return new Command('console')
+    .description('Serve the web console for a cluster, until Ctrl-C. "synod up" has its own.')
+    .option(
+      '--listen <address>',
+      `host:port; without TLS only loopback (default: 127.0.0.1:${DEFAULT_CONSOLE_PORT})`,
+      address,
+    )
+    .optionsGroup(CONNECTION_OPTIONS)
+    .option(
+      '--endpoints <addresses>',
+      'consensus members, host:port,… (default: SYNOD_ENDPOINTS, or the cluster on this machine)',
+    )
+    .option(
+      '--certs-dir <folder>',
+      'certificates of a secure cluster; the console then serves HTTPS (default: SYNOD_CERTS_DIR)',
+    )
+    .optionsGroup('Options:')
+    .action(serveConsole);
+}
+
+/** Serves the console. The cluster need not run: the page says so, and shows the cluster once it answers. */
+async function serveConsole(options: ConsoleOptions): Promise<void> {
+  const stop = stopRequested();
+  const endpoints = namedEndpoints(options).addresses;
+  const certsDir =
+    options.certsDir ??
+    (process.env['SYNOD_CERTS_DIR'] || (await localPlan(DEFAULT_FOLDER, endpoints))?.security?.certsDir);
+  const listen = options.listen ?? { host: '127.0.0.1', port: DEFAULT_CONSOLE_PORT };
+  const warn = (message: string, fields = {}): void =>
+    void process.stderr.write(`${message} ${JSON.stringify(fields)}\n`);
+  const log = { ...silentLog, warn };
+  const running = await startConsole({
+    listen,
+    endpoints,
+    programs: PROGRAMS,
+    log,
+    ...(certsDir !== undefined && secureFiles(certsDir)),
+  });
+  process.stdout.write(`The console is at ${running.url}\nPress Ctrl-C to stop.\n`);
+  await stop;
+  await running.stop();
+  // A call to a silent node would keep the process alive until its deadline.
+  process.exit(0);
+}
+
+/** Returns the files that the console needs in a secure cluster. None of them is the key of a user. */
+function secureFiles(certsDir: string) {
+  const [tls, identity] = [clientTlsFiles(certsDir), consoleIdentity(certsDir)];
+  // Report an unusable authority now, and not to the first visitor.
+  new TlsMaterial(tls, silentLog).close();
+  if (!existsSync(identity.cert.path))
+    throw new UsageError(
+      `${identity.cert.path} does not exist; create it with "${SYNOD} certs add console --host HOST"`,
+    );
+  return { tls, identity };
+}
+
+function address(text: string): Address {
+  try {
+    return parseAddress(text);
+  } catch {
+    throw new InvalidArgumentError('expected host:port or [ipv6]:port');
+  }
+}

@@ -1,0 +1,125 @@
+import type { FunctionComponent } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { type PageProps, useWords, WordsContext } from './context';
+import { Coordination } from './pages/coordination';
+import { Jobs } from './pages/jobs';
+import { Nodes } from './pages/nodes';
+import { Overview } from './pages/overview';
+import { SignIn } from './pages/sign-in';
+import { Store } from './pages/store';
+import { Notice } from './parts/panel';
+import { Verdict } from './parts/verdict';
+import { linkTo, type PageName, PAGES, usePlace } from './place';
+import { signOut, useLive } from './server';
+import { EN } from './text/en';
+import { ZH } from './text/zh';
+
+const LANGUAGE = 'synod-language';
+const VIEWS: Readonly<Record<PageName, FunctionComponent<PageProps>>> = {
+  overview: Overview,
+  coordination: Coordination,
+  store: Store,
+  jobs: Jobs,
+  nodes: Nodes,
+};
+
+export function App() {
+  const [language, setLanguage] = useState(() => localStorage.getItem(LANGUAGE) ?? navigator.language);
+  const [words, other] = language.startsWith('zh') ? [ZH, EN] : [EN, ZH];
+  useEffect(() => void (document.documentElement.lang = words.code), [words]);
+  const switchLanguage = (): void => {
+    localStorage.setItem(LANGUAGE, other.code);
+    setLanguage(other.code);
+  };
+  return (
+    <WordsContext.Provider value={words}>
+      <Frame>
+        <button lang={other.code} onClick={switchLanguage}>
+          {other.name}
+        </button>
+      </Frame>
+    </WordsContext.Provider>
+  );
+}
+
+function Frame({ children }: { children: preact.ComponentChildren }) {
+  const words = useWords();
+  const { page, query } = usePlace();
+  const [version, setVersion] = useState(0);
+  const refresh = (): void => setVersion((old) => old + 1);
+  const { result: cluster, failure } = useLive('cluster', {}, { version });
+  const needsUser = failure?.kind === 'unauthenticated';
+  const main = useRef<HTMLElement>(null);
+  useEffect(() => void (document.title = `${words.pages[page]} · Synod`), [words, page]);
+  useEffect(() => {
+    addEventListener('keydown', followShortcut);
+    return () => removeEventListener('keydown', followShortcut);
+  }, []);
+  const View = VIEWS[page];
+  const problem = needsUser ? undefined : (failure ?? cluster?.failure);
+  return (
+    <>
+      <header>
+        <button class="skip" onClick={() => main.current?.focus()}>
+          {words.skip}
+        </button>
+        <span class="brand">
+          <svg viewBox="0 0 16 16" aria-hidden="true">
+            <circle cx="8" cy="4" r="3" />
+            <circle cx="3.5" cy="12" r="3" />
+            <circle cx="12.5" cy="12" r="3" />
+          </svg>
+          Synod
+        </span>
+        <nav hidden={needsUser}>
+          {PAGES.map((name, index) => (
+            <a key={name} href={linkTo(name)} aria-current={name === page && 'page'} aria-keyshortcuts={`${index + 1}`}>
+              {words.pages[name]}
+            </a>
+          ))}
+        </nav>
+        <span class="tools">
+          {cluster?.user !== undefined && (
+            <button onClick={() => void signOut().then(refresh)}>{words.signOut(cluster.user)}</button>
+          )}
+          {children}
+        </span>
+      </header>
+      <main ref={main} tabIndex={-1} data-page={page}>
+        {needsUser ? (
+          <SignIn done={refresh} />
+        ) : (
+          <>
+            <div class="title">
+              <h1>{words.pages[page]}</h1>
+              <Verdict cluster={failure === undefined ? cluster : undefined} />
+            </div>
+            {problem && (
+              <Notice
+                failure={problem}
+                sentence={failure ? undefined : words.noCoordination}
+                isStale={!!cluster?.shards.length}
+              />
+            )}
+            {cluster ? (
+              <View key={cluster.user} {...{ cluster, query, refresh }} />
+            ) : (
+              !problem && <p class="empty">{words.loading}</p>
+            )}
+          </>
+        )}
+      </main>
+    </>
+  );
+}
+
+/** Opens a page for the keys 1 to 5, and moves to the search field for the slash. */
+function followShortcut(event: KeyboardEvent): void {
+  if (event.target instanceof HTMLInputElement || event.altKey || event.ctrlKey || event.metaKey) return;
+  const page = PAGES[Number(event.key) - 1];
+  if (page !== undefined) location.hash = linkTo(page);
+  const field = event.key === '/' ? document.querySelector<HTMLElement>('input[type=search]') : null;
+  if (field === null) return;
+  event.preventDefault();
+  field.focus();
+}

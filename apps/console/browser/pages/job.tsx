@@ -1,0 +1,179 @@
+import { useState } from 'preact/hooks';
+import type { Failure, Job, JobDetails } from '../../src/api';
+import { useWords } from '../context';
+import { bytesText, durationText, numberText, timeText } from '../format';
+import { Loaded, Notice, Panel } from '../parts/panel';
+import { Progress, Table } from '../parts/table';
+import { Timeline } from '../parts/timeline';
+import { linkTo } from '../place';
+import { call, useLive } from '../server';
+
+/** Classes of the tags for the states in which a job has ended. */
+const ENDED: Partial<Record<Job['state'], string>> = { succeeded: 'up', failed: 'silent', cancelled: 'unknown' };
+
+export function JobState({ job: { state } }: { job: Job }) {
+  return <b class={`tag ${ENDED[state] ?? 'leads'}`}>{useWords().job.states[state]}</b>;
+}
+
+export function JobPage({ id }: { id: string }) {
+  const words = useWords().job;
+  const live = useLive('job', { id });
+  const job = live.result;
+  return (
+    <div class="grid">
+      <Panel name="job" title={`${words.id} ${id}`} chosen={id} aside={<a href={linkTo('jobs')}>{words.back}</a>}>
+        <Loaded live={live}>{(found) => <Summary job={found} />}</Loaded>
+      </Panel>
+      {job && (
+        <>
+          <Panel name="timeline" title={words.timeline}>
+            <Timeline attempts={job.timeline} />
+          </Panel>
+          <div class="grid halves">
+            <div>
+              <BadRecords job={job} />
+              <Logs id={id} isRunning={ENDED[job.state] === undefined} />
+            </div>
+            <Panel name="counters" title={words.counters}>
+              <Table
+                rows={Object.entries(job.counters).sort()}
+                nameOf={([name]) => name}
+                empty={words.noCounters}
+                columns={[
+                  [words.counter, ([name]) => <code class="line">{name}</code>, 'fill'],
+                  [words.total, ([, value]) => numberText(value), 'number'],
+                ]}
+              />
+            </Panel>
+          </div>
+        </>
+      )}
+    </div>
+  );
+}
+
+function Summary({ job }: { job: JobDetails }) {
+  const words = useWords().job;
+  const { state, maps, reduces } = job;
+  const done = (isDone: boolean) => ({ share: Number(isDone), note: '' });
+  const tasks = ({ completed, total }: JobDetails['maps']) => ({
+    share: total === 0 ? Number(state === 'succeeded') : completed / total,
+    note: total === 0 ? '' : `${numberText(completed)} / ${numberText(total)}`,
+  });
+  const phases = [
+    ['planning', done(maps.total > 0 || state === 'succeeded')],
+    ['mapping', tasks(maps)],
+    ['reducing', tasks(reduces)],
+    ['committing', done(state === 'succeeded')],
+  ] as const;
+  const facts = [
+    [words.state, <JobState job={job} />],
+    [words.program, job.program],
+    [words.owner, job.owner],
+    [words.submitted, timeText(job.submittedMs)],
+    [words.elapsed, durationText(job.elapsedMs)],
+    [words.input, bytesText(job.inputBytes)],
+    [words.output, <code>{job.output}</code>],
+  ] as const;
+  return (
+    <>
+      <dl>
+        {facts
+          .filter(([, value]) => value !== '')
+          .map(([name, value]) => (
+            <div>
+              <dt>{name}</dt>
+              <dd>{value}</dd>
+            </div>
+          ))}
+      </dl>
+      <ol class="phases">
+        {phases.map(([phase, { share, note }]) => (
+          <li aria-current={phase === state && 'step'}>
+            <span>
+              {words.phases[phase]} <span class="faint">{note}</span>
+            </span>
+            <Progress share={share} label={words.phases[phase]} />
+          </li>
+        ))}
+      </ol>
+      {job.reason && (
+        <p class="notice" lang="en">
+          {job.reason}
+        </p>
+      )}
+      {ENDED[state] === undefined && state !== 'committing' && <Cancel id={job.id} />}
+    </>
+  );
+}
+
+/** Cancels a job after a second press, because a cancelled job loses its work. */
+function Cancel({ id }: { id: string }) {
+  const words = useWords().job;
+  const [step, setStep] = useState<'idle' | 'asked' | 'sent'>('idle');
+  const [failure, setFailure] = useState<Failure>();
+  const press = async (): Promise<void> => {
+    if (step === 'idle') setStep('asked');
+    if (step !== 'asked') return;
+    setStep('sent');
+    const answer = await call('cancelJob', { id });
+    if ('result' in answer) return;
+    setFailure(answer.failure);
+    setStep('idle');
+  };
+  return (
+    <>
+      {failure && <Notice failure={failure} />}
+      <p class="buttons">
+        <button class={step === 'idle' ? undefined : 'danger'} onClick={() => void press()}>
+          {words.cancel[step]}
+        </button>
+        {step === 'asked' && <button onClick={() => setStep('idle')}>{words.keep}</button>}
+      </p>
+    </>
+  );
+}
+
+function BadRecords({ job: { badRecords, skippedCount } }: { job: JobDetails }) {
+  const words = useWords().job;
+  const aside = skippedCount > 0 && <span class="faint">{words.skipped(numberText(skippedCount))}</span>;
+  return (
+    <Panel name="records" title={words.badRecords} aside={aside}>
+      {badRecords.length === 0 && <p class="empty">{words.noBadRecords}</p>}
+      {badRecords.map(({ message, source, document, offset, preview }) => (
+        <div class="record">
+          {source && <code class="source">{source}</code>}
+          <p lang="en">{message}</p>
+          {document && <p class="hint">{words.position(document, numberText(offset))}</p>}
+          {preview && <pre tabIndex={0}>{preview}</pre>}
+        </div>
+      ))}
+    </Panel>
+  );
+}
+
+function Logs({ id, isRunning }: { id: string; isRunning: boolean }) {
+  const words = useWords().job;
+  return (
+    <Panel name="job-logs" title={words.logs}>
+      <Loaded live={useLive('jobLogs', { id }, { everyMs: isRunning ? 3_000 : 30_000 })}>
+        {({ logs, cut }) => (
+          <>
+            {logs.length === 0 && <p class="empty">{words.noLogs}</p>}
+            {logs.map(({ attempt, node, text }) => (
+              <div key={attempt} class="version">
+                <p class="hint">{`${attempt} · ${node}`}</p>
+                <pre tabIndex={0}>{text}</pre>
+              </div>
+            ))}
+            {cut && (
+              <p class="hint">
+                {words.moreLogs} <code>synod mr logs {id}</code>
+              </p>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Panel>
+  );
+}

@@ -1,0 +1,147 @@
+import type { ClusterView, ResultOf } from '../../src/api';
+import { type PageProps, useWords } from '../context';
+import { bytesText, durationText, numberText, timeText } from '../format';
+import { Pager, PrefixField } from '../parts/browse';
+import { Loaded, Missing, Panel } from '../parts/panel';
+import { Bytes, Progress, Table, Value } from '../parts/table';
+import { linkTo, type Place } from '../place';
+import { type Live, useLive } from '../server';
+
+export function Store({ cluster, query }: PageProps) {
+  const all = useWords();
+  const words = all.store;
+  const { prefix = '', from = '', key } = query;
+  const listed = useLive('rows', { prefix, from }, { everyMs: 2_000 });
+  const activity = useLive('activity', {});
+  return (
+    <div class="grid halves">
+      <div>
+        <Panel name="rows" title={words.rows} aside={<PrefixField page="store" prefix={prefix} />}>
+          <Loaded live={listed}>
+            {({ rows, next }) => (
+              <>
+                <Table
+                  rows={rows}
+                  nameOf={(row) => row.key.text}
+                  chosen={key}
+                  empty={prefix === '' ? words.noRows : all.noKeysWithPrefix}
+                  columns={[
+                    [
+                      all.key,
+                      (row) => <Bytes of={row.key} href={linkTo('store', { ...query, key: row.key.text })} />,
+                      'half',
+                    ],
+                    [words.value, ({ value }) => <Bytes of={value} />, 'half'],
+                    [words.size, ({ value }) => bytesText(value.bytes), 'number wide'],
+                    [words.shard, ({ shard }) => shard, 'number wide'],
+                    [words.written, ({ writtenMs }) => timeText(writtenMs), 'number wide'],
+                  ]}
+                />
+                <Pager page="store" query={query} next={next} />
+              </>
+            )}
+          </Loaded>
+        </Panel>
+      </div>
+      <div>
+        {key !== undefined && <Chosen name={key} closed={linkTo('store', { ...query, key: '' })} />}
+        <HotKeys live={activity} query={query} />
+        <InDoubt live={activity} />
+        <Moves cluster={cluster} />
+      </div>
+    </div>
+  );
+}
+
+function Chosen({ name, closed }: { name: string; closed: string }) {
+  const words = useWords();
+  return (
+    <Panel name="value" title={words.store.value} chosen={name} aside={<a href={closed}>{words.close}</a>}>
+      <code class="subject">{name}</code>
+      <Loaded live={useLive('row', { key: name })}>
+        {({ value }) => (value === undefined ? <p class="empty">{words.noSuchKey}</p> : <Value of={value} />)}
+      </Loaded>
+    </Panel>
+  );
+}
+
+function HotKeys({ live, query }: { live: Live<ResultOf<'activity'>>; query: Place['query'] }) {
+  const all = useWords();
+  const words = all.store;
+  return (
+    <Panel name="hot" title={words.hotKeys} aside={<span class="faint">{words.hotWindow}</span>}>
+      <Loaded live={live}>
+        {({ hotKeys, missing }) => (
+          <>
+            <Missing nodes={missing} />
+            <Table
+              rows={hotKeys}
+              nameOf={({ key, node }) => `${node} ${key.text}`}
+              empty={words.noHotKeys}
+              columns={[
+                [all.key, ({ key }) => <Bytes of={key} href={linkTo('store', { ...query, key: key.text })} />, 'fill'],
+                [all.node, ({ node }) => node, 'wide'],
+                [words.reads, ({ readsPerSecond }) => numberText(readsPerSecond), 'number'],
+                [words.writes, ({ writesPerSecond }) => numberText(writesPerSecond), 'number'],
+              ]}
+            />
+          </>
+        )}
+      </Loaded>
+    </Panel>
+  );
+}
+
+function InDoubt({ live }: { live: Live<ResultOf<'activity'>> }) {
+  const words = useWords().store;
+  return (
+    <Panel name="doubts" title={words.inDoubt} aside={<span class="faint">{live.result?.inDoubtCount || ''}</span>}>
+      <Loaded live={live}>
+        {({ inDoubt, missing }) => (
+          <>
+            <Missing nodes={missing} />
+            <Table
+              rows={inDoubt}
+              nameOf={({ handle, shard }) => `${handle} ${shard}`}
+              empty={words.noDoubts}
+              columns={[
+                [words.transaction, ({ handle }) => <code class="line">{handle}</code>, 'fill'],
+                [words.attempt, ({ attempt }) => attempt, 'number wide'],
+                [words.shard, ({ shard }) => shard, 'number'],
+                [words.age, ({ ageMs }) => durationText(ageMs), 'number'],
+              ]}
+            />
+          </>
+        )}
+      </Loaded>
+    </Panel>
+  );
+}
+
+function Moves({ cluster: { moves, movesPaused } }: { cluster: ClusterView }) {
+  const words = useWords().store;
+  return (
+    <Panel name="moves" title={words.moves} aside={movesPaused && <b class="tag not-ready">{words.movesPaused}</b>}>
+      <Table
+        rows={moves}
+        nameOf={({ shard, from, to }) => `${shard} ${from} ${to}`}
+        empty={words.noMoves}
+        columns={[
+          [words.shard, ({ shard }) => shard],
+          [words.from, ({ from = '–' }) => from, 'wide'],
+          [words.to, ({ to = '–' }) => to],
+          [
+            words.copied,
+            ({ progress }) =>
+              progress === undefined ? (
+                <span class="faint">{words.waiting}</span>
+              ) : (
+                <Progress share={progress} label={words.copied} />
+              ),
+            'fill',
+          ],
+        ]}
+      />
+    </Panel>
+  );
+}

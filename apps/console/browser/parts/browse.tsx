@@ -1,0 +1,53 @@
+import { useEffect, useState } from 'preact/hooks';
+import { useWords } from '../context';
+import { linkTo, type PageName, type Place } from '../place';
+
+export function PrefixField({ page, prefix }: { page: PageName; prefix: string }) {
+  const words = useWords();
+  const [typed, setTyped] = useState(prefix);
+  useEffect(() => setTyped(prefix), [prefix]);
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    location.hash = linkTo(page, { prefix: typed });
+  };
+  return (
+    <form role="search" onSubmit={submit}>
+      <input
+        type="search"
+        value={typed}
+        onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+        aria-label={words.prefix}
+        placeholder={words.prefixExample}
+        autocapitalize="off"
+        spellcheck={false}
+      />
+      <button>{words.show}</button>
+    </form>
+  );
+}
+
+/** Links to the first and the next page of a list. `from` in the address names the current page. */
+export function Pager({ page, query, next }: Place & { next: string | undefined }) {
+  const words = useWords();
+  if (!query['from'] && next === undefined) return null;
+  return (
+    <p class="pager">
+      {query['from'] && <a href={linkTo(page, { ...query, from: '' })}>{words.firstPage}</a>}
+      {next !== undefined && <a href={linkTo(page, { ...query, from: next })}>{words.nextPage}</a>}
+    </p>
+  );
+}
+
+/** Links of which one is current. Each sets the parameter `name`; the first choice is the default. */
+export function Choices({ page, query, name, choices }: Place & { name: string; choices: Record<string, string> }) {
+  const [first] = Object.keys(choices);
+  return (
+    <span class="choices">
+      {Object.entries(choices).map(([value, label]) => (
+        <a href={linkTo(page, { ...query, from: '', [name]: value })} aria-current={value === (query[name] ?? first)}>
+          {label}
+        </a>
+      ))}
+    </span>
+  );
+}

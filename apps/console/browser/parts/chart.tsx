@@ -1,0 +1,90 @@
+import { useState } from 'preact/hooks';
+import type { Series } from '../../src/api';
+import { useWords } from '../context';
+import { timeText } from '../format';
+import type { Place } from '../place';
+import { Choices } from './browse';
+
+const RANGES_MS: Readonly<Record<string, number>> = { hour: 3_600_000, minutes: 300_000 };
+
+export function rangeMsOf(query: Place['query']): number {
+  return RANGES_MS[query['range'] ?? ''] ?? 3_600_000;
+}
+
+export function RangeChoice(place: Place) {
+  return <Choices {...place} name="range" choices={useWords().ranges} />;
+}
+
+/** Point of a series that a chart reads out: the one under the pointer, or else the newest. */
+export function usePointer({ values }: Series) {
+  const [share, setShare] = useState<number>();
+  const index = Math.round((share ?? 1) * (values.length - 1));
+  const events = {
+    onPointerMove: ({ clientX, currentTarget }: PointerEvent & { currentTarget: Element }) => {
+      const { left, width } = currentTarget.getBoundingClientRect();
+      setShare(Math.min(1, Math.max(0, (clientX - left) / width)));
+    },
+    onPointerLeave: () => setShare(undefined),
+  };
+  return { index, marked: share === undefined ? undefined : index, events };
+}
+
+interface PlotProps {
+  /** Series that is drawn as an area. */
+  readonly area: Series;
+  /** Series that is drawn as a line inside the area. */
+  readonly line?: Series;
+  readonly format: (value: number) => string;
+  readonly label: string;
+  readonly marked: number | undefined;
+}
+
+/** Draws series from zero up. A step without a measurement is a gap. */
+export function Plot({ area, line, format, label, marked }: PlotProps) {
+  const words = useWords();
+  const highest = Math.max(0, ...area.values.map((value) => value ?? 0));
+  const x = (index: number): number => (100 * index) / Math.max(1, area.values.length - 1);
+  const y = (value: number): number => 100 - (96 * value) / (highest || 1);
+  const trace = (run: Run): string =>
+    run.map(([index, value]) => `${x(index).toFixed(1)},${y(value).toFixed(1)}`).join('L');
+  // The empty segment at the end makes a single value visible as a dot.
+  const stroke = (series: Series): string =>
+    runsOf(series)
+      .map((run) => `M${trace(run)}h0`)
+      .join('');
+  const fill = runsOf(area).map((run) => `M${x(run[0]?.[0] ?? 0)},100L${trace(run)}V100Z`);
+  return (
+    <div class={line ? 'plot latency' : 'plot'}>
+      <span class="peak">{highest > 0 && words.peak(format(highest))}</span>
+      <svg viewBox="0 0 100 100" preserveAspectRatio="none" role="img" aria-label={label}>
+        <path class="area" d={fill.join('')} />
+        <path class="edge" d={stroke(area)} />
+        {line && <path class="inner" d={stroke(line)} />}
+        {marked !== undefined && <path class="mark" d={`M${x(marked)},0V100`} />}
+      </svg>
+    </div>
+  );
+}
+
+export function Axis({ series: { endMs, stepMs, values }, index }: { series: Series; index: number }) {
+  const timeOf = (at: number): string => timeText(endMs - (values.length - 1 - at) * stepMs);
+  return (
+    <p class="axis">
+      <span>{timeOf(0)}</span>
+      <span>{timeOf(index)}</span>
+    </p>
+  );
+}
+
+/** Neighbouring points with a measurement, each as index and value. */
+type Run = (readonly [index: number, value: number])[];
+
+function runsOf({ values }: Series): Run[] {
+  const runs: Run[] = [];
+  values.forEach((value, index) => {
+    if (value === null) return;
+    if ((values[index - 1] ?? null) === null) runs.push([]);
+    runs.at(-1)?.push([index, value]);
+  });
+  return runs;
+}

@@ -1,0 +1,42 @@
+import type { ClusterView } from '../../src/api';
+import { useWords } from '../context';
+
+/** Returns the ids of the storage nodes that do not answer. */
+export function silentStorage({ nodes }: ClusterView): Set<string> {
+  return new Set(
+    nodes.filter(({ role, health }) => role === 'storage-shard' && health === 'silent').map(({ id }) => id),
+  );
+}
+
+/** Sums up the cluster in one sentence, on every page. */
+export function Verdict({ cluster }: { cluster: ClusterView | undefined }) {
+  const [tone, text] = judge(cluster, useWords().verdict);
+  return (
+    <p class={`verdict ${tone}`} role="status">
+      {text && <i class={`dot ${tone}`} />}
+      {text}
+    </p>
+  );
+}
+
+function judge(
+  cluster: ClusterView | undefined,
+  words: ReturnType<typeof useWords>['verdict'],
+): [tone: string, text: string] {
+  if (cluster === undefined) return ['unknown', ''];
+  const { nodes, shards, failure } = cluster;
+  const count = (health: string): number => nodes.filter((node) => node.health === health).length;
+  const silent = silentStorage(cluster);
+  const leaderless = shards.filter(({ leader }) => silent.has(leader)).length;
+  const weakened = shards.filter(({ voters }) => voters.some((id) => silent.has(id))).length;
+  const problems = [
+    count('silent') > 0 && words.silent(count('silent'), nodes.length),
+    count('not-ready') > 0 && words.notReady(count('not-ready')),
+    leaderless > 0 && words.leaderless(leaderless),
+    leaderless === 0 && weakened > 0 && words.weakened(weakened),
+  ].filter((problem) => problem !== false);
+  if (problems.length > 0) return [leaderless > 0 || failure ? 'silent' : 'not-ready', problems.join(' ')];
+  if (failure !== undefined) return ['silent', words.gone];
+  if (nodes.length === 0 || count('unknown') > 0) return ['unknown', words.asking];
+  return shards.length === 0 ? ['not-ready', words.unfounded] : ['up', words.well(nodes.length, shards.length)];
+}

@@ -1,0 +1,30 @@
+import { useEffect, useState } from 'preact/hooks';
+
+export const PAGES = ['overview', 'coordination', 'store', 'jobs', 'nodes'] as const;
+export type PageName = (typeof PAGES)[number];
+
+/** Page and its parameters. They live in the address, as `#store?prefix=user/`, so every view has a link. */
+export interface Place {
+  readonly page: PageName;
+  readonly query: Readonly<Record<string, string | undefined>>;
+}
+
+export function linkTo(page: PageName, query: Place['query'] = {}): string {
+  const given = Object.entries(query).flatMap(([name, value]) => (value ? [[name, value]] : []));
+  return given.length === 0 ? `#${page}` : `#${page}?${new URLSearchParams(given)}`;
+}
+
+export function usePlace(): Place {
+  const [hash, setHash] = useState(location.hash);
+  useEffect(() => {
+    const follow = (): void => setHash(location.hash);
+    addEventListener('hashchange', follow);
+    follow();
+    return () => removeEventListener('hashchange', follow);
+  }, []);
+  const [, name, query] = /^#(\w*)\??(.*)$/.exec(hash) ?? [];
+  return {
+    page: PAGES.find((page) => page === name) ?? 'overview',
+    query: Object.fromEntries(new URLSearchParams(query)),
+  };
+}

@@ -1,0 +1,115 @@
+import { useEffect, useState } from 'preact/hooks';
+import type { Answer, CallName, Failure, RequestOf, ResultOf } from '../src/api';
+
+/** Name under which the tab stores its token. A cookie would also go to every other port of the host, where jobs may listen. */
+const TOKEN = 'synod-token';
+/** Time limit for one call. The server's own limits are shorter. */
+const CALL_MS = 45_000;
+const REFRESH_MS = 1_000;
+/** Pause after a refusal. Nodes log each refusal. */
+const REFUSED_MS = 30_000;
+/** Factor between the duration of a call and the pause after it, so that a costly list takes a small share of the cluster's time. */
+const REST_FACTOR = 4;
+const REST_MS_MAX = 10_000;
+
+/** Calls the server. Never rejects: a server that does not answer is a failure of kind `no-console`. */
+export async function call<Name extends CallName>(
+  name: Name,
+  request: RequestOf<Name>,
+  signal?: AbortSignal,
+): Promise<Answer<ResultOf<Name>>> {
+  const limit = new AbortController();
+  const abort = (): void => limit.abort();
+  const timer = setTimeout(abort, CALL_MS);
+  signal?.addEventListener('abort', abort);
+  try {
+    const response = await fetch(`api/${name}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', 'x-synod-token': sessionStorage.getItem(TOKEN) ?? '' },
+      body: JSON.stringify(request),
+      signal: limit.signal,
+    });
+    if (!response.ok) return { failure: { kind: 'no-console', message: await response.text() } };
+    return (await response.json()) as Answer<ResultOf<Name>>;
+  } catch {
+    return { failure: { kind: 'no-console', message: '' } };
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener('abort', abort);
+  }
+}
+
+/** Signs in, and returns the failure, if any. */
+export async function signIn(user: string, password: string): Promise<Failure | undefined> {
+  await greet();
+  const answer = await call('signIn', { user, password });
+  if ('failure' in answer) return answer.failure;
+  sessionStorage.setItem(TOKEN, answer.result.token);
+  return undefined;
+}
+
+export async function signOut(): Promise<void> {
+  await call('signOut', {});
+  sessionStorage.removeItem(TOKEN);
+}
+
+/** Fetches the console's own token. Returns whether the token is new. */
+async function greet(): Promise<boolean> {
+  const answer = await call('hello', {});
+  if ('failure' in answer || answer.result.token === sessionStorage.getItem(TOKEN)) return false;
+  sessionStorage.setItem(TOKEN, answer.result.token);
+  return true;
+}
+
+/** Latest result of a repeated call. After a failure, `result` is the last one that arrived. */
+export interface Live<Result> {
+  readonly result?: Result | undefined;
+  readonly failure?: Failure | undefined;
+}
+
+/**
+ * Repeats a call while the component is shown and the tab is visible. Each answer replaces the one before, so nothing accumulates.
+ * @param options.version number whose change repeats the call at once
+ */
+export function useLive<Name extends CallName>(
+  name: Name,
+  request: RequestOf<Name>,
+  { everyMs = REFRESH_MS, version = 0 } = {},
+): Live<ResultOf<Name>> {
+  const question = JSON.stringify(request);
+  const [state, setState] = useState<Live<ResultOf<Name>> & { question: string }>({ question });
+  useEffect(() => {
+    const gone = new AbortController();
+    let timer = 0;
+    const refresh = async (): Promise<void> => {
+      const startedMs = performance.now();
+      const answer = document.hidden ? undefined : await ask(name, request, gone.signal);
+      if (gone.signal.aborted) return;
+      const failure = answer !== undefined && 'failure' in answer ? answer.failure : undefined;
+      const isRefused = failure?.kind === 'permission-denied' || failure?.kind === 'unauthenticated';
+      if (answer !== undefined)
+        setState((old) => ({
+          ...(old.question === question && !isRefused && { result: old.result }),
+          ...answer,
+          question,
+        }));
+      const restMs = failure === undefined && name !== 'cluster' ? REST_FACTOR * (performance.now() - startedMs) : 0;
+      const pauseMs =
+        failure?.kind === 'permission-denied' ? REFUSED_MS : Math.max(everyMs, Math.min(restMs, REST_MS_MAX));
+      timer = setTimeout(() => void refresh(), pauseMs);
+    };
+    void refresh();
+    return () => {
+      gone.abort();
+      clearTimeout(timer);
+    };
+  }, [name, question, everyMs, version]);
+  return state.question === question ? state : {};
+}
+
+/** Calls the server. The call `cluster` runs on every page, so it also replaces a token that has ended, such as after a restart. */
+async function ask<Name extends CallName>(name: Name, request: RequestOf<Name>, signal: AbortSignal) {
+  const answer = await call(name, request, signal);
+  const hasEnded = name === 'cluster' && 'failure' in answer && answer.failure.kind === 'unauthenticated';
+  return hasEnded && !signal.aborted && (await greet()) ? call(name, request, signal) : answer;
+}

@@ -1,0 +1,20 @@
+// Builds the page of the console as three files in dist/apps/console. The server is part of the `synod` command.
+import { copyFileSync } from 'node:fs';
+import path from 'node:path';
+import { build } from 'esbuild';
+
+const BROWSER = path.join(import.meta.dirname, 'browser');
+const TARGET = path.resolve(import.meta.dirname, '../../dist/apps/console');
+
+export default async function buildConsole() {
+  await build({
+    entryPoints: { page: path.join(BROWSER, 'main.tsx'), style: path.join(BROWSER, 'style/style.css') },
+    outdir: TARGET,
+    bundle: true,
+    minify: true,
+    charset: 'utf8',
+    target: 'es2022',
+    logLevel: 'warning',
+  });
+  copyFileSync(path.join(BROWSER, 'index.html'), path.join(TARGET, 'index.html'));
+}

@@ -1,0 +1,173 @@
+import { permissionOf, type Right } from '@synod/access';
+import { lastOf } from '@synod/client';
+import { eventually, installedChromium, processesNaming, whereInstalled } from '@synod/harness';
+import { serviceDefinition } from '@synod/messages';
+import { type Browser, chromium } from 'playwright-core';
+import { ODD_KEY, ShownCluster } from './shown-cluster';
+import { Visitor } from './visitor';
+
+const AUTH = serviceDefinition('etcdserverpb.Auth');
+const PASSWORD = 'correct horse';
+const SMALL = ['--storage', '1', '--coordinators', '1', '--masters', '1', '--workers', '1'];
+
+whereInstalled('chromium', 'the console of a secure cluster', () => {
+  let cluster: ShownCluster;
+  let browser: Browser;
+  let visitor: Visitor;
+  let lock: { holder: string; waiter: string };
+  let killed: string;
+
+  async function addUser(name: string, right: Right): Promise<void> {
+    const { coordination } = cluster.synod;
+    await coordination.write(AUTH.RoleAdd, { name });
+    await coordination.write(AUTH.RoleGrantPermission, { name, perm: permissionOf(right) });
+    await coordination.write(AUTH.UserAdd, { name, password: PASSWORD });
+    await coordination.write(AUTH.UserGrantRole, { user: name, role: name });
+  }
+
+  /** Calls the server from the page, as a visitor could who does not keep to the buttons. */
+  const call = (name: string, request: object): Promise<unknown> =>
+    visitor.page.evaluate(`fetch('api/${name}', { method: 'POST', body: ${JSON.stringify(JSON.stringify(request))},
+      headers: { 'x-synod-token': sessionStorage.getItem('synod-token') } }).then((response) => response.json())`);
+
+  async function switchTo(user: string): Promise<void> {
+    await visitor.button(/^Sign out/).click();
+    await visitor.signIn(user, PASSWORD);
+    await visitor.button(`Sign out ${user}`).waitFor();
+  }
+
+  beforeAll(async () => {
+    cluster = await ShownCluster.start(['--secure', ...SMALL]);
+    await cluster.synod.coordination.write(AUTH.UserChangePassword, { name: 'root', password: PASSWORD });
+    await addUser('ann', { kind: 'store', prefix: Buffer.from('orders/'), use: 'read' });
+    await addUser('olga', { kind: 'operate' });
+    lock = await cluster.populate();
+    browser = await chromium.launch(installedChromium());
+    visitor = await Visitor.arrive(browser, cluster.ready.console);
+  });
+
+  afterEach(() => expect(visitor.complaints.splice(0)).toEqual([]));
+
+  afterAll(async () => {
+    await browser.close();
+    expect(await cluster.stop()).toBe(0);
+    expect(processesNaming(cluster.folder)).toEqual([]);
+  });
+
+  it('serves HTTPS, and shows a stranger nothing but the login', async () => {
+    expect(cluster.ready.console).toMatch(/^https:/);
+    await visitor.signIn('root', 'wrong');
+    await visitor.sees('.notice', 'The user or the password is wrong.');
+    for (const name of ['cluster', 'leases', 'activity'])
+      expect(await call(name, {})).toMatchObject({ failure: { kind: 'unauthenticated' } });
+    await visitor.signIn('root', PASSWORD);
+    await visitor.sees('.verdict', 'All 7 nodes answer, and all 16 shards have a leader.');
+  });
+
+  it('shows the recovery after a button has killed the leader', async () => {
+    killed = await visitor.consensusLeader();
+    await visitor.button(`Kill ${killed}`).click();
+    await visitor.sees(
+      '.events li',
+      new RegExp(`consensus-\\d leads since \\d\\d:\\d\\d, after ${killed} fell silent`),
+    );
+    await visitor.sees('.verdict', '1 of 7 nodes does not answer.');
+    // The writes happened before anybody looked.
+    await visitor.sees('.chart.write .peak', /peak \d/);
+    expect(await visitor.inaccessible()).toEqual([]);
+  });
+
+  it('shows coordination keys with history, a watch, leases, and who waits for a lock', async () => {
+    await visitor.page.keyboard.press('2');
+    await visitor.page.getByRole('link', { name: 'config/colour' }).press('Enter');
+    await visitor.sees('.history', /Version 2.*blue.*Version 1.*red/);
+    await visitor.sees('.locks tr', new RegExp(`deploy.*${lock.holder} holds.*${lock.waiter} waits`));
+    await visitor.sees('.leases tr', `deploy/${lock.holder}`);
+    await visitor.sees('.watches tr', 'config/*');
+    await visitor.sees('.watches .notice', killed);
+    await visitor.page.getByRole('link', { name: ODD_KEY.text }).click();
+    await visitor.sees('.history', /beginning of 1\sMiB/);
+    expect(await visitor.inaccessible()).toEqual([]);
+  });
+
+  it('browses the store by prefix, with any bytes in keys and a value of 1 MiB', async () => {
+    await visitor.open('store?prefix=orders/');
+    await visitor.page.getByRole('link', { name: 'Next page' }).click();
+    await visitor.sees('.rows tbody tr:first-child', 'orders/125');
+    await visitor.page.keyboard.press('/');
+    await visitor.page.locator('input:focus').fill('odd/\\x00\\xff');
+    await visitor.page.keyboard.press('Enter');
+    await visitor.page.locator('.rows').getByRole('link', { name: ODD_KEY.text }).click();
+    await visitor.sees('.value', /abc abc.*beginning of 1\sMiB/);
+    await eventually('a hot key', async () => {
+      await cluster.synod.kv.get('vault/gold');
+      return (await visitor.text('.hot')).includes('vault/gold');
+    });
+    expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
+  });
+
+  it("shows a job's tasks, its logs, and a failed record with the source line", async () => {
+    const id = await cluster.submit('orders/');
+    await lastOf(cluster.jobs.watch(id));
+    await visitor.open('jobs');
+    await visitor.page.getByRole('link', { name: id }).click();
+    await visitor.sees('.records', /orders\.ts:6:\d+.*this order is rotten.*orders\/107/);
+    await visitor.sees('.job-logs', 'reading fruit 1');
+    await visitor.sees('.timeline .lane:has(.map.finished):has(.reduce.finished)', 'mapreduce-worker-1');
+    expect(await visitor.inaccessible()).toEqual([]);
+  });
+
+  it('cancels a job', async () => {
+    const id = await cluster.submit('slow/');
+    await visitor.open(`jobs?job=${id}`);
+    await visitor.button('Cancel job').click();
+    await visitor.button('Yes, cancel it').click();
+    await visitor.sees('.job', 'cancelled by user root');
+  });
+
+  it("shows a worker's memory and log, which a master fetches", async () => {
+    await visitor.open('nodes?node=mapreduce-worker/mapreduce-worker-1');
+    await visitor.sees('.measurements .reading', /\d\sMiB/);
+    await visitor.sees('.log li', 'listening');
+    await visitor.sees('.node-list tr.chosen', /MiB.*iB \/ .*iB.*\d\sm?s/);
+    expect(await visitor.inaccessible()).toEqual([]);
+  });
+
+  it('shows an operator measurements and buttons, but no logs and no keys', async () => {
+    await switchTo('olga');
+    await visitor.sees('.log .notice', 'You lack the right');
+    await visitor.button(`Start ${killed}`).click();
+    await visitor.sees('.verdict', 'All 7 nodes answer');
+    await cluster.synod.kv.get('vault/gold');
+    expect(await call('activity', {})).toMatchObject({ result: { hotKeys: [] } });
+    expect(await call('row', { key: 'vault/gold' })).toMatchObject({ failure: { kind: 'permission-denied' } });
+  });
+
+  it('shows another user only their own keys, until the user is removed', async () => {
+    await switchTo('ann');
+    await visitor.sees('.node-list .notice', 'Measurements need the right');
+    expect(await visitor.text('main')).not.toMatch(/MiB|Kill/);
+    const node = 'storage-shard/storage-shard-1';
+    const forbidden = {
+      nodeAction: { node, action: 'kill' },
+      nodeLog: { node },
+      rates: { rangeMs: 60_000 },
+      watches: {},
+    };
+    for (const [name, request] of Object.entries(forbidden))
+      expect([name, await call(name, request)]).toMatchObject([name, { failure: { kind: 'permission-denied' } }]);
+    await visitor.open('store');
+    await visitor.sees('.rows .notice', 'You lack the right');
+    await visitor.open('store?prefix=orders/');
+    await visitor.sees('.rows', 'orders/100');
+    await cluster.synod.coordination.write(AUTH.UserDelete, { name: 'ann' });
+    await visitor.sees('h1', 'Sign in');
+  });
+
+  it('pauses a node, which then falls silent', async () => {
+    await visitor.signIn('root', PASSWORD);
+    await visitor.open('overview');
+    await visitor.button('Pause txn-coordinator-1').click();
+    await visitor.sees('[data-node=txn-coordinator-1][data-health=silent]', 'paused');
+  });
+});

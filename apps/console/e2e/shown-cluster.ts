@@ -1,0 +1,132 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { connect, loadProgram, MapReduceClient, type SynodClient } from '@synod/client';
+import { builtProgram, freePortBase, LoggedProcess } from '@synod/harness';
+import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
+import { serviceDefinition } from '@synod/messages';
+import type { EtcdCoordination } from '@synod/metadata';
+import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
+import { prefixEnd, silentLog } from '@synod/runtime';
+
+const KV = serviceDefinition('etcdserverpb.KV');
+const LOCK = serviceDefinition('v3lockpb.Lock');
+
+/** Key with a control character, invalid UTF-8, markup and Chinese, and the text that the console shows for the key. */
+export const ODD_KEY = {
+  bytes: Buffer.concat([Buffer.from('odd/\0'), Buffer.from([0xff]), Buffer.from('<img src=x>&#?键')]),
+  text: 'odd/\\x00\\xff<img src=x>&#?键',
+};
+
+/** Job that logs, skips one record in line 6, and then waits for ever if its input has the word "wait". */
+const JOB = `import { defineJob } from 'synod/jobs';
+export default defineJob({
+  onError: 'skip',
+  async map({ value, emit }) {
+    console.log('reading', value.slice(0, 20));
+    if (value === 'rotten') throw new Error('this order is rotten');
+    if (value === 'wait') await new Promise((resolve) => setTimeout(resolve, 3_600_000));
+    emit(value.slice(0, 20), 1);
+  },
+  reduce: 'sum',
+});
+`;
+
+interface Ready {
+  readonly console: string;
+  readonly consensus: string[];
+  readonly certsDir?: string;
+}
+
+/** Cluster of `synod up`, with a client that acts as root. */
+export class ShownCluster {
+  readonly jobs: MapReduceClient;
+  private readonly material: TlsMaterial | undefined;
+  private readonly channels: GrpcChannels;
+  private readonly stopped = new AbortController();
+  private outputs = 0;
+
+  private constructor(
+    readonly folder: string,
+    readonly up: LoggedProcess,
+    readonly ready: Ready,
+    readonly synod: SynodClient<EtcdCoordination>,
+  ) {
+    this.material =
+      ready.certsDir === undefined ? undefined : new TlsMaterial(clientTlsFiles(ready.certsDir, 'root'), silentLog);
+    this.channels = new GrpcChannels({}, channelTls(this.material));
+    this.jobs = new MapReduceClient(this.channels, () =>
+      synod.routing.nodes('mapreduce-master').map(({ address }) => address),
+    );
+  }
+
+  static freePortBase(): Promise<number> {
+    const plan = (base: number) => planCluster({ ...DEFAULT_SHAPE, 'storage-shard': 4 }, fixedPorts(base));
+    return freePortBase((base) => plan(base).processes.flatMap(({ ports }) => Object.values<number>({ ...ports })));
+  }
+
+  static async start(flags: readonly string[], portBase?: number): Promise<ShownCluster> {
+    const folder = mkdtempSync(path.join(tmpdir(), 'synod-console-'));
+    const place = [
+      '--data',
+      path.join(folder, 'data'),
+      '--port-base',
+      String(portBase ?? (await ShownCluster.freePortBase())),
+    ];
+    const env = { SYNOD_PARENT_PID: String(process.pid) };
+    const up = new LoggedProcess('synod up', { program: builtProgram('cli'), flags: ['up', ...place, ...flags], env });
+    const ready = JSON.parse(await up.logged('"ready":true')) as Ready;
+    const tls = ready.certsDir === undefined ? undefined : clientTlsFiles(ready.certsDir, 'root');
+    const synod = await connect({ endpoints: ready.consensus, tls });
+    await synod.routing.ready();
+    return new ShownCluster(folder, up, ready, synod);
+  }
+
+  /** Writes keys with history, odd bytes and a value of 1 MiB. Opens a watch, and a lock with one waiter. */
+  async populate(): Promise<{ holder: string; waiter: string }> {
+    const { kv, coordination } = this.synod;
+    const huge = Buffer.alloc(2 ** 20, 'abc ');
+    const orders = Array.from(
+      { length: 30 },
+      (_, index) => [`orders/${100 + index}`, index === 7 ? 'rotten' : `fruit ${index % 3}`] as const,
+    );
+    const rows = [...orders, ['slow/1', 'wait'], ['vault/gold', '42'], [ODD_KEY.bytes, huge]] as const;
+    await Promise.all(rows.map(([key, value]) => kv.put(key, value)));
+    for (const [key, value] of [
+      ['config/colour', 'red'],
+      ['config/colour', 'blue'],
+      [ODD_KEY.bytes, huge],
+    ] as const) {
+      await coordination.write(KV.Put, { key: Buffer.from(key), value: Buffer.from(value) });
+    }
+    const prefix = Buffer.from('config/');
+    const ignore = (): void => undefined;
+    coordination.watch(
+      { key: prefix, rangeEnd: prefixEnd(prefix) ?? prefix, startRevision: 1n },
+      { events: ignore, compacted: ignore, failed: ignore },
+    );
+    const [holder, waiter] = [await coordination.grantLease(3_600), await coordination.grantLease(3_600)];
+    const lock = (lease: bigint) =>
+      coordination.wait(LOCK.Lock, { name: Buffer.from('deploy'), lease: String(lease) }, this.stopped);
+    await lock(holder);
+    lock(waiter).catch(ignore);
+    return { holder: holder.toString(16), waiter: waiter.toString(16) };
+  }
+
+  /** Submits the test job over a prefix of the store, and returns the job's id. */
+  async submit(prefix: string): Promise<string> {
+    const file = path.join(this.folder, 'orders.ts');
+    writeFileSync(file, JOB);
+    const output = `store:totals/${this.outputs++}/`;
+    return this.jobs.submit({ program: await loadProgram(file), input: `store:${prefix}`, output });
+  }
+
+  /** Stops the cluster, and returns the exit code of `synod up`. */
+  async stop(): Promise<number | null> {
+    this.stopped.abort();
+    for (const client of [this.jobs, this.synod, this.channels, this.material]) client?.close();
+    const code = await this.up.end('SIGTERM');
+    rmSync(this.folder, { recursive: true, force: true });
+    return code;
+  }
+}

@@ -1,0 +1,254 @@
+// Calls from the page to the server. Each call is `POST /api/NAME` with a JSON body. The page imports only this file, so it has no imports.
+// Keys and values travel as text, with `\xNN` for bytes that cannot be shown (byte-text.ts). Times are in milliseconds since 1970.
+
+export interface Calls {
+  /** Returns the console's own token, which every other call needs until a user has signed in. */
+  hello: [object, { token: string }];
+  signIn: [{ user: string; password: string }, { token: string }];
+  signOut: [object, object];
+  cluster: [object, ClusterView];
+  rates: [{ rangeMs: number }, Record<WorkKind, { perSecond: Series; p50Ms: Series; p99Ms: Series }>];
+  nodeHistory: [{ node: string; rangeMs: number }, { memoryBytes: Series; loopDelayMs: Series }];
+  nodeLog: [{ node: string }, LogLine[]];
+  nodeAction: [{ node: string; action: NodeAction }, object];
+  keys: [Listing, Page<CoordinationKey>];
+  keyHistory: [{ key: string }, KeyHistory];
+  leases: [object, { count: number; leases: Lease[] }];
+  locks: [{ prefix: string }, Lock[]];
+  watches: [object, { count: number; ranges: WatchedRange[] } & Partly];
+  rows: [Listing, Page<StoreRow>];
+  row: [{ key: string }, { value?: Shown }];
+  activity: [object, { hotKeys: HotKey[]; inDoubt: InDoubt[]; inDoubtCount: number } & Partly];
+  jobs: [{ filter: JobFilter; skip: number }, { count: number; jobs: Job[] }];
+  job: [{ id: string }, JobDetails];
+  jobLogs: [{ id: string }, { logs: { attempt: string; node: string; text: string }[]; cut: boolean }];
+  cancelJob: [{ id: string }, object];
+}
+
+export type CallName = keyof Calls;
+export type RequestOf<Name extends CallName> = Calls[Name][0];
+export type ResultOf<Name extends CallName> = Calls[Name][1];
+
+/** Failure of a call. `kind` is the kind of a `SynodError`, or `internal`. */
+export interface Failure {
+  kind: string;
+  message: string;
+}
+
+export type Answer<Result> = { result: Result } | { failure: Failure };
+
+/** Number of rows on one page of a list. */
+export const PAGE_ROWS = 25;
+
+export type Role = 'consensus' | 'storage-shard' | 'txn-coordinator' | 'mapreduce-master' | 'mapreduce-worker';
+export type Health = 'unknown' | 'up' | 'not-ready' | 'silent';
+export const NODE_ACTIONS = ['kill', 'start', 'pause', 'resume'] as const;
+export type NodeAction = (typeof NODE_ACTIONS)[number];
+
+export interface ClusterView {
+  /** Signed-in user; absent in a cluster without users. */
+  user?: string | undefined;
+  clusterId?: string | undefined;
+  /** Reason why the coordination service does not answer. The shards then show their last known state. */
+  failure?: Failure | undefined;
+  /** Whether the cluster has refused this user the measurements of the nodes. */
+  restricted: boolean;
+  nodes: NodeView[];
+  shards: ShardView[];
+  moves: Move[];
+  movesPaused: boolean;
+  /** Events of the last hour, newest first. */
+  events: ClusterEvent[];
+}
+
+export interface NodeView {
+  /** Role and id, as `role/id`. Nodes of different roles may have the same id. */
+  name: string;
+  role: Role;
+  id: string;
+  address: string;
+  health: Health;
+  vitals?: NodeVitals | undefined;
+  /** Actions that the console offers now. Only a development cluster has any. */
+  actions: NodeAction[];
+}
+
+export interface NodeVitals {
+  release: string;
+  startedMs: number;
+  obstacle: string;
+  leads: boolean;
+  memoryBytes: number;
+  diskFreeBytes: number;
+  diskTotalBytes: number;
+  /** Longest delay of the event loop in the newest sample; absent in the first seconds. */
+  loopDelayMs?: number | undefined;
+}
+
+export interface ShardView {
+  /** Id of the last reported leader, which may have fallen silent since. */
+  leader: string;
+  voters: string[];
+  learners: string[];
+  bytes: number;
+}
+
+export interface Move {
+  shard: number;
+  from?: string | undefined;
+  to?: string | undefined;
+  /** Share of the shard that has been copied; absent while the move waits. */
+  progress?: number | undefined;
+}
+
+export type ClusterEvent = { timeMs: number; node: string } & (
+  | { kind: 'started' | 'silent' | 'back' }
+  | { kind: 'leads'; previous: string; previousSilent: boolean }
+  | { kind: 'stalled'; delayMs: number }
+  | { kind: 'took-shards'; previous: string; count: number }
+);
+
+export const WORK_KINDS = ['read', 'write', 'commit', 'coordination'] as const;
+export type WorkKind = (typeof WORK_KINDS)[number];
+
+/** Values at equal steps of time, oldest first. Null stands for a step without a measurement. */
+export interface Series {
+  endMs: number;
+  stepMs: number;
+  values: (number | null)[];
+}
+
+export interface LogLine {
+  timeMs: number;
+  level: string;
+  message: string;
+  fields: Record<string, string>;
+}
+
+/** Beginning of a key or a value. `bytes` is the size of the whole. */
+export interface Shown {
+  text: string;
+  bytes: number;
+  cut: boolean;
+}
+
+export interface Listing {
+  prefix: string;
+  /** `next` of the previous page; empty for the first page. */
+  from: string;
+}
+
+export interface Page<Row> {
+  rows: Row[];
+  next?: string | undefined;
+}
+
+/** Part of an answer that combines several nodes. */
+export interface Partly {
+  /** Ids of the nodes that did not answer. */
+  missing: string[];
+}
+
+export interface CoordinationKey {
+  key: Shown;
+  version: string;
+  revision: string;
+  /** Lease id in hexadecimal; empty if the key has no lease. */
+  lease: string;
+}
+
+export interface KeyHistory {
+  /** Versions since the key was last created, newest first. Empty if the key does not exist. */
+  versions: { version: string; revision: string; value: Shown }[];
+  /** Reason why older versions are missing. */
+  older?: 'compacted' | 'more' | undefined;
+}
+
+export interface Lease {
+  id: string;
+  remainingSeconds: number;
+  grantedSeconds: number;
+  keyCount: number;
+  keys: Shown[];
+}
+
+export interface Lock {
+  name: Shown;
+  /** Lease ids of the holder, and then of the first waiters. */
+  queue: string[];
+  waiterCount: number;
+}
+
+export interface WatchedRange {
+  kind: 'key' | 'prefix' | 'range';
+  start: Shown;
+  end: Shown;
+  member: string;
+  count: number;
+  behindCount: number;
+}
+
+export interface StoreRow {
+  key: Shown;
+  value: Shown;
+  shard: number;
+  writtenMs: number;
+}
+
+export interface HotKey {
+  key: Shown;
+  node: string;
+  readsPerSecond: number;
+  writesPerSecond: number;
+}
+
+export interface InDoubt {
+  handle: string;
+  attempt: number;
+  shard: number;
+  ageMs: number;
+}
+
+export const JOB_FILTERS = ['all', 'running', 'succeeded', 'failed', 'cancelled'] as const;
+export type JobFilter = (typeof JOB_FILTERS)[number];
+
+export interface Job {
+  id: string;
+  state: 'planning' | 'mapping' | 'reducing' | 'committing' | 'succeeded' | 'failed' | 'cancelled';
+  program: string;
+  owner: string;
+  progress: number;
+  submittedMs: number;
+  elapsedMs: number;
+}
+
+export interface BadRecord {
+  message: string;
+  document: string;
+  offset: number;
+  preview: string;
+  /** Position in the user's source code, as `file:line:column`; empty if unknown. */
+  source: string;
+}
+
+export interface Attempt {
+  attempt: string;
+  kind: 'map' | 'reduce';
+  node: string;
+  startedMs: number;
+  endedMs: number;
+  outcome: string;
+}
+
+export interface JobDetails extends Job {
+  output: string;
+  reason: string;
+  inputBytes: number;
+  maps: { total: number; completed: number };
+  reduces: { total: number; completed: number };
+  counters: Record<string, number>;
+  /** The record that made the job fail, if any, and then the first skipped records. */
+  badRecords: BadRecord[];
+  skippedCount: number;
+  timeline: Attempt[];
+}

@@ -1,0 +1,22 @@
+import fc from 'fast-check';
+import { bytesOf, shownValue, textOf } from './byte-text';
+
+describe('the text of a key', () => {
+  it('restores any bytes', () => {
+    const piece = fc.oneof(fc.uint8Array(), fc.string({ unit: 'binary' }), fc.constantFrom('\\x41', '\\', '\ufeff'));
+    fc.assert(
+      fc.property(fc.array(piece), (pieces) => {
+        const key = Buffer.concat(pieces.map((each) => Buffer.from(each)));
+        expect(bytesOf(textOf(key))).toEqual(key);
+      }),
+    );
+  });
+
+  it('keeps readable characters, and escapes those that hide or reorder text', () => {
+    expect(textOf(Buffer.from('用户/é\n\u202e'))).toBe('用户/é\\x0a\\xe2\\x80\\xae');
+  });
+});
+
+it('a long value is cut, and keeps its line breaks', () => {
+  expect(shownValue(Buffer.alloc(2 ** 20, 'a\n'), 4)).toEqual({ text: 'a\na\n', bytes: 2 ** 20, cut: true });
+});

@@ -1,0 +1,154 @@
+import { channelTls, GrpcChannels, TlsMaterial } from '@synod/rpc';
+import { silentLog, SynodError, systemClock } from '@synod/runtime';
+import * as z from 'zod';
+import { type CallName, JOB_FILTERS, NODE_ACTIONS, type RequestOf, type ResultOf } from './api';
+import { HOUR_MS, SLOT_MS } from './cluster/history';
+import { Observer } from './cluster/observer';
+import type { Target } from './connection';
+import { isKind } from './failure';
+import type { LocalCluster } from './local-cluster';
+import { Sessions } from './sessions';
+import { keyHistory, listKeys, listLeases, listLocks, listWatches } from './views/coordination';
+import { listJobs, readJob, readJobLogs } from './views/jobs';
+import { listRows, readActivity, readRow } from './views/store';
+
+const SWEEP_MS = 10_000;
+const LOG_LINES = 200;
+
+const text = z.string();
+const nothing = z.object({});
+const listing = z.object({ prefix: text, from: text });
+const rangeMs = z.number().min(SLOT_MS).max(HOUR_MS);
+
+const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
+  hello: nothing,
+  signIn: z.object({ user: text.min(1).max(256), password: text.max(1_024) }),
+  signOut: nothing,
+  cluster: nothing,
+  rates: z.object({ rangeMs }),
+  nodeHistory: z.object({ node: text, rangeMs }),
+  nodeLog: z.object({ node: text }),
+  nodeAction: z.object({ node: text, action: z.enum(NODE_ACTIONS) }),
+  keys: listing,
+  keyHistory: z.object({ key: text }),
+  leases: nothing,
+  locks: z.object({ prefix: text }),
+  watches: nothing,
+  rows: listing,
+  row: z.object({ key: text }),
+  activity: nothing,
+  jobs: z.object({ filter: z.enum(JOB_FILTERS), skip: z.number().int().min(0) }),
+  job: z.object({ id: text }),
+  jobLogs: z.object({ id: text }),
+  cancelJob: z.object({ id: text }),
+};
+
+type Handlers = {
+  readonly [Name in CallName]: (request: RequestOf<Name>, token: string) => ResultOf<Name> | Promise<ResultOf<Name>>;
+};
+
+/** Answers the calls of the page. The cluster checks the rights for each call, because each session calls as its own user. */
+export class Calls {
+  private readonly material: TlsMaterial | undefined;
+  private readonly channels: GrpcChannels;
+  private readonly sessions: Sessions<Observer>;
+  private readonly sweeping: NodeJS.Timeout;
+  private readonly handlers = this.createHandlers();
+
+  constructor(
+    private readonly target: Target,
+    private readonly local: LocalCluster | undefined,
+  ) {
+    this.material = target.tls && new TlsMaterial(target.tls, silentLog);
+    this.channels = new GrpcChannels({}, channelTls(this.material));
+    const planned = () => local?.nodes() ?? [];
+    this.sessions = new Sessions(
+      systemClock,
+      (credentials) => new Observer(target, this.channels, credentials, planned),
+    );
+    this.sweeping = setInterval(() => this.sessions.sweep(), SWEEP_MS).unref();
+  }
+
+  /** @throws {SynodError} `unauthenticated` for an unknown token; `invalid-argument` for a malformed call; any error of the cluster */
+  async answer(name: string, body: unknown, token: string): Promise<unknown> {
+    if (!Object.hasOwn(REQUESTS, name)) throw new SynodError('invalid-argument', 'the console has no such call');
+    if (name !== 'hello' && !this.sessions.knows(token))
+      throw new SynodError('unauthenticated', 'the session has ended');
+    const parsed = REQUESTS[name as CallName].safeParse(body);
+    if (!parsed.success) throw new SynodError('invalid-argument', z.prettifyError(parsed.error));
+    try {
+      return await this.handlers[name as CallName](parsed.data as never, token);
+    } catch (error) {
+      // The user was removed, or has a new password.
+      if (name === 'cluster' && isKind(error, 'unauthenticated')) this.sessions.end(token);
+      throw error;
+    }
+  }
+
+  close(): void {
+    clearInterval(this.sweeping);
+    this.sessions.close();
+    this.channels.close();
+    this.material?.close();
+  }
+
+  private observer(token: string): Observer {
+    if (token === this.sessions.ownToken && this.target.tls?.cluster !== undefined)
+      throw new SynodError('unauthenticated', 'this cluster has users');
+    return this.sessions.use(token);
+  }
+
+  private createHandlers(): Handlers {
+    const clients = (token: string) => this.observer(token).connection.clients();
+    const etcd = async (token: string) => (await clients(token)).synod.coordination;
+    const jobs = async (token: string) => {
+      const { synod, jobs: client } = await clients(token);
+      await synod.routing.ready();
+      return client;
+    };
+    return {
+      hello: () => ({ token: this.sessions.ownToken }),
+      signIn: async (credentials) => ({ token: await this.sessions.signIn(credentials) }),
+      signOut: (_, token) => {
+        if (token !== this.sessions.ownToken) this.sessions.end(token);
+        return {};
+      },
+      cluster: async (_, token) => {
+        const observer = this.observer(token);
+        const view = await observer.look();
+        const local = observer.isOperator ? this.local : undefined;
+        return { ...view, nodes: view.nodes.map((node) => ({ ...node, actions: local?.actionsFor(node.id) ?? [] })) };
+      },
+      rates: async (request, token) => (await this.observer(token).measurements()).rates(request.rangeMs, Date.now()),
+      nodeHistory: async (request, token) =>
+        (await this.observer(token).measurements()).ofNode(request.node, request.rangeMs, Date.now()),
+      nodeLog: async ({ node }, token) => {
+        const observer = this.observer(token);
+        return observer.connection.nodes.log(await observer.node(node), LOG_LINES);
+      },
+      nodeAction: ({ node, action }, token) => this.act(this.observer(token), node, action),
+      keys: async (request, token) => listKeys(await etcd(token), request),
+      keyHistory: async ({ key }, token) => keyHistory(await etcd(token), key),
+      leases: async (_, token) => listLeases(await etcd(token)),
+      locks: async ({ prefix }, token) => listLocks(await etcd(token), prefix),
+      watches: (_, token) => listWatches(this.observer(token)),
+      rows: async (request, token) => listRows((await clients(token)).synod, request),
+      row: async ({ key }, token) => readRow((await clients(token)).synod, key),
+      activity: (_, token) => readActivity(this.observer(token)),
+      jobs: async (request, token) => listJobs(await jobs(token), request),
+      job: async ({ id }, token) => readJob(await jobs(token), id),
+      jobLogs: async ({ id }, token) => readJobLogs(await jobs(token), id),
+      cancelJob: async ({ id }, token) => (await jobs(token)).cancel(id).then(() => ({})),
+    };
+  }
+
+  /** Kills, starts, pauses or resumes a node. No service does this, so the console relies on the cluster's latest verdict on the visitor. */
+  private async act(observer: Observer, name: string, action: RequestOf<'nodeAction'>['action']): Promise<object> {
+    if (this.local === undefined) throw new SynodError('failed-precondition', 'this is not a development cluster');
+    await observer.look();
+    if (!observer.isOperator)
+      throw new SynodError('permission-denied', `to ${action} a node, a user needs the right operate`);
+    await this.local.act((await observer.node(name)).nodeId, action);
+    return {};
+  }
+}

@@ -1,0 +1,206 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import type { NodeAddress } from '@synod/client';
+import { serviceDefinition } from '@synod/messages';
+import type { PasswordCredentials } from '@synod/metadata';
+import type { GrpcChannels } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
+import type { ClusterView, Health } from '../api';
+import { Connection, type Target } from '../connection';
+import { failureOf, isKind } from '../failure';
+import { Events } from './events';
+import { History } from './history';
+import { type Layout, readLayout } from './layout';
+import { type KnownNode, Roster } from './roster';
+
+const HEALTH = serviceDefinition('grpc.health.v1.Health');
+const NODE = serviceDefinition('synod.node.v1.Node');
+
+/** Time for which a look waits for fresh answers. Later answers appear in the next look, so a silent node never delays the page. */
+const LOOK_MS = 400;
+/** Time after which a node that does not answer counts as silent. */
+const SILENCE_MS = 2_500;
+/** Pause before the console asks again for measurements that were refused. Nodes log each refusal. */
+const REFUSED_MS = 30_000;
+/** Gap between two looks above which a difference is no event, because its time is unknown. */
+const ATTENTION_MS = 15_000;
+
+/** Knowledge of one session about the cluster. The observer asks the cluster only when the page looks, and only with the visitor's rights. */
+export class Observer {
+  readonly connection: Connection;
+  private roster = new Roster();
+  private history = new History();
+  private events = new Events();
+  private layout: Layout | undefined;
+  /** Error of the latest attempt to read the layout. */
+  private failure: unknown;
+  /** Latest verdict of the cluster on the visitor's right `operate`. */
+  private verdict: 'none' | 'admitted' | { readonly refusal: unknown; readonly atMs: number } = 'none';
+  private lookedMs = 0;
+  /** Whether `layout` is recent enough to compare the next layout with it. */
+  private isComparable = false;
+  /** Questions that wait for an answer, by name. Each is asked only once at a time. */
+  private readonly asking = new Map<string, Promise<void>>();
+
+  /** @param planned returns the nodes of a development cluster, which the console knows even if the cluster is down */
+  constructor(
+    target: Target,
+    channels: GrpcChannels,
+    private readonly credentials: PasswordCredentials | undefined,
+    private readonly planned: () => readonly NodeAddress[],
+  ) {
+    this.connection = new Connection(target, channels, credentials, () => this.answering());
+  }
+
+  get isOperator(): boolean {
+    return this.verdict === 'admitted';
+  }
+
+  check(): Promise<unknown> {
+    return this.connection.clients();
+  }
+
+  rest(): void {
+    this.connection.close();
+  }
+
+  /**
+   * Asks the cluster for news, and returns its state.
+   * @throws {SynodError} `unauthenticated` if the cluster no longer accepts the visitor
+   */
+  async look(): Promise<ClusterView> {
+    await this.refresh();
+    const { clusterId, shards = [], moves = [], movesPaused = false } = this.layout ?? {};
+    return {
+      ...{ user: this.credentials?.user, clusterId, shards, moves, movesPaused },
+      failure: this.failure === undefined ? undefined : failureOf(this.failure),
+      restricted: typeof this.verdict === 'object',
+      nodes: this.roster.list().map(({ name, service: role, nodeId: id, address, health, vitals }) => {
+        return { name, role, id, address, health, vitals: health === 'silent' ? undefined : vitals, actions: [] };
+      }),
+      events: this.events.newestFirst(Date.now()),
+    };
+  }
+
+  /** @throws {SynodError} `permission-denied` if the visitor may not see measurements */
+  async measurements(): Promise<History> {
+    if (this.verdict === 'none') await this.refresh();
+    if (typeof this.verdict === 'object') throw this.verdict.refusal;
+    return this.history;
+  }
+
+  /** Returns the nodes of a role, after a first look if there was none. */
+  async nodesOf(role: NodeAddress['service']): Promise<KnownNode[]> {
+    if (this.layout === undefined) await this.ask('layout', () => this.readLayout());
+    if (this.layout === undefined) throw this.failure;
+    return this.roster.list().filter(({ service }) => service === role);
+  }
+
+  /** @throws {SynodError} `not-found` */
+  async node(name: string): Promise<KnownNode> {
+    if (this.roster.find(name) === undefined) await this.refresh();
+    const node = this.roster.find(name);
+    if (node === undefined) throw new SynodError('not-found', 'the cluster has no such node');
+    if (node.address === '') throw new SynodError('unavailable', `${node.nodeId} does not run`);
+    return node;
+  }
+
+  private answering(): KnownNode[] {
+    return this.roster.list().filter(({ health }) => health !== 'silent');
+  }
+
+  private async refresh(): Promise<void> {
+    if (Date.now() - this.lookedMs > ATTENTION_MS) {
+      this.isComparable = false;
+      for (const node of this.roster.list()) node.health = 'unknown';
+    }
+    this.lookedMs = Date.now();
+    this.roster.expect(this.planned(), this.lookedMs);
+    const probe = (nodes: readonly KnownNode[]) => Promise.all(nodes.map((node) => this.probe(node)));
+    const newcomers = (): KnownNode[] => this.roster.list().filter(({ health }) => health === 'unknown');
+    // Nothing may hang on a question that is still open from an earlier look, or a silent node would collect a callback for each look.
+    const layout =
+      this.asking.has('layout') || this.ask('layout', () => this.readLayout()).then(() => probe(newcomers()));
+    const done = new AbortController();
+    await Promise.race([
+      Promise.all([layout, probe(this.roster.list())]),
+      pause(LOOK_MS, undefined, { signal: done.signal }),
+    ]).finally(() => done.abort());
+    if (isKind(this.failure, 'unauthenticated')) throw this.failure;
+  }
+
+  private ask(name: string, question: () => Promise<void>): Promise<void> {
+    const asked = this.asking.get(name) ?? question().finally(() => this.asking.delete(name));
+    this.asking.set(name, asked);
+    return asked;
+  }
+
+  private async readLayout(): Promise<void> {
+    try {
+      const layout = await readLayout((await this.connection.clients()).synod.coordination);
+      if (this.layout?.clusterId !== undefined && this.layout.clusterId !== layout.clusterId) this.meetNewCluster();
+      if (this.isComparable) this.events.shardsChanged(this.layout?.shards ?? [], layout.shards, Date.now());
+      this.roster.update(layout, this.planned(), Date.now());
+      [this.layout, this.failure, this.isComparable] = [layout, undefined, true];
+    } catch (error) {
+      this.failure = error;
+    }
+  }
+
+  /** Starts afresh, because another cluster answers at the same addresses. The nodes of that cluster would refuse the old client. */
+  private meetNewCluster(): void {
+    this.connection.close();
+    [this.roster, this.history, this.events, this.isComparable] = [new Roster(), new History(), new Events(), false];
+  }
+
+  private async probe(node: KnownNode): Promise<void> {
+    if (this.asking.has(node.name)) return;
+    await this.ask(node.name, async () => {
+      const health = await this.healthOf(node);
+      this.events.healthChanged(node.nodeId, node.health, health, Date.now());
+      node.health = health;
+    });
+    const mayAsk = typeof this.verdict !== 'object' || Date.now() - this.verdict.atMs > REFUSED_MS;
+    const question = `vitals of ${node.name}`;
+    if (node.health !== 'silent' && mayAsk && !this.asking.has(question))
+      await this.ask(question, () => this.readVitals(node));
+  }
+
+  /** Asks for a node's health, which needs no right and no majority of consensus members. */
+  private healthOf({ address }: KnownNode): Promise<Health> {
+    return this.connection.channels.callUnary(address, HEALTH.Check, {}, { deadlineMs: SILENCE_MS }).then(
+      ({ status }) => (status === 'SERVING' ? 'up' : 'not-ready'),
+      () => 'silent',
+    );
+  }
+
+  private async readVitals(node: KnownNode): Promise<void> {
+    try {
+      const vitals = await this.connection.nodes.call(node, NODE.GetVitals, { afterMs: node.sampledMs });
+      const [nowMs, newest] = [Date.now(), vitals.samples.at(-1)];
+      this.verdict = 'admitted';
+      this.history.add(node.name, vitals.samples, nowMs - Number(vitals.nowMs), nowMs);
+      this.events.reported(node.nodeId, vitals);
+      node.sampledMs = Number(newest?.timeMs ?? node.sampledMs);
+      node.vitals = {
+        release: vitals.release,
+        startedMs: Number(vitals.startedMs),
+        obstacle: vitals.obstacle,
+        leads: vitals.leadership !== null,
+        memoryBytes: Number(vitals.memoryBytes),
+        diskFreeBytes: Number(vitals.diskFreeBytes),
+        diskTotalBytes: Number(vitals.diskTotalBytes),
+        loopDelayMs: newest?.loopDelayMs ?? node.vitals?.loopDelayMs,
+      };
+    } catch (error) {
+      node.vitals = undefined;
+      if (isKind(error, 'permission-denied')) this.refused(error);
+    }
+  }
+
+  /** Forgets all measurements, because the visitor has no right to them, or no longer has it. */
+  private refused(refusal: unknown): void {
+    if (this.verdict === 'admitted') [this.history, this.events] = [new History(), new Events()];
+    this.verdict = { refusal, atMs: Date.now() };
+    for (const node of this.roster.list()) Object.assign(node, { vitals: undefined, sampledMs: 0 });
+  }
+}

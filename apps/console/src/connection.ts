@@ -1,0 +1,78 @@
+import { connect, MapReduceClient, type NodeAddress, NodeClient, type SynodClient } from '@synod/client';
+import type { EtcdCoordination, PasswordCredentials } from '@synod/metadata';
+import { type GrpcChannels, statusOf, type TlsFiles } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
+
+/** Location of the cluster. `tls` contains no client certificate, so the console has no rights of its own. */
+export interface Target {
+  readonly endpoints: readonly string[];
+  readonly tls?: TlsFiles | undefined;
+}
+
+export interface Clients {
+  readonly synod: SynodClient<EtcdCoordination>;
+  readonly jobs: MapReduceClient;
+}
+
+/** Answer of consensus members that check users with etcd's flags, outside a secure cluster. */
+const NO_USER = 'etcdserver: user name is empty';
+
+/** Clients that act for one visitor. They connect when they are first needed, and again after `close`. */
+export class Connection {
+  readonly nodes: NodeClient;
+  private connecting: Promise<Clients> | undefined;
+  private coordination: EtcdCoordination | undefined;
+
+  /** @param running returns the nodes that are known to run */
+  constructor(
+    private readonly target: Target,
+    readonly channels: GrpcChannels,
+    private readonly credentials: PasswordCredentials | undefined,
+    running: () => readonly NodeAddress[],
+  ) {
+    this.nodes = new NodeClient({
+      channels,
+      secure: this.secure,
+      token: () => this.coordination?.token,
+      nodes: running,
+    });
+  }
+
+  /** @throws {SynodError} `unavailable` if no consensus member answers; `unauthenticated` if the cluster does not accept the visitor */
+  clients(): Promise<Clients> {
+    if (this.connecting !== undefined) return this.connecting;
+    const connecting = (this.connecting = this.connect());
+    connecting.catch(() => {
+      if (this.connecting === connecting) this.connecting = undefined;
+    });
+    return connecting;
+  }
+
+  close(): void {
+    this.connecting?.then(
+      ({ synod, jobs }) => {
+        jobs.close();
+        synod.close();
+      },
+      () => undefined,
+    );
+    this.connecting = undefined;
+  }
+
+  private get secure(): boolean {
+    return this.target.tls?.cluster !== undefined;
+  }
+
+  private async connect(): Promise<Clients> {
+    const synod = await connect({ ...this.target, credentials: this.credentials, cacheBytes: 0 }).catch(
+      (error: unknown) => {
+        throw statusOf(error)?.details === NO_USER
+          ? new SynodError('unauthenticated', 'this cluster has users')
+          : error;
+      },
+    );
+    this.coordination = synod.coordination;
+    const masters = (): string[] => synod.routing.nodes('mapreduce-master').map(({ address }) => address);
+    return { synod, jobs: new MapReduceClient(this.channels, masters, this.secure ? synod.coordination : undefined) };
+  }
+}

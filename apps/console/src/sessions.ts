@@ -1,0 +1,112 @@
+import { randomBytes } from 'node:crypto';
+import type { PasswordCredentials } from '@synod/metadata';
+import { type Clock, SynodError } from '@synod/runtime';
+
+/** Time without a call after which a session closes its connections. The next call opens them again. */
+const REST_US = 60_000_000;
+/** Time without a call after which a user must sign in again. */
+const IDLE_US = 30 * 60_000_000;
+/** Time after which a user must sign in again, even with an open page. */
+const LIFETIME_US = 12 * 3_600_000_000;
+const SESSIONS_MAX = 64;
+/** Number of sessions of one user. A further login ends the user's oldest session, so that one user cannot fill the table. */
+const USER_SESSIONS_MAX = 8;
+/** Number of passwords that are checked at once. */
+const LOGINS_MAX = 8;
+
+/** State that the console keeps for a visitor. */
+export interface Visit {
+  /** Connects to the cluster. Rejects if the cluster does not accept the visitor. */
+  check(): Promise<unknown>;
+  /** Closes the connections. A later call opens them again. */
+  rest(): void;
+}
+
+interface Session<V> {
+  readonly visit: V;
+  readonly user: string | undefined;
+  readonly startedUs: number;
+  usedUs: number;
+}
+
+/**
+ * Visitors of the console, by token. Each login has its own connection and its own memory of the cluster, so no answer for one user can
+ * reach another (invariant `sessions-share-nothing`). Visitors who have not signed in share the console's own token.
+ */
+export class Sessions<V extends Visit> {
+  readonly ownToken = newToken();
+  private readonly sessions = new Map<string, Session<V>>();
+  private logins = 0;
+
+  /** @param createVisit receives no credentials for the visitors who have not signed in */
+  constructor(
+    private readonly clock: Clock,
+    private readonly createVisit: (credentials?: PasswordCredentials) => V,
+  ) {}
+
+  knows(token: string): boolean {
+    return token === this.ownToken || this.sessions.has(token);
+  }
+
+  /** @throws {SynodError} `unauthenticated` if the token is unknown */
+  use(token: string): V {
+    if (token === this.ownToken && !this.sessions.has(token)) this.add(token, this.createVisit(), undefined);
+    const session = this.sessions.get(token);
+    if (session === undefined) throw new SynodError('unauthenticated', 'the session has ended');
+    session.usedUs = this.clock.monotonicUs();
+    return session.visit;
+  }
+
+  /**
+   * Checks a password with the cluster, and returns the token of the new session.
+   * @throws {SynodError} `unauthenticated` for a wrong user or password; `unavailable`; `overloaded`
+   */
+  async signIn(credentials: PasswordCredentials): Promise<string> {
+    if (this.logins >= LOGINS_MAX) throw new SynodError('overloaded', 'too many logins at once; try again');
+    const visit = this.createVisit(credentials);
+    this.logins++;
+    try {
+      await visit.check();
+      const own = [...this.sessions].filter(([, { user }]) => user === credentials.user);
+      for (const [oldest] of own.slice(0, 1 - USER_SESSIONS_MAX)) this.end(oldest);
+      if (this.sessions.size >= SESSIONS_MAX)
+        throw new SynodError('overloaded', `${SESSIONS_MAX} sessions are open; try again later`);
+    } catch (error) {
+      visit.rest();
+      throw error;
+    } finally {
+      this.logins--;
+    }
+    const token = newToken();
+    this.add(token, visit, credentials.user);
+    return token;
+  }
+
+  end(token: string): void {
+    this.sessions.get(token)?.visit.rest();
+    this.sessions.delete(token);
+  }
+
+  /** Closes the connections of unused sessions, and ends old sessions. */
+  sweep(): void {
+    const nowUs = this.clock.monotonicUs();
+    for (const [token, { visit, user, startedUs, usedUs }] of this.sessions) {
+      const isOver = user !== undefined && (nowUs - usedUs > IDLE_US || nowUs - startedUs > LIFETIME_US);
+      if (isOver) this.end(token);
+      else if (nowUs - usedUs > REST_US) visit.rest();
+    }
+  }
+
+  close(): void {
+    for (const token of this.sessions.keys()) this.end(token);
+  }
+
+  private add(token: string, visit: V, user: string | undefined): void {
+    const nowUs = this.clock.monotonicUs();
+    this.sessions.set(token, { visit, user, startedUs: nowUs, usedUs: nowUs });
+  }
+}
+
+function newToken(): string {
+  return randomBytes(32).toString('base64url');
+}

@@ -1,0 +1,118 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import { CertsFolder, CONSOLE } from '@synod/certificates';
+import { addressesOf, consolePortOf, LOCAL_HOSTS } from '@synod/launcher';
+import {
+  type Address,
+  clientTlsFiles,
+  formatAddress,
+  guardServer,
+  isLoopback,
+  type TlsFiles,
+  TlsMaterial,
+} from '@synod/rpc';
+import { type Log, silentLog, SynodError } from '@synod/runtime';
+import { readStaticFiles, type StaticFiles } from '@synod/service-kit';
+import type { Calls } from './calls';
+import type { Target } from './connection';
+import { isKind } from './failure';
+import { consoleListener } from './http/listener';
+import { LocalCluster, type LocalClusterOptions } from './local-cluster';
+
+/** Maximum number of connections from browsers. */
+const CONNECTIONS_MAX = 1_024;
+/** Time in which a browser must send its whole request. */
+const REQUEST_MS = 30_000;
+
+export interface ConsoleOptions extends Target {
+  readonly listen: Address;
+  /** Certificate with which the console serves HTTPS. Without one, the console listens on loopback only. */
+  readonly identity?: TlsFiles['identity'];
+  /** Folder with the bundled programs. The files of the page are in its subfolder `console`. */
+  readonly programs: string;
+  readonly local?: LocalClusterOptions;
+  /** Log for problems with the certificate. */
+  readonly log?: Log;
+}
+
+export interface RunningConsole {
+  /** Address for the browser, such as `http://127.0.0.1:3380/`. */
+  readonly url: string;
+  stop(): Promise<void>;
+}
+
+/**
+ * Starts the console. Until the first request arrives, the console only holds its port: it reads no file and calls no node.
+ * @throws {SynodError} `invalid-argument` for an exposed port without TLS, or an unusable certificate; `unavailable` if the port is taken
+ */
+export async function startConsole(options: ConsoleOptions): Promise<RunningConsole> {
+  const { listen, identity, endpoints, tls, programs, log = silentLog } = options;
+  if (identity === undefined && !isLoopback(listen)) {
+    throw new SynodError(
+      'invalid-argument',
+      `--listen ${formatAddress(listen)} is reachable from other machines and has no TLS; add the --certs-dir of a secure cluster, or listen on 127.0.0.1`,
+    );
+  }
+  const local = options.local && new LocalCluster(options.local);
+  let files: StaticFiles | undefined;
+  let calls: Promise<Calls> | undefined;
+  const listener = consoleListener({
+    fileAt: (url) => (files ??= readStaticFiles(path.join(programs, 'console')))(url),
+    answer: async (name, body, token) => {
+      calls ??= import('./calls.js').then(({ Calls }) => new Calls({ endpoints, tls }, local));
+      return (await calls).answer(name, body, token);
+    },
+  });
+  const material = identity && new TlsMaterial({ identity }, log);
+  const server: Server = material
+    ? guardServer(createSecureServer(material.serverOptions, listener), material)
+    : createServer(listener);
+  Object.assign(server, { maxConnections: CONNECTIONS_MAX, requestTimeout: REQUEST_MS, headersTimeout: REQUEST_MS });
+  await once(server.listen(listen.port, listen.host), 'listening').catch((cause: NodeJS.ErrnoException) => {
+    material?.close();
+    const message = `cannot listen on ${formatAddress(listen)} (${cause.code}); choose another address with --listen`;
+    throw new SynodError('unavailable', message, { cause });
+  });
+  const { port } = server.address() as AddressInfo;
+  return {
+    url: `${material ? 'https' : 'http'}://${formatAddress({ host: listen.host, port })}/`,
+    stop: async () => {
+      server.close().closeAllConnections();
+      local?.close();
+      material?.close();
+      await calls?.then(
+        (each) => each.close(),
+        () => undefined,
+      );
+    },
+  };
+}
+
+/** Starts the console of a development cluster. If the usual port is taken, the console takes a free port instead of stopping the cluster. */
+export async function startLocalConsole(programs: string, local: LocalClusterOptions): Promise<RunningConsole> {
+  const plan = local.plan();
+  const certsDir = plan.security?.certsDir;
+  if (certsDir !== undefined) await new CertsFolder(certsDir).ensure([{ ...CONSOLE, hosts: LOCAL_HOSTS }]);
+  const secure = certsDir === undefined ? {} : { tls: clientTlsFiles(certsDir), identity: consoleIdentity(certsDir) };
+  const startOn = (port: number): Promise<RunningConsole> =>
+    startConsole({
+      ...secure,
+      programs,
+      local,
+      endpoints: addressesOf(plan, 'consensus'),
+      listen: { host: '127.0.0.1', port },
+    });
+  return startOn(consolePortOf(plan)).catch((error: unknown) => {
+    if (!isKind(error, 'unavailable')) throw error;
+    return startOn(0);
+  });
+}
+
+/** Returns the console's certificate files in the certificate folder of a secure cluster. */
+export function consoleIdentity(certsDir: string): NonNullable<TlsFiles['identity']> {
+  const { cert, key } = new CertsFolder(certsDir).filesOf(CONSOLE);
+  return { cert: { name: '--certs-dir', path: cert }, key: { name: '--certs-dir', path: key } };
+}

@@ -1,0 +1,144 @@
+import { type etcdserverpb, serviceDefinition } from '@synod/messages';
+import type { EtcdCoordination } from '@synod/metadata';
+import { statusOf } from '@synod/rpc';
+import { prefixEnd, successor } from '@synod/runtime';
+import { type KeyHistory, type Listing, type Lock, PAGE_ROWS, type ResultOf, type WatchedRange } from '../api';
+import { bytesOf, KEY_SHOWN_BYTES, shownKey, shownValue, textOf } from '../byte-text';
+import type { Observer } from '../cluster/observer';
+import { isKind } from '../failure';
+import { askEachNode } from './each-node';
+
+const KV = serviceDefinition('etcdserverpb.KV');
+const LEASE = serviceDefinition('etcdserverpb.Lease');
+const WATCHERS = serviceDefinition('synod.consensus.v1.Watchers');
+
+/** In etcd's API, one zero byte is the lowest key, and as the end of a range it means no end. */
+const ZERO = Buffer.from([0]);
+/** Limits of a key's history: the number of versions, the bytes that are read for them, and the bytes that are shown of each. */
+const HISTORY = { versionsMax: 20, readBytesMax: 2 << 20, shownBytes: 4_096 };
+const LEASES_MAX = 50;
+const LEASE_KEYS_SHOWN = 3;
+/** Limits of the search for locks: the keys that are examined, the locks that are shown, and the waiters that are named for each. */
+const LOCKS = { keysMax: 200, locksMax: 20, queueMax: 10 };
+
+export async function listKeys(etcd: EtcdCoordination, listing: Listing): Promise<ResultOf<'keys'>> {
+  const { kvs, more } = await etcd.read(KV.Range, { ...rangeOf(listing), keysOnly: true, limit: PAGE_ROWS });
+  const last = kvs.at(-1)?.key;
+  // A key can be larger than a request to the console. The next page then skips the keys that begin like the truncated key.
+  const next = last && (last.length > KEY_SHOWN_BYTES ? prefixEnd(last.subarray(0, KEY_SHOWN_BYTES)) : successor(last));
+  return {
+    rows: kvs.map(({ key, version, modRevision, lease }) => {
+      return { key: shownKey(key), version, revision: modRevision, lease: lease === '0' ? '' : hexOf(lease) };
+    }),
+    next: more && next !== undefined ? textOf(next) : undefined,
+  };
+}
+
+/** Reads the versions of a key, by reading the key again just before each change. */
+export async function keyHistory(etcd: EtcdCoordination, key: string): Promise<KeyHistory> {
+  const versions: KeyHistory['versions'] = [];
+  let [revision, readBytes] = [0n, 0];
+  while (versions.length < HISTORY.versionsMax && readBytes < HISTORY.readBytesMax) {
+    try {
+      const [entry] = (await etcd.read(KV.Range, { key: bytesOf(key), revision: revision.toString() })).kvs;
+      if (entry === undefined) return { versions };
+      const { version, modRevision, value } = entry;
+      versions.push({ version, revision: modRevision, value: shownValue(value, HISTORY.shownBytes) });
+      if (version === '1') return { versions };
+      [revision, readBytes] = [BigInt(modRevision) - 1n, readBytes + value.length];
+    } catch (error) {
+      if (statusOf(error)?.details.endsWith('has been compacted') !== true) throw error;
+      return { versions, older: 'compacted' };
+    }
+  }
+  return { versions, older: 'more' };
+}
+
+export async function listLeases(etcd: EtcdCoordination): Promise<ResultOf<'leases'>> {
+  const { count, leases } = await readLeases(etcd);
+  return {
+    count,
+    leases: leases.map(({ ID, TTL, grantedTTL, keys }) => ({
+      id: hexOf(ID),
+      remainingSeconds: Number(TTL),
+      grantedSeconds: Number(grantedTTL),
+      keyCount: keys.length,
+      keys: keys.slice(0, LEASE_KEYS_SHOWN).map(shownKey),
+    })),
+  };
+}
+
+/**
+ * Finds locks and elections below a prefix. Both are queues of keys named `NAME/LEASE`, and the oldest key holds the lock. The search
+ * examines the first keys of the prefix. It also examines the keys of the leases, if the visitor may list leases.
+ */
+export async function listLocks(etcd: EtcdCoordination, prefix: string): Promise<Lock[]> {
+  const { kvs } = await etcd.read(KV.Range, { ...rangeOf({ prefix, from: '' }), keysOnly: true, limit: LOCKS.keysMax });
+  const { leases } = await readLeases(etcd).catch((error: unknown) => {
+    if (!isKind(error, 'permission-denied')) throw error;
+    return { leases: [] };
+  });
+  const leased = leases.flatMap(({ ID, keys }) => keys.map((key) => ({ key, lease: ID })));
+  const start = bytesOf(prefix).toString('latin1');
+  const names = [...kvs, ...leased].flatMap((entry) => lockNameOf(entry) ?? []);
+  const below = new Set(names.filter((name) => `${name}/`.startsWith(start)));
+  return Promise.all(
+    [...below]
+      .sort()
+      .slice(0, LOCKS.locksMax)
+      .map((name) => readLock(etcd, name)),
+  ).then((locks) => locks.filter(({ queue }) => queue.length > 0));
+}
+
+export async function listWatches(observer: Observer): Promise<ResultOf<'watches'>> {
+  const { answers, missing } = await askEachNode(observer, 'consensus', WATCHERS.ListWatches);
+  const ranges = answers.flatMap(({ node: member, answer }) =>
+    answer.ranges.map(({ start, end, count, behindCount }): WatchedRange => {
+      const kind = end.equals(successor(start)) ? 'key' : prefixEnd(start)?.equals(end) === true ? 'prefix' : 'range';
+      return { kind, start: shownKey(start), end: shownKey(end), member, count, behindCount };
+    }),
+  );
+  return {
+    ranges: ranges.sort((a, b) => b.count - a.count).slice(0, PAGE_ROWS),
+    count: answers.reduce((sum, { answer }) => sum + answer.count, 0),
+    missing,
+  };
+}
+
+async function readLeases(etcd: EtcdCoordination) {
+  const all = (await etcd.read(LEASE.LeaseLeases, {})).leases.map(({ ID }) => ID).sort();
+  const leases = await Promise.all(
+    all.slice(0, LEASES_MAX).map((ID) => etcd.read(LEASE.LeaseTimeToLive, { ID, keys: true })),
+  );
+  // A lease that has expired since the first call has a negative time to live.
+  return { count: all.length, leases: leases.filter(({ TTL }) => Number(TTL) >= 0) };
+}
+
+async function readLock(etcd: EtcdCoordination, name: string): Promise<Lock> {
+  const key = Buffer.from(`${name}/`, 'latin1');
+  const order = { sortTarget: 'CREATE', sortOrder: 'ASCEND' } as const;
+  const request = { key, rangeEnd: prefixEnd(key) ?? ZERO, keysOnly: true, limit: LOCKS.queueMax, ...order };
+  const { kvs, count } = await etcd.read(KV.Range, request);
+  return {
+    name: shownKey(key.subarray(0, -1)),
+    queue: kvs.map(({ lease }) => hexOf(lease)),
+    waiterCount: Number(count) - 1,
+  };
+}
+
+/** Returns the name of the lock that a key waits for or holds, in Latin-1; undefined for any other key. */
+function lockNameOf({ key, lease }: { key: Buffer; lease: string }): string | undefined {
+  const [text, suffix] = [key.toString('latin1'), `/${hexOf(lease)}`];
+  return lease !== '0' && text.endsWith(suffix) ? text.slice(0, -suffix.length) : undefined;
+}
+
+function rangeOf({ prefix, from }: Listing): etcdserverpb.RangeRequest {
+  const [start, resumed] = [bytesOf(prefix), bytesOf(from)];
+  const key = Buffer.compare(resumed, start) > 0 ? resumed : start;
+  return { key: key.length === 0 ? ZERO : key, rangeEnd: prefixEnd(start) ?? ZERO };
+}
+
+/** Formats a lease id as etcdctl does. */
+function hexOf(lease: string): string {
+  return BigInt.asUintN(64, BigInt(lease)).toString(16);
+}

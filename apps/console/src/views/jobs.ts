@@ -1,0 +1,49 @@
+import type { JobProgress, MapReduceClient } from '@synod/client';
+import { parseAttemptId } from '@synod/mapreduce';
+import { type Job, type JobDetails, PAGE_ROWS, type RequestOf, type ResultOf } from '../api';
+
+/** Limits on the console output of a job that one answer contains. */
+const LOGS = { attemptsMax: 100, lengthMax: 200_000 };
+const ENDED: readonly Job['state'][] = ['succeeded', 'failed', 'cancelled'];
+
+/** Returns one page of the jobs, newest first. A page beyond the end becomes the last page, because masters forget old jobs. */
+export async function listJobs(
+  client: Pick<MapReduceClient, 'list'>,
+  { filter, skip }: RequestOf<'jobs'>,
+): Promise<ResultOf<'jobs'>> {
+  const jobs = (await client.list())
+    .filter(({ state }) => filter === 'all' || (filter === 'running' ? !ENDED.includes(state) : state === filter))
+    .reverse();
+  const first = skip < jobs.length ? skip : Math.max(0, jobs.length - PAGE_ROWS);
+  return { count: jobs.length, jobs: jobs.slice(first, first + PAGE_ROWS).map(summaryOf) };
+}
+
+export async function readJob(client: MapReduceClient, id: string): Promise<JobDetails> {
+  const { job, skipped, timeline } = await client.details(id);
+  const { output, reason, inputBytes, maps, reduces, counters, badRecord } = job;
+  return {
+    ...summaryOf(job),
+    ...{ output, reason, inputBytes, maps, reduces, counters },
+    badRecords: [...(badRecord === undefined ? [] : [badRecord]), ...skipped.slice(0, PAGE_ROWS)],
+    skippedCount: job.skipped,
+    timeline: timeline.map(({ nodeId: node, ...span }) => {
+      return { ...span, node, kind: parseAttemptId(span.attempt)?.kind ?? 'map' };
+    }),
+  };
+}
+
+export async function readJobLogs(client: MapReduceClient, id: string): Promise<ResultOf<'jobLogs'>> {
+  const logs: ResultOf<'jobLogs'>['logs'] = [];
+  let room = LOGS.lengthMax;
+  for await (const { attempt, nodeId: node, text } of client.logs(id)) {
+    if (logs.length === LOGS.attemptsMax) return { logs, cut: true };
+    logs.push({ attempt, node, text: text.slice(0, room) });
+    room -= text.length;
+    if (room < 0) return { logs, cut: true };
+  }
+  return { logs, cut: false };
+}
+
+function summaryOf({ jobId: id, state, program, owner, progress, submittedAtMs, elapsedMs }: JobProgress): Job {
+  return { id, state, program, owner, progress, submittedMs: submittedAtMs, elapsedMs };
+}

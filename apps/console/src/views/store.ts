@@ -1,0 +1,52 @@
+import type { SynodClient } from '@synod/client';
+import { serviceDefinition } from '@synod/messages';
+import { LOGICAL_BITS } from '@synod/metadata';
+import { type Listing, PAGE_ROWS, type ResultOf } from '../api';
+import { bytesOf, shownKey, shownValue, textOf } from '../byte-text';
+import type { Observer } from '../cluster/observer';
+import { askEachNode } from './each-node';
+
+const STORAGE = serviceDefinition('synod.storage.v1.Storage');
+
+/** Number of bytes that are shown of a value in a list, and of a chosen value. */
+const SHOWN_BYTES = { listed: 120, chosen: 16_384 };
+const HOT_KEYS_MAX = 10;
+
+export async function listRows(synod: SynodClient, { prefix, from }: Listing): Promise<ResultOf<'rows'>> {
+  const range = { prefix: bytesOf(prefix), ...(from !== '' && { after: bytesOf(from) }) };
+  const { rows, more } = await synod.kv.scan({ ...range, limit: PAGE_ROWS });
+  const last = rows.at(-1);
+  return {
+    rows: rows.map(({ key, value, version }) => ({
+      key: shownKey(key),
+      value: shownValue(value, SHOWN_BYTES.listed),
+      shard: synod.routing.shardOf(key),
+      writtenMs: Number(version >> LOGICAL_BITS),
+    })),
+    next: more && last !== undefined ? textOf(last.key) : undefined,
+  };
+}
+
+/** Reads one value. Uses a scan, because a get on every refresh would make the key a hot key. */
+export async function readRow(synod: SynodClient, text: string): Promise<ResultOf<'row'>> {
+  const key = bytesOf(text);
+  const [row] = (await synod.kv.scan({ start: key, end: Buffer.concat([key, Buffer.from([0])]), limit: 1 })).rows;
+  return row === undefined ? {} : { value: shownValue(row.value, SHOWN_BYTES.chosen) };
+}
+
+export async function readActivity(observer: Observer): Promise<ResultOf<'activity'>> {
+  const { answers, missing } = await askEachNode(observer, 'storage-shard', STORAGE.Activity);
+  return {
+    hotKeys: answers
+      .flatMap(({ node, answer }) => answer.hotKeys.map((hot) => ({ ...hot, node })))
+      .sort((a, b) => b.readsPerSecond + b.writesPerSecond - a.readsPerSecond - a.writesPerSecond)
+      .slice(0, HOT_KEYS_MAX)
+      .map((hot) => ({ ...hot, key: shownKey(hot.key) })),
+    inDoubt: answers
+      .flatMap(({ answer }) => answer.inDoubt.map((doubt) => ({ ...doubt, ageMs: Number(doubt.ageMs) })))
+      .sort((a, b) => b.ageMs - a.ageMs)
+      .slice(0, PAGE_ROWS),
+    inDoubtCount: answers.reduce((sum, { answer }) => sum + answer.inDoubtCount, 0),
+    missing,
+  };
+}

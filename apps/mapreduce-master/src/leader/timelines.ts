@@ -1,0 +1,73 @@
+import { type AttemptId, type AttemptReport, type JobId, parseAttemptId } from '@synod/mapreduce';
+
+/** Number of attempts that one job's time line keeps. The oldest attempts make room. */
+const JOB_SPANS_MAX = 2_000;
+/** Number of attempts that all time lines keep together. The oldest jobs make room. */
+const SPANS_MAX = 20_000;
+
+/** Life of one attempt, from its assignment to its final report. */
+export interface AttemptSpan {
+  readonly attempt: AttemptId;
+  readonly nodeId: string;
+  readonly startedMs: number;
+  endedMs: number | undefined;
+  outcome: 'running' | 'finished' | 'failed' | 'stopped' | 'lost';
+}
+
+/** Record of when and where the attempts of each job ran. It is not in the journal, so it covers only the term of this master. */
+export class Timelines {
+  private readonly jobs = new Map<JobId, Map<AttemptId, AttemptSpan>>();
+  private readonly open = new Set<AttemptSpan>();
+  private count = 0;
+
+  /** Returns the attempts of a job, oldest first. */
+  of(job: JobId): AttemptSpan[] {
+    return [...(this.jobs.get(job)?.values() ?? [])];
+  }
+
+  assigned(job: JobId, attempt: AttemptId, nodeId: string, nowMs: number): void {
+    const spans = this.jobs.get(job) ?? new Map<AttemptId, AttemptSpan>();
+    const span: AttemptSpan = { attempt, nodeId, startedMs: nowMs, endedMs: undefined, outcome: 'running' };
+    this.jobs.set(job, spans.set(attempt, span));
+    this.open.add(span);
+    this.count++;
+    for (const oldest of spans.keys()) {
+      if (spans.size <= JOB_SPANS_MAX) break;
+      spans.delete(oldest);
+      this.count--;
+    }
+    for (const oldest of this.jobs.keys()) {
+      if (this.count <= SPANS_MAX) break;
+      this.forget(oldest);
+    }
+  }
+
+  /** Records the final report of an attempt. A worker that reconnects may report an attempt that already counts as lost. */
+  reported({ attempt, kind }: Pick<AttemptReport, 'attempt' | 'kind'>, nowMs: number): void {
+    const span = this.jobs.get(parseAttemptId(attempt)?.job ?? '')?.get(attempt);
+    if (span?.outcome !== 'running' && span?.outcome !== 'lost') return;
+    this.close(span, kind === 'finished' || kind === 'stopped' ? kind : 'failed', nowMs);
+  }
+
+  /**
+   * Closes the attempts that will get no report.
+   * @param fateOf returns the outcome of an attempt without a report
+   */
+  sweep(fateOf: (attempt: AttemptId) => 'running' | 'stopped' | 'lost', nowMs: number): void {
+    for (const span of this.open) {
+      const fate = fateOf(span.attempt);
+      if (fate !== 'running') this.close(span, fate, nowMs);
+    }
+  }
+
+  forget(job: JobId): void {
+    this.count -= this.jobs.get(job)?.size ?? 0;
+    this.jobs.delete(job);
+  }
+
+  private close(span: AttemptSpan, outcome: AttemptSpan['outcome'], nowMs: number): void {
+    span.outcome = outcome;
+    span.endedMs = nowMs;
+    this.open.delete(span);
+  }
+}

@@ -1,0 +1,25 @@
+#!/usr/bin/env node
+// Takes the pictures that the documents show.
+//   npm run pictures [-- console|playground]
+import { spawnSync } from 'node:child_process';
+import { chromium } from 'playwright-core';
+
+const SUBJECTS = { console: '../apps/console/pictures.mjs', playground: './playground/pictures.mjs' };
+
+const wanted = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(SUBJECTS);
+if (!wanted.every((name) => Object.hasOwn(SUBJECTS, name))) {
+  process.stderr.write(`usage: npm run pictures [-- ${Object.keys(SUBJECTS).join('|')}]\n`);
+  process.exit(2);
+}
+const executablePath = spawnSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).stdout.trim();
+if (executablePath === '') {
+  process.stderr.write('error: the pictures need Chromium; install it so that the command "chromium" exists\n');
+  process.exit(1);
+}
+
+const browser = await chromium.launch({ executablePath });
+try {
+  for (const name of wanted) await (await import(SUBJECTS[name])).default(browser);
+} finally {
+  await browser.close();
+}
