@@ -15,6 +15,7 @@ import {
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  Vitals,
 } from '@synod/service-kit';
 import { ClusterMembership } from './cluster';
 import { readConfig } from './config';
@@ -62,7 +63,9 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     'synod.mapreduce.v1.Shuffle',
     shuffleService(outputs, (bytes) => (shuffledBytes += bytes), certsDir === undefined ? undefined : refusals),
   );
-  const inside = nodeService({ log, config });
+  const vitals = new Vitals(data.folder);
+  let obstacle = (): string | undefined => 'starting';
+  const inside = nodeService({ log, config, vitals, obstacle: () => obstacle() });
   server.addService('synod.node.v1.Node', certsDir === undefined ? inside : mastersOnly(inside, refusals));
   const listening = formatAddress(await server.listen(config.listen, tls.clients));
   const address = config.advertise ?? listening;
@@ -102,11 +105,8 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   );
   exposeWorker(metrics, { pool, outputs, shuffledBytes: () => shuffledBytes });
   exposeSpace(metrics, data.folder);
-  const status = new StatusServer(
-    metrics,
-    () => (worker.registered ? undefined : 'no master is connected'),
-    tls.clients,
-  );
+  obstacle = () => (worker.registered ? undefined : 'no master is connected');
+  const status = new StatusServer(metrics, obstacle, tls.clients);
   await status.listen(config.httpListen, tls.clients);
   links.start();
   log.info('listening', { clients: listening, http: config.httpListen });
@@ -116,6 +116,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
 
   return {
     stop: async () => {
+      vitals.stop();
       links.stop();
       worker.stop();
       // Close the port early. The master reassigns this worker's tasks as soon as the port refuses connections.

@@ -16,7 +16,14 @@ import {
 import type { Group, NodeId } from '@synod/groups';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
-import { type Decision, type ShardId, type Timestamp, type TxnHandle, txnName } from '@synod/two-phase-commit';
+import {
+  type Decision,
+  type Lock,
+  type ShardId,
+  type Timestamp,
+  type TxnHandle,
+  txnName,
+} from '@synod/two-phase-commit';
 import { KeyExpiry } from '../expiry/key-expiry';
 import { DigestingMachine } from '../health/digesting-machine';
 import { FloorRequests, outcomeExpired } from '../forgetting/floor-requests';
@@ -133,6 +140,11 @@ export class ShardHost {
   /** Number of transactions that are still in doubt although the shard has begun to ask their anchors. */
   get overdueCount(): number {
     return [...this.inDoubt.olderThan(this.options.sweepAfterUs)].length;
+  }
+
+  /** Returns the locks of the transactions in doubt, each with the time since this leader first saw the lock. */
+  doubts(): { readonly lock: Lock; readonly ageUs: number }[] {
+    return [...this.inDoubt.olderThan(0)].map((lock) => ({ lock, ageUs: this.inDoubt.ageUs(lock) }));
   }
 
   /** Connects this host to its Paxos group. Call this method once, before any other method. */
