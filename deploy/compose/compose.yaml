@@ -31,8 +31,8 @@ services:
       - |
         cd /etc/synod
         [ -e ca.pem ] || synod certs create --certs-dir . --hosts '{node}'
-        for service in consensus storage-shard txn-coordinator mapreduce-master mapreduce-worker; do
-          cp --parents ca.pem nodes/$$service-* /srv/certs/$$service
+        for service in consensus storage-shard txn-coordinator mapreduce-master mapreduce-worker console; do
+          cp --parents ca.pem nodes/$$service* /srv/certs/$$service
         done
     volumes:
       - authority:/etc/synod
@@ -41,6 +41,7 @@ services:
       - txn-coordinator-certs:/srv/certs/txn-coordinator
       - mapreduce-master-certs:/srv/certs/mapreduce-master
       - mapreduce-worker-certs:/srv/certs/mapreduce-worker
+      - console-certs:/srv/certs/console
 
   # The command line, as the user root: docker compose run --rm synod status
   synod:
@@ -52,6 +53,15 @@ services:
       SYNOD_ENDPOINTS: *members
     working_dir: /srv/jobs
     volumes: [authority:/etc/synod, jobs:/srv/jobs]
+
+  console:
+    <<: *node
+    command: synod console --listen 0.0.0.0:3380
+    environment:
+      SYNOD_CERTS_DIR: /etc/synod
+      SYNOD_ENDPOINTS: *members
+    ports: ['127.0.0.1:3380:3380']
+    volumes: [console-certs:/etc/synod:ro]
 
   consensus-1:
     <<: *node
@@ -121,6 +131,7 @@ services:
 volumes:
   authority:
   jobs:
+  console-certs:
   consensus-certs:
   consensus-1:
   consensus-2:

@@ -13,6 +13,7 @@ resources:
   - txn-coordinator.yaml
   - mapreduce-master.yaml
   - mapreduce-worker.yaml
+  - console.yaml
   - admin.yaml
 patches:
   - path: node.patch.yaml
@@ -27,6 +28,8 @@ configMapGenerator:
 secretGenerator:
   - name: root-certs
     files: [certs/users/root.pem, certs/users/root.key]
+  - name: console-certs
+    files: [certs/nodes/console.pem, certs/nodes/console.key]
   - name: consensus-certs
     files:
       - certs/nodes/consensus-1.pem

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Sets up and starts all five services on each of the given machines, over SSH as root. See docs/deployment.md.
+# Sets up and starts all five services and the console on each of the given machines, over SSH as root. See docs/deployment.md.
 #   SYNOD_CERTS_DIR=FOLDER deploy/machines/install.sh m1,m2,m3
-# A second run copies the certificates and the unit again. It keeps each config.yaml, and restarts nothing.
+# A second run copies the certificates and the unit again. It keeps the settings, and restarts nothing.
 set -eu
 
 fail() {
@@ -29,6 +29,8 @@ for host in $hosts; do
     fail "root@$host does not answer, or lacks the package synod; no machine was changed"
 done
 
+[ -r "$certs/nodes/console.key" ] || fail "$certs has no key for the console; run: synod certs add console --host HOST"
+
 stage=$(mktemp -d)
 trap 'rm -r "$stage"' EXIT
 number=0
@@ -53,7 +55,12 @@ for host in $hosts; do
       fi
     } >"$folder/config.yaml"
   done
-  cp "$here/../systemd/synod@.service" "$here/set-up.sh" "$stage/$number"
+  folder=$stage/$number/console
+  mkdir -p "$folder/nodes"
+  cp "$certs/ca.pem" "$folder"
+  cp "$certs/nodes/console.pem" "$certs/nodes/console.key" "$folder/nodes"
+  echo "SYNOD_ENDPOINTS=$endpoints" >"$folder/config.env"
+  cp "$here"/../systemd/* "$here/set-up.sh" "$stage/$number"
   tar -C "$stage/$number" -cf - . |
     ssh "root@$host" 'files=$(mktemp -d) && trap "rm -r $files" EXIT && mkdir $files/new && cd $files/new && tar -xof - && sh set-up.sh'
   echo "$host: the services are started"

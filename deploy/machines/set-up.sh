@@ -3,6 +3,7 @@
 set -eu
 
 install -m 644 synod@.service /etc/systemd/system
+install -D -m 644 console.conf /etc/systemd/system/synod@console.service.d/console.conf
 systemctl daemon-reload
 install -d -m 755 /etc/synod
 for folder in */; do
@@ -14,6 +15,8 @@ for folder in */; do
   install -d -m 750 -g "$account" "$target" "$target/nodes"
   install -m 640 -g "$account" "$service/ca.pem" "$target"
   install -m 640 -g "$account" "$service"/nodes/* "$target/nodes"
-  [ -e "$target/config.yaml" ] || install -m 640 -g "$account" "$service/config.yaml" "$target"
+  for config in "$service"/config.*; do
+    [ -e "/etc/synod/$config" ] || install -m 640 -g "$account" "$config" "$target"
+  done
   systemctl enable --now --quiet "synod@$service"
 done

@@ -58,6 +58,12 @@ async function writesTransactsAndRunsAJob(): Promise<void> {
   await terminal.run(`printf 'del "poem/1"\\ndel "poem/2"\\ndel "poem/3"\\n' | synod txn`);
 }
 
+async function showsTheConsole(url: string): Promise<void> {
+  await terminal.run(`export PASSWORD=correct-horse\n${block('Open the console')}`);
+  const visit = `node ${LAB}/visit-console.mjs ${url} $(command -v chromium)`;
+  expect(await terminal.run(visit)).toContain('All 15 nodes answer');
+}
+
 async function renews(heading: string): Promise<void> {
   const earliest = Math.floor(Date.now() / 1_000) + 365 * 86_400;
   await terminal.run(block(heading));
@@ -87,6 +93,8 @@ function threeMachines(): void {
       block('Three machines', 1),
     );
   });
+
+  it('the console shows the cluster', () => showsTheConsole('https://m2:3380'));
 
   it('systemd accepts the unit, and rates its exposure below 2 of 10', async () => {
     expect(await terminal.run(`ssh m1 systemd-analyze verify ${unit} 2>&1`)).toBe('');
@@ -142,6 +150,8 @@ function compose(): void {
     await writesTransactsAndRunsAJob();
   });
 
+  it('the console shows the cluster', () => showsTheConsole('https://localhost:3380'));
+
   it('a worker is not root, has a read-only root, and has only the keys of workers', async () => {
     const inWorker = (commands: string) =>
       terminal.attempt(`podman exec synod-mapreduce-worker-1-1 sh -c '${commands}'`);
@@ -189,6 +199,12 @@ function kubernetes(): void {
 
   it('the nodes take renewed certificates', () => renews('Renew the certificates in Kubernetes'));
 
+  it('the console shows the cluster', async () => {
+    await terminal.run(`kubectl port-forward -n synod deployment/console 3380 </dev/null &>/run/forward.log &
+      until grep -qs Forwarding /run/forward.log; do sleep 0.2; done`);
+    await showsTheConsole('https://localhost:3380');
+  });
+
   it('a rolling update gives all pods new addresses, and keeps the data', async () => {
     await terminal.run('synod kv put kept yes');
     await kubectl('rollout restart statefulset');
@@ -210,18 +226,22 @@ function kubernetes(): void {
   });
 }
 
-whereInstalled(['podman', 'docker', 'slirp4netns', 'debootstrap', 'catatonit'], 'docs/deployment.md', () => {
-  beforeAll(async () => {
-    lab = await Lab.start();
-    await lab.terminal().run(block('The command line') + block('The image'));
-  });
-  afterAll(() => lab.stop());
+whereInstalled(
+  ['podman', 'docker', 'slirp4netns', 'debootstrap', 'catatonit', 'chromium'],
+  'docs/deployment.md',
+  () => {
+    beforeAll(async () => {
+      lab = await Lab.start();
+      await lab.terminal().run(block('The command line') + block('The image'));
+    });
+    afterAll(() => lab.stop());
 
-  it('the image adds less than 75 MB to Node.js', async () => {
-    const bytes = Number(await lab.terminal().run('podman image inspect --format {{.Size}} synod'));
-    expect(bytes - statSync(process.execPath).size).toBeLessThan(75e6);
-  });
-  whereInstalled('ssh', 'three machines', threeMachines);
-  whereInstalled('docker-compose', 'Compose', compose);
-  whereInstalled(['kubectl', 'kube-apiserver', 'kubelet', 'containerd', 'coredns'], 'Kubernetes', kubernetes);
-});
+    it('the image adds less than 75 MB to Node.js', async () => {
+      const bytes = Number(await lab.terminal().run('podman image inspect --format {{.Size}} synod'));
+      expect(bytes - statSync(process.execPath).size).toBeLessThan(75e6);
+    });
+    whereInstalled('ssh', 'three machines', threeMachines);
+    whereInstalled('docker-compose', 'Compose', compose);
+    whereInstalled(['kubectl', 'kube-apiserver', 'kubelet', 'containerd', 'coredns'], 'Kubernetes', kubernetes);
+  },
+);

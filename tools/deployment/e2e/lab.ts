@@ -41,7 +41,7 @@ export class Lab {
       });
       for (const name of ['synod', 'tmp']) mkdirSync(path.join(folder, name));
       await lab.terminal().run(`
-        git -C '${WORKSPACE}' ls-files -z --cached --others --exclude-standard |
+        git -C '${WORKSPACE}' ls-files -z --deduplicate --cached --others --exclude-standard |
           tar -C '${WORKSPACE}' --null --ignore-failed-read -T - -c | tar -x
         cp -al '${WORKSPACE}/node_modules' . || cp -a '${WORKSPACE}/node_modules' .
         tools/deployment/e2e/lab/stand-in.sh '${DEBIAN}'`);

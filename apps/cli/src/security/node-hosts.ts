@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from 'commander';
-import { checkHolder, type Holder } from '@synod/certificates';
+import { checkHolder, CONSOLE, type Holder } from '@synod/certificates';
+import { LOCAL_HOSTS } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 
 /** Placeholder for the node id in a host name. */
@@ -8,7 +9,8 @@ const NODE = '{node}';
 const NODES_OF_PATTERN = 3;
 
 /**
- * Returns the nodes for the option `--hosts`. The n-th host runs the nodes `consensus-n`, `storage-shard-n`, and so on.
+ * Returns the nodes for the option `--hosts`. The n-th host runs the nodes `consensus-n`, `storage-shard-n`, and so on. The console may
+ * run on every host, and behind a forwarded port.
  * @throws {InvalidArgumentError} if a host is invalid
  */
 export function nodesAt(text: string): Holder[] {
@@ -26,5 +28,6 @@ export function nodesAt(text: string): Holder[] {
   } catch (error) {
     throw new InvalidArgumentError((error as Error).message);
   }
-  return nodes;
+  const consoleHosts = new Set([...hosts.map((host) => host.replaceAll(NODE, CONSOLE.name)), ...LOCAL_HOSTS]);
+  return [...nodes, { ...CONSOLE, hosts: [...consoleHosts] }];
 }

@@ -30,6 +30,10 @@ export class BrowserTab {
     return this.page.getByRole('button', { name, exact: true });
   }
 
+  texts(selector: string): Promise<string[]> {
+    return this.page.locator(selector).allInnerTexts();
+  }
+
   text(selector: string): Promise<string> {
     return this.page.locator(selector).innerText();
   }
