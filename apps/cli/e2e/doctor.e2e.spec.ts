@@ -79,7 +79,11 @@ describe('synod doctor', () => {
     const key = readFileSync(path.join(cluster.certsDir!, 'users/root.key'), 'utf8');
     const leak = `leak of ${PASSWORD}, postgres://ann:planted-in-url@db, token=planted-token, ${key}`;
     const [job, input, file] = ['job.ts', 'input', 'report.json'].map((name) => path.join(place.folder, name));
-    writeFileSync(job!, `export default { reduce: 'sum', map() { throw new Error(${JSON.stringify(leak)}); } };`);
+    writeFileSync(
+      job!,
+      `import { defineJob } from 'synod/jobs';
+      export default defineJob({ map() { throw new Error(${JSON.stringify(leak)}); } });`,
+    );
     writeFileSync(input!, 'line\n');
     const failed = await run('mr', 'run', job!, '--input', input!, '--output', `${input}.out`, ...connection());
     expect(failed.err).toContain('leak of');

@@ -79,7 +79,7 @@ function threeMachines(): void {
 
   beforeAll(async () => {
     terminal = lab.terminal();
-    await terminal.run(`${LAB}/machines.sh`);
+    await terminal.run(`${LAB}/machines.sh 1 2 3`);
   });
   afterAll(() => terminal.run('podman rm --force --time 0 m1 m2 m3'));
 
@@ -137,6 +137,14 @@ function threeMachines(): void {
     await terminal.run('podman start m1');
     await becomesHealthy();
   });
+
+  it('a new machine with the old name replaces a lost one', async () => {
+    await terminal.run(`podman rm --force --time 0 m3; ${LAB}/machines.sh 3
+      scp synod-*.tgz m3:synod.tgz; ssh m3 npm install --global ./synod.tgz
+      deploy/machines/install.sh m1,m2,m3`);
+    await becomesHealthy();
+    await writesTransactsAndRunsAJob();
+  });
 }
 
 function compose(): void {
@@ -163,9 +171,10 @@ function compose(): void {
   });
 
   it('a job in TypeScript reads and writes files of the shared volume', async () => {
-    const job = 'export default { reduce: \\"sum\\", map({ value, emit }: any) { emit(value, 1); } };';
+    const job = `import { defineJob } from "synod/jobs";
+      export default defineJob({ map: ({ value, emit }) => emit(value as string, 1), reduce: "sum" });`;
     const output = await terminal.run(`docker compose run --rm --no-TTY --entrypoint sh synod -ec '
-      echo tide >in.txt; echo "${job}" >job.ts
+      echo tide >in.txt; echo "${job.replaceAll('"', '\\"')}" >job.ts
       synod mr run job.ts --input in.txt --output out >&2; read line <out/part-00000; echo $line'`);
     expect(output).toBe('tide 1\n');
   });

@@ -1,3 +1,4 @@
+import { CONSOLE } from '@synod/certificates';
 import { Roster, type Service, STORE_VERSION, type StoreState, underReplicated, votersOf } from '@synod/metadata';
 import { SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
@@ -136,7 +137,7 @@ function haltedMoves({ settings, shards }: StoreState): Finding[] {
   ].filter((finding) => finding !== false);
 }
 
-/** Judges the certificates that the nodes use, and those of users and authorities on this machine. */
+/** Judges the certificates that the nodes use, and those of users, authorities and the console on this machine. */
 function certificates({ nowMs, nodes, certificates: local }: Facts): Finding[] {
   const expiries = [
     ...nodes.map(({ nodeId, metrics }) => {
@@ -146,8 +147,11 @@ function certificates({ nowMs, nodes, certificates: local }: Facts): Finding[] {
       return { name: nodeId, atMs: seconds === undefined ? (copy?.notAfter.getTime() ?? Infinity) : seconds * 1_000 };
     }),
     ...local
-      .filter(({ holder }) => holder.kind !== 'node')
-      .map(({ holder, notAfter }) => ({ name: `${holder.kind} ${holder.name}`, atMs: notAfter.getTime() })),
+      .filter(({ holder }) => holder.kind !== 'node' || holder.role === CONSOLE.role)
+      .map(({ holder, notAfter }) => ({
+        name: holder.kind === 'node' ? holder.name : `${holder.kind} ${holder.name}`,
+        atMs: notAfter.getTime(),
+      })),
   ].filter(({ atMs }) => atMs - nowMs < EXPIRY_DAYS.warning * DAY_MS);
   if (expiries.length === 0) return [];
   const firstMs = Math.min(...expiries.map(({ atMs }) => atMs));

@@ -77,7 +77,9 @@ async function reach(
   target: Target,
   examiner: Examiner,
 ): Promise<{ running: string[] } & ({ client: Client; failure?: never } | { client?: never; failure: Coordination })> {
-  const members = await Promise.all(target.endpoints.map(async (at) => ({ at, ...(await examiner.health(at)) })));
+  const members = await Promise.all(
+    target.endpoints.map(async (at) => ({ at, ...(await examiner.health(at, 'consensus')) })),
+  );
   const running = members.filter((member) => member.down === undefined);
   const serving = running.filter((member) => member.serving).map(({ at }) => at);
   if (running.length === 0) {

@@ -36,14 +36,15 @@ async function doctor(options: DoctorOptions): Promise<void> {
   const { credentials } = target;
   const own = credentials === undefined ? [] : ['token' in credentials ? credentials.token : credentials.password];
   const secrets = [...own, ...secretsIn(process.env)];
-  const diagnosis = redacted(diagnosisOf(facts), secrets);
+  const found = diagnosisOf(facts);
+  const diagnosis = redacted(found, secrets);
   const { report } = options;
   if (report !== '-') show(options, diagnosis, diagnosisText(diagnosis, process.stdout));
   if (report !== undefined) {
     const doctor = { release: RELEASE, node: process.version, platform: `${process.platform}-${process.arch}` };
     await save(report, { ...diagnosis, doctor, endpoints: target.endpoints, facts: redacted(facts, secrets) });
   }
-  const problems = diagnosis.findings.filter(({ severity }) => severity === 'problem').length;
+  const problems = found.findings.filter(({ severity }) => severity === 'problem').length;
   if (problems === 0) return;
   const hint = report === undefined ? '; --report FILE saves the details for a bug report' : '';
   throw new Error(`found ${countText(problems, 'problem')}${hint}`);

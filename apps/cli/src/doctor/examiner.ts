@@ -1,5 +1,6 @@
 import type { NodeClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
+import type { Service } from '@synod/metadata';
 import type { TlsFiles } from '@synod/rpc';
 import type { Channels } from '@synod/runtime';
 import type { Facts, KnownNode, NodeFacts } from './facts';
@@ -23,13 +24,15 @@ export class Examiner {
   ) {}
 
   /** Checks the health of a client port, once for each address. Anybody may ask, and the answer needs no majority. */
-  health(address: string): Promise<Health> {
+  health(address: string, serverRole: Service): Promise<Health> {
     const check =
       this.checks.get(address) ??
-      this.channels.callUnary(address, HEALTH.Check, {}, { deadlineMs: DEADLINE_MS, idempotent: true }).then(
-        ({ status }): Health => ({ serving: status === 'SERVING' }),
-        (error: Error): Health => ({ down: plainReason(error.message) }),
-      );
+      this.channels
+        .callUnary(address, HEALTH.Check, {}, { deadlineMs: DEADLINE_MS, idempotent: true, serverRole })
+        .then(
+          ({ status }): Health => ({ serving: status === 'SERVING' }),
+          (error: Error): Health => ({ down: plainReason(error.message) }),
+        );
     this.checks.set(address, check);
     return check;
   }
@@ -37,7 +40,7 @@ export class Examiner {
   async examine(node: KnownNode, inside: NodeClient): Promise<NodeFacts> {
     const { address } = node;
     if (address === undefined) return { ...node, down: 'its registration has expired' };
-    const health = await this.health(address);
+    const health = await this.health(address, node.service);
     if (health.down !== undefined) return { ...node, down: health.down };
     const [ready, metrics, settings, log] = await Promise.all([
       this.attempt(node, 'clock', () => this.page(node, '/readyz')),

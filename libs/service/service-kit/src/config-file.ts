@@ -38,7 +38,7 @@ export function readConfigFile(path: string): FileEntry[] {
       try {
         return {
           key: String(key),
-          value: isNode(value) ? value.toJS(document) : null,
+          value: isNode(value) ? (value.toJS(document) as unknown) : null,
           place,
           section: entriesOf(value),
         };

@@ -1,16 +1,18 @@
 #!/bin/bash
-# Boots the machines m1, m2 and m3: containers with systemd, SSH and Node.js, each in its own network namespace. Runs in the lab.
+# Boots machines, such as m1 for the argument 1: containers with systemd, SSH and Node.js, each in its own network namespace. Runs in the lab.
 set -euo pipefail
 
-mkdir -p -m 700 /root/.ssh
-ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/lab
-printf 'Host m?\n  IdentityFile /root/.ssh/lab\n  StrictHostKeyChecking no\n  LogLevel error\n' >/root/.ssh/config
-podman network create --disable-dns --subnet 10.77.0.0/24 machines
-for n in 1 2 3; do echo "10.77.0.1$n m$n" >>/etc/hosts; done
-for n in 1 2 3; do
+if ! podman network exists machines; then
+  mkdir -p -m 700 /root/.ssh
+  ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/lab
+  printf 'Host m?\n  IdentityFile /root/.ssh/lab\n  StrictHostKeyChecking no\n  LogLevel error\n' >/root/.ssh/config
+  podman network create --disable-dns --subnet 10.77.0.0/24 machines
+  for n in "$@"; do echo "10.77.0.1$n m$n" >>/etc/hosts; done
+fi
+for n in "$@"; do
   # systemd needs SYS_ADMIN and an unmasked /proc for the sandboxes of its units.
   podman run --detach --name m$n --hostname m$n --network machines --ip 10.77.0.1$n --systemd always \
     --cap-add SYS_ADMIN,MKNOD,AUDIT_WRITE --security-opt unmask=/proc/* --security-opt seccomp=unconfined \
     --volume /root/.ssh/lab.pub:/root/.ssh/authorized_keys:ro stand-in /sbin/init
 done
-for n in 1 2 3; do until ssh m$n true 2>/dev/null; do sleep 0.5; done; done
+for n in "$@"; do until ssh m$n true 2>/dev/null; do sleep 0.5; done; done
