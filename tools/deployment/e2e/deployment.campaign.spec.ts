@@ -25,7 +25,8 @@ let terminal: Terminal;
 async function doctorFinds(what: string, holds: (report: Report) => boolean): Promise<void> {
   let last = '';
   const look = async (): Promise<boolean> => {
-    const { out, err } = await terminal.attempt('synod doctor --report -');
+    // The pause leaves the processor to the cluster.
+    const { out, err } = await terminal.attempt(`${last === '' ? '' : 'sleep 3; '}synod doctor --report -`);
     last = err + out.toString().slice(0, 4_000);
     return out.length > 0 && holds(JSON.parse(out.toString()) as Report);
   };

@@ -41,8 +41,8 @@ while read -r type target options; do
   group=$own/$(basename "$folder")
   mkdir "$group" && groups+=("$group")
   for file in cpuset.cpus cpuset.mems; do [ "$name" != cpuset ] || cat "$own/$file" >"$group/$file"; done
-  # By default, all processes of a group together get the processor time of a single process.
-  [ ! -e "$group/cpu.shares" ] || echo 8192 >"$group/cpu.shares"
+  # By default, all processes of a group together get the processor time of one process. The lab has about twenty.
+  [ ! -e "$group/cpu.shares" ] || echo 20480 >"$group/cpu.shares"
 done < <(hierarchies)
 trap 'find "${groups[@]}" -depth -type d -delete' EXIT
 join="for group in ${groups[*]}; do echo \$\$ >\$group/cgroup.procs; done"

@@ -18,6 +18,6 @@ export function channelTls(material: TlsMaterial | undefined): ChannelTls | unde
   if (material.isCluster) return { material };
   return {
     material,
-    covers: (path, serverRole = roleServing(path)) => serverRole === 'consensus' || path.startsWith('/grpc.health.'),
+    covers: (path, serverRole = roleServing(path)) => serverRole === undefined ? path.startsWith('/grpc.health.') : serverRole === 'consensus',
   };
 }
