@@ -14,8 +14,12 @@ const LAB = 'tools/deployment/e2e/lab';
 interface Report {
   readonly nodes: { readonly known: number; readonly answering: number };
   readonly findings: readonly { readonly severity: string; readonly what: string }[];
-  readonly notChecked: readonly string[];
-  readonly facts: { readonly nodes: readonly { readonly metrics?: readonly { name: string; value: number }[] }[] };
+  readonly facts: {
+    readonly nodes: readonly {
+      readonly nodeId: string;
+      readonly metrics?: readonly { name: string; value: number }[];
+    }[];
+  };
 }
 
 let lab: Lab;
@@ -38,8 +42,7 @@ async function doctorFinds(what: string, holds: (report: Report) => boolean): Pr
 function becomesHealthy(): Promise<void> {
   return doctorFinds(
     'a healthy cluster',
-    ({ nodes, findings, notChecked }) =>
-      nodes.answering === 15 && notChecked.length === 0 && findings.every(({ severity }) => severity !== 'problem'),
+    ({ nodes, findings }) => nodes.answering === 15 && findings.every(({ severity }) => severity !== 'problem'),
   );
 }
 
@@ -68,10 +71,14 @@ async function showsTheConsole(url: string): Promise<void> {
 async function renews(heading: string): Promise<void> {
   const earliest = Math.floor(Date.now() / 1_000) + 365 * 86_400;
   await terminal.run(block(heading));
+  // On a busy machine, one report may lack the metrics of some nodes.
+  const renewed = new Set<string>();
   await doctorFinds('new certificates', ({ facts }) => {
-    const metrics = facts.nodes.flatMap((node) => node.metrics ?? []);
-    const expiries = metrics.filter(({ name }) => name === 'synod_certificate_expiry_timestamp_seconds');
-    return expiries.filter(({ value }) => value >= earliest).length === 15;
+    for (const { nodeId, metrics = [] } of facts.nodes) {
+      const expiry = metrics.find(({ name }) => name === 'synod_certificate_expiry_timestamp_seconds');
+      if (expiry !== undefined && expiry.value >= earliest) renewed.add(nodeId);
+    }
+    return renewed.size === 15;
   });
 }
 

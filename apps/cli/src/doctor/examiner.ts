@@ -8,8 +8,8 @@ import { parseSamples, type Sample } from './samples';
 import { fetchPage } from './status-page';
 
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
-/** Time limit for each answer of a node. */
-export const DEADLINE_MS = 5_000;
+/** Time limit for each answer of a node. The limit is long, because people call the doctor when machines are overloaded. */
+export const DEADLINE_MS = 10_000;
 
 export type Health = { readonly down: string } | { readonly down?: undefined; readonly serving: boolean };
 
