@@ -53,12 +53,12 @@ export async function signOut(): Promise<void> {
   sessionStorage.removeItem(TOKEN);
 }
 
-/** Fetches the console's own token. Returns whether the token is new. */
-async function greet(): Promise<boolean> {
+/** Replaces a rejected token with the console's own token. Returns whether the tab has another token now. */
+async function greet(rejected = sessionStorage.getItem(TOKEN)): Promise<boolean> {
   const answer = await call('hello', {});
-  if ('failure' in answer || answer.result.token === sessionStorage.getItem(TOKEN)) return false;
-  sessionStorage.setItem(TOKEN, answer.result.token);
-  return true;
+  // A login may have ended in the meantime, and its token must stay.
+  if ('result' in answer && sessionStorage.getItem(TOKEN) === rejected) sessionStorage.setItem(TOKEN, answer.result.token);
+  return sessionStorage.getItem(TOKEN) !== rejected;
 }
 
 /** Latest result of a repeated call. After a failure, `result` is the last one that arrived. */
@@ -96,6 +96,8 @@ export function useLive<Name extends CallName>(
       const restMs = failure === undefined && name !== 'cluster' ? REST_FACTOR * (performance.now() - startedMs) : 0;
       const pauseMs =
         failure?.kind === 'permission-denied' ? REFUSED_MS : Math.max(everyMs, Math.min(restMs, REST_MS_MAX));
+      // Only a login can help, and the login repeats the call.
+      if (name === 'cluster' && failure?.kind === 'unauthenticated') return;
       timer = setTimeout(() => void refresh(), pauseMs);
     };
     void refresh();
@@ -109,7 +111,8 @@ export function useLive<Name extends CallName>(
 
 /** Calls the server. The call `cluster` runs on every page, so it also replaces a token that has ended, such as after a restart. */
 async function ask<Name extends CallName>(name: Name, request: RequestOf<Name>, signal: AbortSignal) {
+  const token = sessionStorage.getItem(TOKEN);
   const answer = await call(name, request, signal);
   const hasEnded = name === 'cluster' && 'failure' in answer && answer.failure.kind === 'unauthenticated';
-  return hasEnded && !signal.aborted && (await greet()) ? call(name, request, signal) : answer;
+  return hasEnded && !signal.aborted && (await greet(token)) ? call(name, request, signal) : answer;
 }

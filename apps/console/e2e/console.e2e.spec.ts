@@ -17,12 +17,14 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   let lock: { holder: string; waiter: string };
   let killed: string;
 
-  async function addUser(name: string, right: Right): Promise<void> {
+  async function addUser(name: string, right: Right | 'root'): Promise<void> {
     const { coordination } = cluster.synod;
-    await coordination.write(AUTH.RoleAdd, { name });
-    await coordination.write(AUTH.RoleGrantPermission, { name, perm: permissionOf(right) });
+    if (right !== 'root') {
+      await coordination.write(AUTH.RoleAdd, { name });
+      await coordination.write(AUTH.RoleGrantPermission, { name, perm: permissionOf(right) });
+    }
     await coordination.write(AUTH.UserAdd, { name, password: PASSWORD });
-    await coordination.write(AUTH.UserGrantRole, { user: name, role: name });
+    await coordination.write(AUTH.UserGrantRole, { user: name, role: right === 'root' ? right : name });
   }
 
   /** Calls the server from the page, as a visitor could who does not keep to the buttons. */
@@ -38,7 +40,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
 
   beforeAll(async () => {
     cluster = await ShownCluster.start(['--secure', ...SMALL]);
-    await cluster.synod.coordination.write(AUTH.UserChangePassword, { name: 'root', password: PASSWORD });
+    await addUser('admin', 'root');
     await addUser('ann', { kind: 'store', prefix: Buffer.from('orders/'), use: 'read' });
     await addUser('olga', { kind: 'operate' });
     lock = await cluster.populate();
@@ -56,11 +58,11 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
 
   it('serves HTTPS, and shows a stranger nothing but the login', async () => {
     expect(cluster.ready.console).toMatch(/^https:/);
-    await visitor.signIn('root', 'wrong');
+    await visitor.signIn('admin', 'wrong');
     await visitor.sees('.notice', 'The user or the password is wrong.');
     for (const name of ['cluster', 'leases', 'activity'])
       expect(await call(name, {})).toMatchObject({ failure: { kind: 'unauthenticated' } });
-    await visitor.signIn('root', PASSWORD);
+    await visitor.signIn('admin', PASSWORD);
     await visitor.sees('.verdict', 'All 7 nodes answer, and all 16 shards have a leader.');
   });
 
@@ -122,7 +124,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.open(`jobs?job=${id}`);
     await visitor.button('Cancel job').click();
     await visitor.button('Yes, cancel it').click();
-    await visitor.sees('.job', 'cancelled by user root');
+    await visitor.sees('.job', 'cancelled by user admin');
   });
 
   it("shows a worker's memory and log, which a master fetches", async () => {
@@ -165,7 +167,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   });
 
   it('pauses a node, which then falls silent', async () => {
-    await visitor.signIn('root', PASSWORD);
+    await visitor.signIn('admin', PASSWORD);
     await visitor.open('overview');
     await visitor.button('Pause txn-coordinator-1').click();
     await visitor.sees('[data-node=txn-coordinator-1][data-health=silent]', 'paused');

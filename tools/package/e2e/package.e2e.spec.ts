@@ -18,6 +18,7 @@ const SIZE_MAX_MB = 80;
 /** Empty folder for testing a fresh install of the package. */
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-package-'));
 let endpoints: string;
+let consoleUrl: string;
 
 async function run(command: string, args: readonly string[], options: RunOptions = {}): Promise<string> {
   const { code, output } = await finished(command, args, { cwd: folder, ...options });
@@ -83,8 +84,9 @@ beforeAll(async () => {
     flags: ['up', '--single', '--json', '--port-base', String(portBase)],
     folder,
   });
-  const ready = JSON.parse(await cluster.logged('"ready":true')) as { consensus: string[] };
+  const ready = JSON.parse(await cluster.logged('"ready":true')) as { consensus: string[]; console: string };
   endpoints = ready.consensus.join(',');
+  consoleUrl = ready.console;
 });
 
 afterAll(async () => {
@@ -133,6 +135,10 @@ it('the jobs in "Writing a job" compile strictly and run', async () => {
 it('synod-consensus accepts the flags of etcd', async () => {
   const output = await run(path.join(folder, 'node_modules/.bin/synod-consensus'), ['--help']);
   expect(output).toContain('--initial-advertise-peer-urls');
+});
+
+it('synod up serves the console', async () => {
+  expect(await (await fetch(`${consoleUrl}page.js`)).text()).toContain('x-synod-token');
 });
 
 it('synod play serves the playground', async () => {

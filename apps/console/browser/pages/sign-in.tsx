@@ -37,7 +37,7 @@ export function SignIn({ done }: { done: () => void }) {
       )}
       <button class="primary">{state === 'waiting' ? words.waiting : words.title}</button>
       <p class="hint">
-        {words.noPassword} <code>synod user passwd root</code>
+        {words.noPassword} <code>synod user add NAME --role root</code>
       </p>
     </form>
   );

@@ -28,7 +28,7 @@ export const EN = {
     password: 'Password',
     waiting: 'Checking …',
     wrong: 'The user or the password is wrong.',
-    noPassword: 'A new cluster has only root, without a password. Set one with',
+    noPassword: 'A new cluster has no user with a password. Add one with',
   },
   failures: {
     'no-console': 'The console does not answer. Check that it still runs; this page keeps trying.',

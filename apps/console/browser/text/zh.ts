@@ -27,7 +27,7 @@ export const ZH: Words = {
     password: '密码',
     waiting: '正在验证……',
     wrong: '用户名或密码错误。',
-    noPassword: '新集群只有 root 用户，且没有密码。设置密码：',
+    noPassword: '新集群还没有设置了密码的用户。添加用户：',
   },
   failures: {
     'no-console': '控制台没有响应。请确认它仍在运行；本页会持续重试。',

@@ -1,11 +1,11 @@
-import { SeededRandom } from '@synod/simulation';
+import { Draws } from '@synod/simulation';
 import { HotKeys } from './hot-keys';
 
 function someHotKeys() {
   const time = { nowUs: 0 };
   const hotKeys = new HotKeys({
     clock: { monotonicUs: () => time.nowUs, wallMs: () => 0 },
-    random: new SeededRandom(1),
+    random: new Draws(1, 'sample', 'node'),
   });
   return { time, hotKeys };
 }
