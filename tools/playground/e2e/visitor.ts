@@ -20,6 +20,10 @@ export class Visitor extends BrowserTab {
     await this.page.locator('.stage[aria-busy=false]').waitFor();
   }
 
+  texts(selector: string): Promise<string[]> {
+    return this.page.locator(selector).allInnerTexts();
+  }
+
   /** Takes the next steps of the tour, and skips their animations. Stops at a broken invariant. */
   async takeSteps(count: number): Promise<void> {
     const { page } = this;
