@@ -18,6 +18,7 @@ export function channelTls(material: TlsMaterial | undefined): ChannelTls | unde
   if (material.isCluster) return { material };
   return {
     material,
-    covers: (path, serverRole = roleServing(path)) => serverRole === undefined ? path.startsWith('/grpc.health.') : serverRole === 'consensus',
+    covers: (path, serverRole = roleServing(path)) =>
+      serverRole === undefined ? path.startsWith('/grpc.health.') : serverRole === 'consensus',
   };
 }
