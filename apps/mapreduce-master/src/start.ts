@@ -1,17 +1,19 @@
 import path from 'node:path';
-import { clusterGuard, identifyWith, openGuard } from '@synod/access';
+import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeService,
   nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  Vitals,
 } from '@synod/service-kit';
 import { clientService } from './clients/client-service';
 import { ClusterMembership } from './cluster';
@@ -21,6 +23,7 @@ import { leadAlone } from './leadership/term';
 import { Master } from './master';
 import { exposeMaster } from './master-metrics';
 import { noStore } from './store/job-store';
+import { withWorkerRelay } from './workers/node-relay';
 import { refusesConnections } from './workers/port-probe';
 import { workerSessionProtocol } from './workers/session-protocol';
 import { acceptCertifiedWorker, masterService } from './workers/worker-service';
@@ -65,6 +68,11 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
     identify,
   });
   server.addService('synod.mapreduce.v1.Master', masterService(master, guard, systemTimers), { identify });
+  const vitals = new Vitals(data.folder);
+  const leadership = () => master.leader && { sinceMs: master.leader.sinceMs };
+  const inside = nodeService({ log, config, vitals, leadership, obstacle: () => master.obstacle() });
+  const relaying = withWorkerRelay(inside, channels, async (id) => cluster?.workerAddress(id));
+  server.addService('synod.node.v1.Node', guardedNode(guard, relaying), { identify });
   transport.serve(workerSessionProtocol(), (connection) =>
     secure ? acceptCertifiedWorker(sessions, refusals, connection) : sessions.accept(connection),
   );
@@ -84,6 +92,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
 
   return {
     stop: async () => {
+      vitals.stop();
       // All jobs go on under the next leader.
       await alone?.stop();
       await cluster?.leave();

@@ -13,6 +13,7 @@ import type {
   Tracer,
   Transport,
 } from '@synod/runtime';
+import type { StorageHandler } from './activity/request-meter';
 import type { ShardHostOptions } from './host/options';
 
 export interface StorageNodeOptions {
@@ -62,6 +63,8 @@ export interface StorageNodeOptions {
   readonly consensus: readonly string[];
   /** Called once if the log or the store fails. The node must then stop. */
   readonly failed: (error: unknown) => void;
+  /** Wraps the handler of all requests, to measure them. */
+  readonly metered?: (handle: StorageHandler) => StorageHandler;
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;
   readonly observer?: ReplicationObserver;

@@ -1,4 +1,4 @@
-import { clusterGuard, identifyWith, openGuard } from '@synod/access';
+import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
 import { reportQuarantine } from '@synod/membership';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
@@ -7,6 +7,7 @@ import {
   countedRefusals,
   exposeSpace,
   Metrics,
+  nodeService,
   nodeTracing,
   openTls,
   type Running,
@@ -14,7 +15,11 @@ import {
   ServiceLog,
   StatusServer,
   timedDisk,
+  Vitals,
 } from '@synod/service-kit';
+import { activityService } from './activity/activity-service';
+import { HotKeys } from './activity/hot-keys';
+import { requestMeter } from './activity/request-meter';
 import { readConfig } from './config';
 import { DiskWatch } from './disk/disk-watch';
 import { NodeStorage } from './disk/node-storage';
@@ -78,6 +83,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const { incarnation, clusterId, returnsTo } = data.version;
   const guard =
     config.certsDir === undefined ? openGuard : clusterGuard({ clock: systemClock, coordination, refusals });
+  const vitals = new Vitals(data.folder);
+  const hotKeys = new HotKeys(ports);
   const node = new StorageNode({
     nodeId,
     incarnation,
@@ -103,12 +110,18 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     guard,
     consensus: config.consensus,
     failed,
+    metered: requestMeter(ports.clock, vitals, hotKeys),
   });
   const watch = new DiskWatch({ storage, store, withdrawal: node.withdrawal, periodUs: checkPeriodUs, end, ports });
   exposeNode(metrics, node);
   exposeSpace(metrics, data.folder);
-  clientServer.addService('synod.storage.v1.Storage', storageService(node, guard), {
+  const handlers = { ...storageService(node, guard), ...activityService(node.replicas.hosts, hotKeys, guard) };
+  const inside = nodeService({ log, config, vitals, obstacle: () => node.obstacle });
+  clientServer.addService('synod.storage.v1.Storage', handlers, {
     identify: identifyWith(guard, 'synod.storage.v1.Storage'),
+  });
+  clientServer.addService('synod.node.v1.Node', guardedNode(guard, inside), {
+    identify: identifyWith(guard, 'synod.node.v1.Node'),
   });
   clientServer.health.set(false);
   const status = new StatusServer(metrics, () => node.obstacle, tls.clients);
@@ -130,6 +143,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   return {
     stop: async () => {
       clearInterval(health);
+      vitals.stop();
       await node.resign();
       // Stop the client server first, so that no new requests arrive. Close the log last.
       await clientServer.stop({ drainMs: DRAIN_MS });

@@ -1,4 +1,4 @@
-import { clusterGuard, identifyWith, openGuard } from '@synod/access';
+import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
 import { noProbes, systemClock, systemRandom, systemTimers } from '@synod/runtime';
@@ -6,12 +6,14 @@ import {
   countedRefusals,
   DataFolder,
   Metrics,
+  nodeService,
   nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
   ServiceLog,
   StatusServer,
+  Vitals,
 } from '@synod/service-kit';
 import { readConfig } from './config';
 import { CoordinatorNode } from './node';
@@ -70,6 +72,11 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
     fault: end,
   });
   server.addService(GRPC_SERVICE, coordinatorService(node, guard), { identify: identifyWith(guard, GRPC_SERVICE) });
+  const vitals = new Vitals(data.folder);
+  const inside = nodeService({ log, config, vitals, obstacle: () => node.obstacle() });
+  server.addService('synod.node.v1.Node', guardedNode(guard, inside), {
+    identify: identifyWith(guard, 'synod.node.v1.Node'),
+  });
   setServing(server, false);
   exposeLoad(metrics, node);
   const status = new StatusServer(metrics, () => node.obstacle(), tls.clients);
@@ -84,6 +91,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   return {
     stop: async () => {
       stopWatching();
+      vitals.stop();
       await node.drain(DRAIN_MS * 1_000);
       await server.stop({ drainMs: DRAIN_MS });
       await node.stop();

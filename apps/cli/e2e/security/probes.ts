@@ -16,6 +16,8 @@ import { type Suspect, type Fixtures, LEASE, SECRET_KEY, STOLEN_WORKER, SUSPECTS
 export interface Probe<Request = unknown> {
   readonly admits: readonly Suspect[];
   readonly request: Request;
+  /** Callers that a worker admits instead, for a method that every node serves. */
+  readonly workerAdmits?: readonly Suspect[];
 }
 
 type ProbesOf<Method> = Method extends MethodShape ? readonly Probe<Method['request']['input']>[] : never;
@@ -39,6 +41,8 @@ const only = <const Request>(admits: readonly Suspect[], ...requests: Request[])
   requests.map((request) => ({ admits, request }));
 const root = <const Request>(...requests: Request[]) => only(['root'], ...requests);
 const anybody = <const Request>(request: Request) => only(SUSPECTS, request);
+/** Returns the probe of a method that shows the inside of a node. A worker admits only masters, which forward the requests of users. */
+const inside = (admits: readonly Suspect[]): Probe<object>[] => [{ admits, request: {}, workerAdmits: ['master'] }];
 /** Wraps a single request in a batch message, for sending on a stream. */
 const batch = <const Body>(body: Body) => ({ requests: [{ id: 1, ...body }] });
 
@@ -59,6 +63,10 @@ export function probeTable(fixtures: Fixtures): ProbeTable {
     },
     'grpc.reflection.v1.ServerReflection': reflection,
     'grpc.reflection.v1alpha.ServerReflection': reflection,
+    'synod.node.v1.Node': {
+      at: 'every node',
+      methods: { GetVitals: inside(['operator', 'root']), GetLog: inside(['root']), GetSettings: inside(['root']) },
+    },
     ...coordinationProbes(),
     ...administrationProbes(),
     ...storeProbes(fixtures),
@@ -141,6 +149,7 @@ function coordinationProbes() {
         GetTimestamp: only([...USERS, ...TRUSTED_NODES, 'jobOfAnn'], {}),
       },
     },
+    'synod.consensus.v1.Watchers': { at, methods: { ListWatches: root({}) } },
     'synod.consensus.v1.Access': { at, methods: { Resolve: only(TRUSTED_NODES, { certifiedUser: 'ann' }) } },
   } satisfies Partial<ProbeTable>;
 }
@@ -227,6 +236,7 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
         Mutate: root({ mutations }),
         Scan: [...root({ prefix: key }), ...root({ prefix: Buffer.from('an'), after: Buffer.from('ann/'), readTs })],
         Status: only(['operator', 'root'], {}),
+        Activity: only(['operator', 'root'], {}),
         Exchange: [
           ...only(['storage', 'root'], batch({ get: { shard, keys } })),
           ...only(['storage', 'root'], batch({ getRecent: { shard, keys, maxAgeUs: 1_000_000 } })),

@@ -1,7 +1,15 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CertsFolder, DAY_MS, type Holder, LIFETIME_DAYS, type ListedCertificate, validFor } from '@synod/certificates';
+import {
+  CertsFolder,
+  CONSOLE,
+  DAY_MS,
+  type Holder,
+  LIFETIME_DAYS,
+  type ListedCertificate,
+  validFor,
+} from '@synod/certificates';
 import { certsDirOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, holdersOf, planCluster } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
@@ -10,6 +18,7 @@ import { UsageError } from '../failure';
 import { DEFAULT_FOLDER } from '../foreground';
 import { table } from '../format';
 import { colorsOf, SYNOD } from '../terminal';
+import { nodesAt } from './node-hosts';
 import { repeated } from './repeated';
 
 interface FolderOptions {
@@ -29,9 +38,17 @@ export function certsCommand(): Command {
   const certs = new Command('certs').description('Create and renew the certificates of a secure cluster.');
   issuing(certs.command('create'))
     .description('Create an authority, and certificates for the user root and for the nodes of "synod up".')
-    .option('--no-nodes', 'leave out the nodes, for a cluster on several machines')
+    .option('--no-nodes', 'leave out the nodes, to add them one by one')
+    .addOption(
+      new Option(
+        '--hosts <hosts>',
+        'machines that each run all five services, such as m1,m2,m3; or a pattern for three nodes of each service, such as {node}.example.com',
+      )
+        .argParser(nodesAt)
+        .conflicts('nodes'),
+    )
     .action(create);
-  const addCommand = certs.command('add').description('Create the certificate of a node or a user.');
+  const addCommand = certs.command('add').description('Create the certificate of a node, a user or the console.');
   adding(addCommand.command('node <id>'))
     .description('Create the certificate of the node with the given --node-id.')
     .addOption(new Option('--service <service>', 'role of the node').choices(SERVICES).makeOptionMandatory())
@@ -40,6 +57,10 @@ export function certsCommand(): Command {
   adding(addCommand.command('user <name>'))
     .description('Create the certificate of a user. The cluster must know the user too: see "synod user add".')
     .action((name: string, options: AddOptions) => add({ kind: 'user', name }, options));
+  adding(addCommand.command('console'))
+    .description('Create the certificate with which "synod console" serves HTTPS.')
+    .requiredOption('--host <host>', 'name or IP address that browsers use; may be repeated', repeated)
+    .action((options: AddOptions & { readonly host: string[] }) => add({ ...CONSOLE, hosts: options.host }, options));
   inFolder(certs.command('list'))
     .description('Show the certificates, and when they expire.')
     .option('--json', 'one JSON object for each certificate')
@@ -74,11 +95,12 @@ function folderOf({ certsDir }: FolderOptions): CertsFolder {
   );
 }
 
-async function create(options: IssueOptions & { readonly nodes: boolean }): Promise<void> {
+async function create(options: IssueOptions & { readonly nodes: boolean; readonly hosts?: Holder[] }): Promise<void> {
   const folder = folderOf(options);
   await folder.create();
-  const plan = options.nodes ? planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)) : { processes: [] };
-  await issue(holdersOf(plan), options);
+  const isLocal = options.nodes && options.hosts === undefined;
+  const plan = isLocal ? planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)) : { processes: [] };
+  await issue([...(options.hosts ?? []), ...holdersOf(plan)], options);
   const { cert, key } = folder.authorityFiles;
   process.stdout.write(`Every machine needs ${cert}. No node needs ${key}: keep the key secret.\n`);
 }

@@ -1,0 +1,50 @@
+import type { nodeV1 } from '@synod/messages';
+import type { ServiceHandlers } from '@synod/rpc';
+import { RELEASE } from '@synod/runtime';
+import type { ServiceLog } from './service-log';
+import type { Vitals } from './vitals';
+
+/** Names of settings that may hold a secret, at any depth. Numbers and switches with such names stay visible. */
+const SECRET_NAME = /password|secret|token|credential|header/i;
+const HIDDEN = '(hidden)';
+
+export interface NodeParts {
+  readonly log: ServiceLog;
+  /** Settings that the node runs with. */
+  readonly config: object;
+  readonly vitals: Pick<Vitals, 'report'>;
+  /** Returns the reason why the node is not ready; undefined if the node is ready. */
+  readonly obstacle: () => string | undefined;
+  /** Returns undefined unless the node leads its service. */
+  readonly leadership?: () => nodeV1.Leadership | undefined;
+}
+
+/** Returns the handlers of the gRPC service `Node`. The handlers check no rights: each service puts its own guard in front of them. */
+export function nodeService(parts: NodeParts): Required<ServiceHandlers<'synod.node.v1.Node'>> {
+  const { log, config, vitals, obstacle, leadership } = parts;
+  return {
+    GetVitals: async ({ afterMs }) => ({
+      ...(await vitals.report(Number(afterMs))),
+      release: RELEASE,
+      obstacle: obstacle() ?? '',
+      leadership: leadership?.() ?? null,
+    }),
+    GetLog: ({ limit }) => ({ lines: log.tail.newest(limit) }),
+    GetSettings: () => ({
+      release: RELEASE,
+      settings: Object.entries(config).flatMap(([name, value]) =>
+        value === undefined ? [] : { name, value: JSON.stringify(shown(name, value), shown) },
+      ),
+    }),
+  };
+}
+
+/** Returns a value as it may leave the node, in a form that JSON can hold. */
+function shown(name: string, value: unknown): unknown {
+  if (value === undefined || typeof value === 'boolean') return value;
+  if (typeof value === 'number') return Number.isFinite(value) ? value : String(value);
+  if (SECRET_NAME.test(name)) return HIDDEN;
+  if (typeof value === 'string') return value.replaceAll(/\/\/[^/@\s]+@/g, `//${HIDDEN}@`);
+  if (typeof value === 'bigint') return String(value);
+  return value instanceof Set ? [...value] : value;
+}
