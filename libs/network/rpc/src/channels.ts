@@ -4,6 +4,7 @@ import {
   Metadata,
   status,
   type ClientDuplexStream,
+  type ClientUnaryCall,
   type ServiceError,
   type StatusObject,
 } from '@grpc/grpc-js';
@@ -254,9 +255,13 @@ function requestMetadata({ metadata = {} }: CallOptions): Metadata {
   return all;
 }
 
-function cancelOn(signal: AbortSignal | undefined, call: { cancel(): void }): void {
-  if (signal?.aborted === true) call.cancel();
-  else signal?.addEventListener('abort', () => call.cancel(), { once: true });
+/** Cancels a call when a signal aborts. Stops listening at the end of the call, because one signal may serve any number of calls. */
+function cancelOn(signal: AbortSignal | undefined, call: ClientUnaryCall): void {
+  if (signal === undefined) return;
+  const cancel = (): void => call.cancel();
+  if (signal.aborted) return cancel();
+  signal.addEventListener('abort', cancel, { once: true });
+  call.once('status', () => signal.removeEventListener('abort', cancel));
 }
 
 function kindOf({ idempotent = false }: CallOptions): CallKind {

@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { connect, type Settings } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -223,6 +224,17 @@ export function describeEngine(engine: GrpcEngine): void {
         await started.opened;
         cancel.abort();
         await Promise.all([call, gone.opened]);
+      });
+    });
+
+    it("a call that has ended leaves no listener on its client's signal", async () => {
+      await withServer({}, kv({ Range: async () => ({}) }), async (bench) => {
+        const { signal } = new AbortController();
+        await range(bench, { signal });
+        await expect(
+          bench.channels.callUnary(bench.address, Put, { key }, { deadlineMs: DEADLINE_MS, signal }),
+        ).rejects.toThrow();
+        expect(getEventListeners(signal, 'abort')).toEqual([]);
       });
     });
 
