@@ -22,6 +22,8 @@ export interface ConnectOptions extends CacheOptions {
 }
 
 const TIMEOUT_MS = 8_000;
+/** Time that must be left for another try. With less, the error of the last try tells more than a timeout would. */
+const TRY_MIN_US = 1_000_000;
 /** Delay before the client checks for a TLS mismatch. The check runs only if no consensus member has answered by then. */
 const PROBE_AFTER_US = 1_000_000;
 
@@ -45,16 +47,26 @@ export async function connect({
   const clocks = { clock: systemClock, timers: systemTimers, random: systemRandom };
   const coordination = new EtcdCoordination({ ...clocks, channels }, { endpoints, identity: 'client', credentials });
   const transport = grpcTransport({ channels, log, fault: crash });
+  let released = false;
   const release = (): void => {
+    released = true;
     coordination.close();
     channels.close();
     material?.close();
   };
   // Outside a secure cluster the store's connections are not encrypted, and must not carry the token.
   const tokens = material?.isCluster === true ? coordination : undefined;
+  const lastTryUs = systemClock.monotonicUs() + timeoutMs * 1_000 - TRY_MIN_US;
   const greet = async (): Promise<void> => {
-    await tokens?.renewToken();
-    await coordination.range(clusterKey());
+    try {
+      await tokens?.renewToken();
+      await coordination.range(clusterKey());
+    } catch (error) {
+      // A single call has a time limit of its own, which may be shorter than the caller's.
+      const again = error instanceof SynodError && error.kind === 'unavailable' && !released;
+      if (!again || systemClock.monotonicUs() > lastTryUs) throw error;
+      await greet();
+    }
   };
   try {
     await withinMs(timeoutMs, unlessTlsDiffers(greet(), endpoints, tls), endpoints);
