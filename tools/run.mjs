@@ -11,7 +11,7 @@ import { ensureBuilt, WORKSPACE } from './build/ensure.mjs';
 const PROGRAMS = {
   demo: { build: ['apps', 'tools/demo'], main: 'dist/tools/demo/main.js' },
   test: { build: [], main: 'tools/test/main.mjs' },
-  campaign: { build: ['apps', 'tools/simulator'], main: 'tools/test/campaign.mjs' },
+  campaign: { build: ['apps', 'tools/simulator', 'tools/storm'], main: 'tools/test/campaign.mjs' },
   sim: { build: ['tools/simulator'], main: 'dist/tools/simulator/main.js' },
   pictures: { build: ['apps', 'tools/playground'], main: 'tools/playground/pictures.mjs' },
   package: { build: ['apps', 'tools/playground'], main: 'tools/package/main.mjs' },

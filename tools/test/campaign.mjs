@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // Runs longer tests than `npm test`. Simulations run with many seeds, and end-to-end tests run repeatedly on a busy machine.
-//   npm run campaign [-- STAGE …]     stages: simulation mutants e2e http2
+//   npm run campaign [-- STAGE … [OPTION …]]     stages: simulation mutants e2e http2 storm; the options are those of the storm
 import { spawn } from 'node:child_process';
-import { checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs';
+import { checkNames, inSequence, jest, runLanes, simulator, storm } from './runner.mjs';
 
 /** Number of seeds for each simulation area. A run of this size is expected to reach every rare state. */
 const SEEDS = 1_000;
@@ -35,6 +35,11 @@ async function besideNodeHttp2() {
   return await jest('http2', ['libs/network/rpc/src/http2/twin.spec.ts'], LIMIT);
 }
 
+const args = process.argv.slice(2);
+const firstOption = args.findIndex((arg) => arg.startsWith('-'));
+const wanted = firstOption < 0 ? args : args.slice(0, firstOption);
+const options = args.slice(wanted.length);
+
 const STAGES = {
   simulation: inSequence(
     seedsOf('cluster'),
@@ -50,10 +55,11 @@ const STAGES = {
   mutants: () => simulator(['--mutants'], LIMIT),
   e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),
   http2: besideNodeHttp2,
+  storm: () => storm(options),
 };
 
-const wanted = process.argv.slice(2);
-checkNames(wanted, Object.keys(STAGES));
+// Without the storm, an option is as wrong as an unknown stage.
+checkNames(wanted.length === 0 || wanted.includes('storm') ? wanted : args, Object.keys(STAGES));
 await runLanes(
   Object.fromEntries(Object.entries(STAGES).filter(([name]) => wanted.length === 0 || wanted.includes(name))),
 );

@@ -28,8 +28,8 @@ export { Nemesis, type NemesisOptions } from './nemesis';
 
 // Checkers: they decide from client histories alone whether a correct system could have given these answers. They
 // import nothing of Synod.
-export { History, type Operation, type Outcome, type Pending } from './checkers/history';
-export { verdictLines, verdictOf, type Anomaly, type Verdict } from './checkers/verdict';
+export { History, historyLines, type Operation, type Outcome, type Pending } from './checkers/history';
+export { verdictLines, verdictOf, worstOf, type Anomaly, type Verdict } from './checkers/verdict';
 export { checkRegisters, type RegisterInput, type RegisterOperation, type RegisterOutput } from './checkers/register';
 export { checkWitnessOrder, type Atomic, type AtomicOperation, type Put, type Sight } from './checkers/witness-order';
 export { asAtomic } from './checkers/single-key';

@@ -81,5 +81,8 @@ export function historyLines(operations: readonly Operation<unknown, unknown>[])
 }
 
 function textOf(value: unknown): string {
-  return JSON.stringify(value, (_name, field: unknown) => (typeof field === 'bigint' ? field.toString() : field));
+  return JSON.stringify(value, (_name, field: unknown) => {
+    if (field instanceof Map) return [...field];
+    return typeof field === 'bigint' ? field.toString() : field;
+  });
 }

@@ -1,0 +1,116 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { connect } from 'node:net';
+import { eventually } from '@synod/harness';
+import { command } from './command';
+import { type Host, IP, type MachineName, MACHINES } from './layout';
+
+// Each machine is a network namespace with a cable to the bridge `fast`. A delayed machine is plugged into `slow` instead, so that only
+// its packets pay for the way through user space:
+//
+//   m1, m2, clients ── fast ── tap ── vde_switch ── wirefilter ── vde_switch ── tap ── slow ── m3
+
+const BRIDGES = ['fast', 'slow'] as const;
+/** Port on which nothing listens. The kernel of a machine refuses a connection at once, even if all nodes are down. */
+const CLOSED_PORT = 9;
+
+/** Direction in which packets get lost. */
+export interface Link {
+  readonly from: Host;
+  readonly to: Host;
+}
+
+/** Creates the machines and connects them. Must run in the namespaces of `isolated`, whose end removes everything. */
+export async function createNetwork(): Promise<void> {
+  await ip([
+    'link set lo up',
+    ...BRIDGES.flatMap((bridge, index) => [
+      // Without an address of its own, a bridge takes that of a port, and changes it when the port leaves.
+      `link add ${bridge} address 02:00:00:00:00:0${index} type bridge`,
+      `link set ${bridge} up`,
+      `tuntap add tap-${bridge} mode tap`,
+      `link set tap-${bridge} master ${bridge} up`,
+    ]),
+    `address add ${IP.clients}/24 dev fast`,
+  ]);
+  for (const machine of MACHINES) {
+    await ip([
+      `netns add ${machine}`,
+      `link add ${machine} type veth peer name eth0 netns ${machine}`,
+      `link set ${machine} master fast up`,
+    ]);
+    await ip(['link set lo up', `address add ${IP[machine]}/24 dev eth0`, 'link set eth0 up'], ['-netns', machine]);
+  }
+  for (const bridge of BRIDGES) {
+    // The switch ends when its input does, so the input is a pipe that stays open.
+    spawn('vde_switch', ['--hub', '--sock', socketOf(bridge), '--tap', `tap-${bridge}`], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+    });
+    await eventually(`vde_switch to open ${socketOf(bridge)}`, () => existsSync(`${socketOf(bridge)}/ctl`));
+  }
+}
+
+/**
+ * Drops packets where they arrive, so that the sender gets no error.
+ * @returns function that ends the loss, and returns the number of dropped packets
+ */
+export async function dropPackets(links: readonly Link[], percent = 100): Promise<() => Promise<number>> {
+  const receivers = [...new Set(links.map(({ to }) => to))];
+  const share = percent < 100 ? `numgen random mod 100 < ${percent}` : '';
+  for (const receiver of receivers) {
+    const senders = links.filter(({ to }) => to === receiver).map(({ from }) => IP[from]);
+    const rule = `ip saddr { ${senders.join(', ')} } ${share} counter drop`;
+    await nft(receiver, `table ip storm { chain input { type filter hook input priority 0; ${rule}; }; }`);
+  }
+  return async () => {
+    let dropped = 0;
+    for (const receiver of receivers) {
+      dropped += Number(/packets (\d+)/.exec(await nft(receiver, 'list table ip storm'))?.[1]);
+      await nft(receiver, 'delete table ip storm');
+    }
+    return dropped;
+  };
+}
+
+/**
+ * Delays all packets from and to a machine. The delay varies by a quarter.
+ * @returns function that ends the delay
+ */
+export async function delayPackets(machine: MachineName, delayMs: number): Promise<() => Promise<void>> {
+  const delay = `${delayMs}+${Math.floor(delayMs / 4)}`;
+  const wire = spawn('wirefilter', ['--vde-plug', BRIDGES.map(socketOf).join(':'), '--delay', delay], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  const ended = once(wire, 'exit');
+  await ip([`link set ${machine} master slow`]);
+  return async () => {
+    await ip([`link set ${machine} master fast`]);
+    wire.kill();
+    await ended;
+  };
+}
+
+/** Returns the shortest of three round trips from the clients to a machine, in milliseconds; undefined if there is no answer. */
+export async function roundTripMs(machine: MachineName): Promise<number | undefined> {
+  const times: number[] = [];
+  while (times.length < 3) {
+    const startMs = performance.now();
+    const [error] = (await once(connect(CLOSED_PORT, IP[machine]), 'error')) as [NodeJS.ErrnoException];
+    if (error.code !== 'ECONNREFUSED') return undefined;
+    times.push(performance.now() - startMs);
+  }
+  return Math.min(...times);
+}
+
+function socketOf(bridge: string): string {
+  return `/dev/shm/vde-${bridge}`;
+}
+
+function ip(lines: readonly string[], options: readonly string[] = []): Promise<string> {
+  return command('ip', [...options, '-batch', '-'], `${lines.join('\n')}\n`);
+}
+
+function nft(host: Host, script: string): Promise<string> {
+  return host === 'clients' ? command('nft', [script]) : command('ip', ['netns', 'exec', host, 'nft', script]);
+}

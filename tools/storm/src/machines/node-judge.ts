@@ -1,0 +1,64 @@
+import { type Anomaly, type Verdict, verdictOf } from '@synod/simulation';
+
+const NO_SPACE = /ENOSPC|No space left on device/;
+/** Number of last log lines that explain a death. */
+const LAST_LINES = 30;
+/** Maximum number of anomalies of each kind that a node collects. */
+const ANOMALIES_MAX = 10;
+
+/**
+ * Judges the life of a node. A process may end only if the storm kills it, and may log no error. There is one exception, which
+ * docs/operations.md describes: a write that fails on a full disk ends the process.
+ */
+export class NodeJudge {
+  /** Number of processes that ended because of a full disk. */
+  endsOnFullDisk = 0;
+  private readonly deaths: Anomaly[] = [];
+  private readonly errors: Anomaly[] = [];
+  private lastLines: string[] = [];
+  private killed = false;
+  private diskIsFull = false;
+  /** Whether the disk was full at some time in the life of the present process. */
+  private metFullDisk = false;
+
+  constructor(private readonly id: string) {}
+
+  started(): void {
+    this.lastLines = [];
+    this.killed = false;
+    this.metFullDisk = this.diskIsFull;
+  }
+
+  diskBecame(state: 'full' | 'free'): void {
+    this.diskIsFull = state === 'full';
+    this.metFullDisk ||= this.diskIsFull;
+  }
+
+  killing(): void {
+    this.killed = true;
+  }
+
+  logged(line: string): void {
+    this.lastLines = [...this.lastLines.slice(1 - LAST_LINES), line];
+    if (line.includes('"level":"error"') && !this.blamesFullDisk(line)) this.note(this.errors, 'error-logged', line);
+  }
+
+  /** @param how name of the signal, or the exit code in words */
+  ended(how: string): void {
+    if (this.killed && how === 'SIGKILL') return;
+    if (how === 'exit code 1' && this.lastLines.some((line) => this.blamesFullDisk(line))) this.endsOnFullDisk++;
+    else this.note(this.deaths, 'died-unasked', `${how}, after these lines:\n${this.lastLines.join('\n')}`);
+  }
+
+  check(): Record<'no-process-dies-unasked' | 'no-error-is-logged', Verdict> {
+    return { 'no-process-dies-unasked': verdictOf(this.deaths), 'no-error-is-logged': verdictOf(this.errors) };
+  }
+
+  private blamesFullDisk(line: string): boolean {
+    return this.metFullDisk && NO_SPACE.test(line);
+  }
+
+  private note(anomalies: Anomaly[], name: string, text: string): void {
+    if (anomalies.length < ANOMALIES_MAX) anomalies.push({ name, detail: `${this.id}: ${text}`, operations: [] });
+  }
+}

@@ -1,0 +1,114 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Anomaly, type Verdict, verdictOf, worstOf } from '@synod/simulation';
+import { inject } from './faults/injection';
+import { sabotage } from './faults/sabotage';
+import type { Fault, Scheduled } from './faults/schedule';
+import type { Cluster } from './machines/cluster';
+import type { Load } from './workloads/load';
+
+/** Time for each wait on a cluster without faults. The limit only catches a hang. */
+const PATIENCE_MS = 180_000;
+const POLL_MS = 1_000;
+
+/** Fault that has ended. */
+export interface FaultRecord {
+  readonly kind: Fault['kind'];
+  readonly what: string;
+  /** Start and end, on the clock of the histories. */
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** Measurement that shows the effect of the fault. */
+  readonly evidence: string | undefined;
+}
+
+export interface RoundResult {
+  readonly verdicts: Readonly<Record<string, Verdict>>;
+  /** Time from the end of the last fault until all nodes were ready, and every workload had written again. */
+  readonly recoveryMs: number;
+}
+
+/** Error for a cluster that hangs without a fault. */
+class Stuck extends Error {}
+
+/** One round: faults under load, healing, final reads, and verdicts. */
+export class Round {
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly load: Load,
+    private readonly onFault: (record: FaultRecord) => void,
+  ) {}
+
+  /** Runs the round with the faults of a schedule, or with a loss of data that the checkers must find. */
+  async run(faults: readonly (readonly Scheduled[])[] | 'sabotage'): Promise<RoundResult> {
+    const { cluster, load } = this;
+    const stuck: Anomaly[] = [];
+    let recoveryMs = 0;
+    try {
+      await patiently('the initial data', load.start());
+      if (faults === 'sabotage') await sabotage(cluster, () => this.recover());
+      else await Promise.all(faults.map((lane) => this.runLane(lane)));
+      const healedMs = performance.now();
+      await this.recover();
+      recoveryMs = performance.now() - healedMs;
+      await patiently('the last operations and the final reads', load.finish());
+    } catch (error) {
+      if (!(error instanceof Stuck)) throw error;
+      stuck.push({ name: 'stuck', detail: error.message, operations: [] });
+    }
+    const verdicts: Record<string, Verdict> = {};
+    const checks = [
+      ...load.workloads.map(({ workload }) => workload.check()),
+      ...cluster.processes.map(({ judge }) => judge.check()),
+      { 'errors-are-explained': verdictOf(load.surprises), 'cluster-heals': verdictOf(stuck) },
+    ];
+    for (const [name, verdict] of checks.flatMap((check) => Object.entries(check))) {
+      verdicts[name] = worstOf([verdicts[name] ?? { verdict: 'legal' }, verdict]);
+    }
+    return { verdicts, recoveryMs };
+  }
+
+  private async runLane(lane: readonly Scheduled[]): Promise<void> {
+    for (const { calmMs, lastsMs, fault } of lane) {
+      await sleep(calmMs);
+      const fromMs = performance.now();
+      const injected = await inject(this.cluster, fault);
+      await sleep(Math.max(0, fromMs + lastsMs - performance.now()));
+      const evidence = await injected.heal();
+      this.onFault({ kind: fault.kind, what: injected.what, fromMs, untilMs: performance.now(), evidence });
+    }
+  }
+
+  /** Waits until every workload has written again, and every node is ready. */
+  private async recover(): Promise<void> {
+    const healedMs = performance.now();
+    await untilNone('workloads without a write', () => {
+      // A node may end a moment after its disk has room again. Its judge has seen every end.
+      this.cluster.start();
+      return this.load.idleSince(healedMs);
+    });
+    await untilReady(this.cluster);
+  }
+}
+
+/** Waits until every node is ready. */
+export function untilReady(cluster: Cluster): Promise<void> {
+  return untilNone('nodes that are not ready', () => cluster.unready());
+}
+
+/** Waits for work on a cluster without faults. Rejects if the work hangs. */
+export async function patiently<T>(what: string, work: Promise<T>): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Stuck(`waited ${PATIENCE_MS / 1_000} s for ${what}`)), PATIENCE_MS);
+  });
+  return Promise.race([work, late]).finally(() => clearTimeout(timer));
+}
+
+async function untilNone(what: string, list: () => string[] | Promise<string[]>): Promise<void> {
+  const deadlineMs = performance.now() + PATIENCE_MS;
+  for (let names = await list(); names.length > 0; names = await list()) {
+    if (performance.now() > deadlineMs)
+      throw new Stuck(`${what} after ${PATIENCE_MS / 1_000} s without a fault: ${names.join(', ')}`);
+    await sleep(POLL_MS);
+  }
+}
