@@ -15,6 +15,12 @@ function churn(tx: PointTransaction, number: number): void {
   }
 }
 
+/** Ends the process with the first error, as a service does. */
+function fail(error: Error): never {
+  writeSync(2, `${error.message}\n`);
+  process.exit(1);
+}
+
 async function main(engine: string, folder: string): Promise<void> {
   const store: PointStore = await (engine === 'LMDB' ? openStore({ folder }) : LevelStore.open({ folder }));
   let number = Number(store.get(Buffer.from('number')) ?? -1);
@@ -30,7 +36,7 @@ async function main(engine: string, folder: string): Promise<void> {
       });
     }
     const committed = number;
-    const flushed = store.flush().then(() => writeSync(1, `${committed}\n`));
+    const flushed = store.flush().then(() => writeSync(1, `${committed}\n`), fail);
     // In half of the cases, do not wait for the flush, so that the next transactions run during the flush.
     await (number % 60 < 30 ? flushed : new Promise((resolve) => setImmediate(resolve)));
   }

@@ -82,12 +82,17 @@ it.each([
   }
 });
 
-it('LevelDB stops when the disk takes no more data, and keeps every flushed transaction', async () => {
-  const full = join(folder, 'full');
-  const limited = ['-c', 'ulimit -f 4000 && exec "$@"', 'bash', process.execPath, program, 'LevelDB', full];
+it.each([
+  ['LevelDB', 'File too large'],
+  ['LMDB', '(File too large|Input/output error)'],
+])('%s stops when the disk takes no more data, and keeps every flushed transaction', async (engine, reason) => {
+  const full = join(folder, `${engine}-full`);
+  const limited = ['-c', 'ulimit -f 4000 && exec "$@"', 'bash', process.execPath, program, engine, full];
   const { stdout, stderr } = spawnSync('bash', limited, { encoding: 'utf8' });
-  expect(stderr).toMatch(/the store cannot be written: .*File too large; check the disk of .*full and its free space/);
+  expect(stderr).toMatch(
+    new RegExp(`the store cannot be written: .*${reason}.*; check the disk of .*full and its free space`),
+  );
   const durable = Number(stdout.trim().split('\n').at(-1));
   expect(durable).toBeGreaterThan(0);
-  await expectWholeTransactions(await openChecked('LevelDB', full), durable);
+  await expectWholeTransactions(await openChecked(engine, full), durable);
 });

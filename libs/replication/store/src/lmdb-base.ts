@@ -1,6 +1,7 @@
 import { open, type RootDatabase, type Transaction } from 'lmdb';
 import { type Entry, type KeyRange, STORE_KEY_BYTES_MAX } from '@synod/runtime';
 import { Change } from './change';
+import { commitFailure } from './commit-failure';
 import type { Memtable } from './memtable';
 import { checkPagesFrom } from './scrub-step';
 import type { Engine } from './write-buffer';
@@ -120,9 +121,13 @@ export class LmdbBase implements StoreBase {
   }
 
   async write(tables: readonly Memtable[]): Promise<void> {
-    await this.db.batch(() => {
-      for (const table of tables) this.put(table);
-    });
+    try {
+      await this.db.batch(() => {
+        for (const table of tables) this.put(table);
+      });
+    } catch (error) {
+      throw await commitFailure(error as Error, this.folder);
+    }
     // lmdb-js reuses one read transaction for several reads. The next read needs a new one, because the old one does not see this write.
     this.db.resetReadTxn();
   }

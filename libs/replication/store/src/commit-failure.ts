@@ -1,0 +1,28 @@
+import { statfsSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
+
+/** Free space below which a disk counts as full. */
+const FULL_BYTES = 1024 * 1024;
+
+/**
+ * Returns an error that explains a failed commit of LMDB to an operator. lmdb-js only says "Commit failed", and hides the reason in a
+ * promise. On a full disk that reason misleads: LMDB reports a short write as an input/output error, as if the disk were broken.
+ * @param freeBytes free space on the disk of `folder`; undefined if it is unknown
+ */
+export async function commitFailure(cause: Error, folder: string, freeBytes = freeBytesOf(folder)): Promise<Error> {
+  const { commitError } = cause as { commitError?: Promise<never> };
+  // lmdb-js rejects the promise in the same turn of the event loop, or never.
+  const hidden = await Promise.race([commitError?.catch((error: Error) => error), setImmediate(undefined)]);
+  const { message } = hidden ?? cause;
+  const reason = freeBytes !== undefined && freeBytes < FULL_BYTES ? `No space left on device (${message})` : message;
+  return new Error(`${reason}; check the disk of ${folder} and its free space, then start the node again`, { cause });
+}
+
+function freeBytesOf(folder: string): number | undefined {
+  try {
+    const { bavail, bsize } = statfsSync(folder);
+    return bavail * bsize;
+  } catch {
+    return undefined; // The disk is broken, or the folder is gone.
+  }
+}
