@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Runs longer tests than `npm test`. Simulations run with many seeds, and end-to-end tests run repeatedly on a busy machine.
-//   npm run campaign [-- STAGE … [OPTION …]]     stages: simulation mutants e2e http2 storm; the options are those of the storm
+//   npm run campaign [-- STAGE … [OPTION …]]     stages: storm simulation mutants e2e http2; the options are those of the storm
 import { spawn } from 'node:child_process';
 import { checkNames, inSequence, jest, runLanes, simulator, storm } from './runner.mjs';
 
@@ -41,6 +41,8 @@ const wanted = firstOption < 0 ? args : args.slice(0, firstOption);
 const options = args.slice(wanted.length);
 
 const STAGES = {
+  // First, so that a wrong option shows at once.
+  storm: () => storm(options),
   simulation: inSequence(
     seedsOf('cluster'),
     seedsOf('store'),
@@ -55,7 +57,6 @@ const STAGES = {
   mutants: () => simulator(['--mutants'], LIMIT),
   e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),
   http2: besideNodeHttp2,
-  storm: () => storm(options),
 };
 
 // Without the storm, an option is as wrong as an unknown stage.

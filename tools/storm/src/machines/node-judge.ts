@@ -47,7 +47,12 @@ export class NodeJudge {
   ended(how: string): void {
     if (this.killed && how === 'SIGKILL') return;
     if (how === 'exit code 1' && this.lastLines.some((line) => this.blamesFullDisk(line))) this.endsOnFullDisk++;
-    else this.note(this.deaths, 'died-unasked', `${how}, after these lines:\n${this.lastLines.join('\n')}`);
+    else
+      this.note(
+        this.deaths,
+        'died-unasked',
+        `${how}, after these lines, last first:\n${this.lastLines.toReversed().join('\n')}`,
+      );
   }
 
   check(): Record<'no-process-dies-unasked' | 'no-error-is-logged', Verdict> {
