@@ -53,7 +53,6 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'forgotten-commit-runs-again',
-    campaignOnly: true,
     area: 'forgetting',
     breaks: 'A shard refuses transactions that began below its floor.',
     file: 'libs/algorithms/two-phase-commit/src/participant.ts',
@@ -81,5 +80,15 @@ export const FORGETTING_MUTANTS: readonly Mutant[] = [
     replace: 'return;',
     killedBy: ['garbage-is-collected'],
     seed: 1,
+  },
+  {
+    name: 'oracle-waits-for-the-wall-clock',
+    area: 'forgetting',
+    breaks: "The oracle's time keeps moving while it is far ahead of the wall clock.",
+    file: 'libs/cluster/metadata/src/oracle.ts',
+    find: 'Math.max(wallMs, slowedMs)',
+    replace: 'wallMs',
+    killedBy: ['garbage-is-collected'],
+    seed: 64,
   },
 ];
