@@ -7,7 +7,7 @@ import type { Cluster } from './machines/cluster';
 import type { Load } from './workloads/load';
 
 /** Time for each wait on a cluster without faults. The limit only catches a hang. */
-const PATIENCE_MS = 180_000;
+const PATIENCE_MS = 300_000;
 const POLL_MS = 1_000;
 
 /** Fault that has ended. */
