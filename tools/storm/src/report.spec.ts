@@ -20,6 +20,15 @@ describe('the report of a storm', () => {
     for (const text of ['**clean**', ...rows]) expect(report).toContain(text);
   });
 
+  it('names a kind of fault that never shows an effect', () => {
+    const report = new Report({ command: 'storm', commit: 'abc', machine: 'small', began: new Date(0) });
+    const kill = { kind: 'kill', what: 'n1', fromMs: 0, untilMs: 1 } as const;
+    for (let count = 0; count < 5; count++) report.addFault({ ...kill, evidence: undefined });
+    expect(report.ineffective).toEqual(['kill']);
+    report.addFault({ ...kill, evidence: 'dead' });
+    expect(report.ineffective).toEqual([]);
+  });
+
   it('is not clean after an anomaly, an undecided check or an interruption', () => {
     const anomalies = [{ name: 'bank-total', detail: '799 instead of 800', operations: [] }];
     expect(reportOf({ verdict: 'illegal', anomalies })).toMatch(/\*\*violation\*\*.*round 2.*799 instead.*1 of 2/s);

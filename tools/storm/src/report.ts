@@ -6,6 +6,9 @@ import type { Tally } from './workloads/tally';
 /** Maximum number of lines, and of characters in a line, that the report quotes from a violation. */
 const QUOTED = { lines: 12, columns: 300 };
 
+/** Number of faults of one kind after which at least one must have shown an effect. */
+const TRIES_FOR_EFFECT = 5;
+
 /** Facts that identify a storm. */
 export interface Run {
   readonly command: string;
@@ -56,6 +59,13 @@ export class Report {
         ...lines.map((line) => `  ${line.slice(0, QUOTED.columns)}`),
       );
     }
+  }
+
+  /** Kinds of faults that were injected often, and never showed an effect. A storm with such faults proves less than it claims. */
+  get ineffective(): string[] {
+    return [...this.faults].flatMap(([kind, { count, measured }]) =>
+      count >= TRIES_FOR_EFFECT && measured === 0 ? [kind] : [],
+    );
   }
 
   /** @param unfinished reason why the storm did not reach its end */

@@ -67,6 +67,7 @@ export class Storm {
       await patiently('the deletion of old keys', load.erase());
       this.open = undefined;
     }
+    this.checkEnd();
   }
 
   /**
@@ -81,7 +82,7 @@ export class Storm {
     const clean = violations.length === 0 && unfinished === undefined;
     if (!clean) this.keepEvidence();
     const good = [...passed.values()].filter((count) => count === rounds).length;
-    const bad = passed.size - good + Number(unfinished !== undefined);
+    const bad = Math.max(passed.size - good + Number(unfinished !== undefined), Number(!clean));
     const kept = clean
       ? 'The report and the logs'
       : 'The report, the logs, and the histories and disks of the last round';
@@ -91,6 +92,15 @@ export class Storm {
 
   private get elapsedMs(): number {
     return this.beganMs === undefined ? 0 : performance.now() - this.beganMs;
+  }
+
+  /** Checks the two things that no round can judge: the nodes during the last deletion, and the effects of all faults. */
+  private checkEnd(): void {
+    const { cluster, report } = this;
+    for (const [name, verdict] of cluster.processes.flatMap(({ judge }) => Object.entries(judge.check())))
+      if (verdict.verdict !== 'legal')
+        report.violations.push(`${name}, after the last round:`, ...verdictLines(verdict));
+    if (report.ineffective.length > 0) throw new Error(`these faults had no effect: ${report.ineffective.join(', ')}`);
   }
 
   private keepEvidence(): void {

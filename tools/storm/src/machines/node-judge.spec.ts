@@ -29,6 +29,7 @@ describe('the judge of a node', () => {
     ['full', NO_SPACE, 'exit code 1', []],
     ['free', NO_SPACE, 'exit code 1', ['no-process-dies-unasked']],
     ['full', 'InvariantViolation: applied-in-order', 'exit code 1', ['no-process-dies-unasked']],
+    ['full', '{"level":"warn","reason":"ENOSPC"}', 'exit code 1', ['no-process-dies-unasked']],
     ['full', NO_SPACE, 'SIGBUS', ['no-process-dies-unasked']],
   ] as const)('judges an end on a %s disk, after "%s", with %s', (disk, line, how, failed) => {
     const life = (judge: NodeJudge): void => {

@@ -60,7 +60,8 @@ export class NodeJudge {
   }
 
   private blamesFullDisk(line: string): boolean {
-    return this.metFullDisk && NO_SPACE.test(line);
+    // A process survives a failure that it logs as a warning. So a warning excuses no later death.
+    return this.metFullDisk && NO_SPACE.test(line) && !line.includes('"level":"warn"');
   }
 
   private note(anomalies: Anomaly[], name: string, text: string): void {

@@ -19,7 +19,7 @@ export class Jobs implements Workload {
   readonly beatMs = 5_000;
   private readonly history = new History<{ readonly output: string }, JobProgress & { readonly id: string }>(nowUs);
   private readonly documents: readonly (readonly string[])[];
-  /** Results of the jobs that succeeded, by output prefix. Each result is a line of a word and its count. */
+  /** Results of the jobs that succeeded or were refused, by output prefix. Each result is a line of a word and its count. */
   private readonly results = new Map<string, string[]>();
   private submitted = 0;
 
@@ -49,7 +49,8 @@ export class Jobs implements Workload {
 
   async finish({ kv }: Synod): Promise<void> {
     for (const { input, outcome } of this.operations()) {
-      if (outcome.type !== 'ok' || outcome.output.state !== 'succeeded') continue;
+      const succeeded = outcome.type === 'ok' && outcome.output.state === 'succeeded';
+      if (!succeeded && outcome.type !== 'fail') continue;
       const lines: string[] = [];
       for await (const { key, value } of kv.entries({ prefix: input.output })) {
         lines.push(`${key.slice(input.output.length).split('#')[0]} ${value}`);
@@ -67,10 +68,12 @@ export class Jobs implements Workload {
       .join(', ');
     const [failed, wrong, miscounted]: [Anomaly[], Anomaly[], Anomaly[]] = [[], [], []];
     for (const operation of this.operations()) {
-      if (operation.outcome.type !== 'ok') continue;
-      const { state, reason, counters } = operation.outcome.output;
       const found = this.results.get(operation.input.output)?.toSorted().join(', ');
       const operations = [operation];
+      if (operation.outcome.type === 'fail' && found)
+        wrong.push({ name: 'refused-job-ran', detail: found, operations });
+      if (operation.outcome.type !== 'ok') continue;
+      const { state, reason, counters } = operation.outcome.output;
       if (state !== 'succeeded') failed.push({ name: `job-${state}`, detail: reason, operations });
       else if (counters['documents'] !== DOCUMENTS)
         miscounted.push({ name: 'wrong-counter', detail: `expected ${DOCUMENTS} documents`, operations });

@@ -34,7 +34,8 @@ export class Locks implements Workload {
     const holdMs = random.below(20) === 0 ? TTL_MS + 1_000 : random.below(500);
     await tally.record(this.history, {
       input: owner,
-      wrote: () => true,
+      // The check ignores uncertain uses, so only a certain use counts as progress.
+      wrote: ({ uses }) => uses.some(({ certain }) => certain),
       run: async () => {
         await using lock = await synod.locks.acquire(`${prefix}lock`, { ...CALL, ttlMs: TTL_MS }).catch(leaseEnded);
         const first = await this.use(owner, lock);

@@ -61,6 +61,7 @@ describe('the workloads of a storm', () => {
     ['watches', 'refused write takes effect', 'watch-complete'],
     ['jobs', 'lost write', 'output-equals-sequential'],
     ['jobs', 'result written twice', 'output-equals-sequential'],
+    ['jobs', 'refused write takes effect', 'output-equals-sequential'],
     ['jobs', 'job fails', 'machine-faults-fail-no-job'],
     ['jobs', 'record counted twice', 'counters-are-exact'],
   ] as const)('%s finds the bug "%s"', async (name, bug, check) => {
