@@ -57,7 +57,8 @@ export async function signOut(): Promise<void> {
 async function greet(rejected = sessionStorage.getItem(TOKEN)): Promise<boolean> {
   const answer = await call('hello', {});
   // A login may have ended in the meantime, and its token must stay.
-  if ('result' in answer && sessionStorage.getItem(TOKEN) === rejected) sessionStorage.setItem(TOKEN, answer.result.token);
+  if ('result' in answer && sessionStorage.getItem(TOKEN) === rejected)
+    sessionStorage.setItem(TOKEN, answer.result.token);
   return sessionStorage.getItem(TOKEN) !== rejected;
 }
 

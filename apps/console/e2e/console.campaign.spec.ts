@@ -67,8 +67,10 @@ whereInstalled('chromium', 'the console', () => {
               await visitor.page.setViewportSize({ width, height: 800 });
               await visitor.page.emulateMedia({ colorScheme });
               // The audit is slow. Each width, theme and language gets it, but not each combination.
-            const isAudited = ['320 light en', '800 light zh-CN', '1400 dark en'].includes(`${width} ${colorScheme} ${locale}`);
-            const variant = `${name}-${width}-${colorScheme}-${locale}`;
+              const isAudited = ['320 light en', '800 light zh-CN', '1400 dark en'].includes(
+                `${width} ${colorScheme} ${locale}`,
+              );
+              const variant = `${name}-${width}-${colorScheme}-${locale}`;
               const found = [
                 ...(isAudited ? await visitor.inaccessible() : []),
                 ...((await visitor.overflow()) > 0 ? ['too wide'] : []),

@@ -1,5 +1,5 @@
-import { BrowserTab } from '@synod/harness';
-import type { Browser, BrowserContextOptions } from 'playwright-core';
+import { BrowserTab, eventually } from '@synod/harness';
+import type { Browser, BrowserContextOptions, Response } from 'playwright-core';
 
 /** Browser tab on the console. */
 export class Visitor extends BrowserTab {
@@ -11,10 +11,17 @@ export class Visitor extends BrowserTab {
     return visitor;
   }
 
+  /** Sends the login form, and again as long as the cluster is too slow to check the password. */
   async signIn(user: string, password: string): Promise<void> {
     await this.page.getByLabel('User').fill(user);
     await this.page.getByLabel('Password').fill(password);
-    await this.page.keyboard.press('Enter');
+    const isAnswered = (response: Response): boolean => response.url().endsWith('/api/signIn');
+    await eventually('an answer to the login', async () => {
+      const [response] = await Promise.all([this.page.waitForResponse(isAnswered), this.page.keyboard.press('Enter')]);
+      if (!(await response.text()).includes('"unavailable"')) return true;
+      await this.page.locator('.sign-in .unavailable').waitFor();
+      return false;
+    });
   }
 
   /** Opens a view, such as `store?prefix=a`, and waits until each panel has an answer. */

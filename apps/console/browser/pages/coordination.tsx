@@ -42,12 +42,12 @@ export function Coordination({ query }: PageProps) {
             )}
           </Loaded>
         </Panel>
+        <Leases />
       </div>
       <div>
         {key !== undefined && <History name={key} closed={linkTo('coordination', { ...query, key: '' })} />}
         <Locks prefix={prefix} />
         <Watches />
-        <Leases />
       </div>
     </div>
   );

@@ -47,10 +47,9 @@ export function Plot({ area, line, format, label, marked }: PlotProps) {
   const y = (value: number): number => 100 - (96 * value) / (highest || 1);
   const trace = (run: Run): string =>
     run.map(([index, value]) => `${x(index).toFixed(1)},${y(value).toFixed(1)}`).join('L');
-  // The empty segment at the end makes a single value visible as a dot.
   const stroke = (series: Series): string =>
     runsOf(series)
-      .map((run) => `M${trace(run)}h0`)
+      .map((run) => `M${trace(run)}`)
       .join('');
   const fill = runsOf(area).map((run) => `M${x(run[0]?.[0] ?? 0)},100L${trace(run)}V100Z`);
   return (
@@ -86,5 +85,12 @@ function runsOf({ values }: Series): Run[] {
     if ((values[index - 1] ?? null) === null) runs.push([]);
     runs.at(-1)?.push([index, value]);
   });
-  return runs;
+  // A single point would be invisible, so it becomes a short line.
+  const beside = (index: number): number[] => [
+    Math.max(0, index - 0.4),
+    Math.min(Math.max(1, values.length - 1), index + 0.4),
+  ];
+  return runs.map((run) =>
+    run.length > 1 ? run : run.flatMap(([index, value]) => beside(index).map((at) => [at, value] as const)),
+  );
 }

@@ -45,7 +45,7 @@ export const ZH: Words = {
   stale: '当前显示的是最后已知的状态。',
   missing: (nodes) => `${nodes} 没有响应，列表缺少其数据。`,
   verdict: {
-    well: (nodes, shards) => `${nodes} 个节点全部正常，${shards} 个分片均有领导者。`,
+    well: (nodes, shards) => `${nodes} 个节点正常，${shards} 个分片均有领导者。`,
     silent: (count, all) => `${all} 个节点中有 ${count} 个没有响应。`,
     notReady: (count) => `${count} 个节点未就绪。`,
     leaderless: (count) => `${count} 个分片没有已知的领导者。`,
