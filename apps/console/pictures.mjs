@@ -12,6 +12,7 @@ const PICTURES = { 'console.png': 'en', 'console.zh-CN.png': 'zh-CN' };
 const PORT_BASE = '7379';
 /** Time between two steps of the story. The charts need some history. */
 const STEP_MS = 40_000;
+const PATIENCE_MS = 120_000;
 
 export default async function takePictures(browser) {
   await buildProject('libs/cluster/sdk');
@@ -44,6 +45,7 @@ export default async function takePictures(browser) {
 
 async function open(browser, address, locale) {
   const page = await browser.newPage({ viewport: { width: 1400, height: 800 }, locale });
+  page.setDefaultTimeout(PATIENCE_MS);
   await page.goto(address);
   await page.locator('.charts').waitFor();
   await page.locator('.verdict:not(.unknown)').waitFor();

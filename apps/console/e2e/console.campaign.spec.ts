@@ -49,7 +49,7 @@ whereInstalled('chromium', 'the console', () => {
         const views = {
           overview: 'overview',
           coordination: 'coordination?key=config/colour',
-          store: `store?${new URLSearchParams({ key: ODD_KEY.text })}`,
+          store: `store?key=${encodeURIComponent(ODD_KEY.text)}`,
           jobs: 'jobs',
           job: `jobs?job=${job}`,
           nodes: 'nodes',

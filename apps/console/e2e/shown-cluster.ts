@@ -2,12 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connect, loadProgram, MapReduceClient, type SynodClient } from '@synod/client';
-import { builtProgram, freePortBase, LoggedProcess } from '@synod/harness';
+import { builtProgram, eventually, freePortBase, LoggedProcess } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { prefixEnd, silentLog } from '@synod/runtime';
+import { isKind } from '../src/failure';
 
 const KV = serviceDefinition('etcdserverpb.KV');
 const LOCK = serviceDefinition('v3lockpb.Lock');
@@ -31,6 +32,18 @@ export default defineJob({
   reduce: 'sum',
 });
 `;
+
+/** Repeats a step of a test's setup until it succeeds. On an overloaded machine, a node that has just started may answer too late. */
+export async function persistently<T>(step: () => Promise<T>): Promise<T> {
+  const isPassing = (error: unknown): boolean => isKind(error, 'unavailable') || isKind(error, 'outcome-unknown');
+  const done = await eventually('a step of the setup', () =>
+    step().then(
+      (result) => ({ result }),
+      (error: Error) => (isPassing(error) ? undefined : Promise.reject(error)),
+    ),
+  );
+  return done.result;
+}
 
 interface Ready {
   readonly console: string;
@@ -77,7 +90,7 @@ export class ShownCluster {
     const up = new LoggedProcess('synod up', { program: builtProgram('cli'), flags: ['up', ...place, ...flags], env });
     const ready = JSON.parse(await up.logged('"ready":true')) as Ready;
     const tls = ready.certsDir === undefined ? undefined : clientTlsFiles(ready.certsDir, 'root');
-    const synod = await connect({ endpoints: ready.consensus, tls });
+    const synod = await persistently(() => connect({ endpoints: ready.consensus, tls }));
     await synod.routing.ready();
     return new ShownCluster(folder, up, ready, synod);
   }
@@ -91,21 +104,22 @@ export class ShownCluster {
       (_, index) => [`orders/${100 + index}`, index === 7 ? 'rotten' : `fruit ${index % 3}`] as const,
     );
     const rows = [...orders, ['slow/1', 'wait'], ['vault/gold', '42'], [ODD_KEY.bytes, huge]] as const;
-    await Promise.all(rows.map(([key, value]) => kv.put(key, value)));
+    await Promise.all(rows.map(([key, value]) => persistently(() => kv.put(key, value))));
     for (const [key, value] of [
       ['config/colour', 'red'],
       ['config/colour', 'blue'],
       [ODD_KEY.bytes, huge],
     ] as const) {
-      await coordination.write(KV.Put, { key: Buffer.from(key), value: Buffer.from(value) });
+      await persistently(() => coordination.write(KV.Put, { key: Buffer.from(key), value: Buffer.from(value) }));
     }
     const prefix = Buffer.from('config/');
     const ignore = (): void => undefined;
     coordination.watch(
       { key: prefix, rangeEnd: prefixEnd(prefix) ?? prefix, startRevision: 1n },
-      { events: ignore, compacted: ignore, failed: ignore },
+      { events: ignore, compacted: ignore },
     );
-    const [holder, waiter] = [await coordination.grantLease(3_600), await coordination.grantLease(3_600)];
+    const grant = () => coordination.grantLease(3_600);
+    const [holder, waiter] = [await persistently(grant), await persistently(grant)];
     const lock = (lease: bigint) =>
       coordination.wait(LOCK.Lock, { name: Buffer.from('deploy'), lease: String(lease) }, this.stopped);
     await lock(holder);

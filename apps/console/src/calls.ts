@@ -76,8 +76,9 @@ export class Calls {
       throw new SynodError('unauthenticated', 'the session has ended');
     const parsed = REQUESTS[name as CallName].safeParse(body);
     if (!parsed.success) throw new SynodError('invalid-argument', z.prettifyError(parsed.error));
+    const handle = this.handlers[name as CallName] as (request: unknown, token: string) => unknown;
     try {
-      return await this.handlers[name as CallName](parsed.data as never, token);
+      return await handle(parsed.data, token);
     } catch (error) {
       // The user was removed, or has a new password.
       if (name === 'cluster' && isKind(error, 'unauthenticated')) this.sessions.end(token);

@@ -62,7 +62,7 @@ describe('the server of the console', () => {
   it.each(['http://evil.example', 'http://127.0.0.1:1', 'null', undefined])(
     'refuses a call from the origin %s, even with the token',
     async (foreign) => {
-      const { origin: _, ...token } = await ownHeaders();
+      const token = { 'x-synod-token': (await ownHeaders())['x-synod-token'] ?? '' };
       for (const name of ['hello', 'nodeAction', 'cancelJob']) {
         const { status, headers } = await call(name, { ...token, ...(foreign && { origin: foreign }) }, START);
         expect([status, headers['access-control-allow-origin']]).toEqual([403, undefined]);

@@ -16,7 +16,7 @@ import {
 } from '@synod/rpc';
 import { type Log, silentLog, SynodError } from '@synod/runtime';
 import { readStaticFiles, type StaticFiles } from '@synod/service-kit';
-import type { Calls } from './calls';
+import { Calls } from './calls';
 import type { Target } from './connection';
 import { isKind } from './failure';
 import { consoleListener } from './http/listener';
@@ -58,13 +58,10 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   }
   const local = options.local && new LocalCluster(options.local);
   let files: StaticFiles | undefined;
-  let calls: Promise<Calls> | undefined;
+  let calls: Calls | undefined;
   const listener = consoleListener({
     fileAt: (url) => (files ??= readStaticFiles(path.join(programs, 'console')))(url),
-    answer: async (name, body, token) => {
-      calls ??= import('./calls.js').then(({ Calls }) => new Calls({ endpoints, tls }, local));
-      return (await calls).answer(name, body, token);
-    },
+    answer: (name, body, token) => (calls ??= new Calls({ endpoints, tls }, local)).answer(name, body, token),
   });
   const material = identity && new TlsMaterial({ identity }, log);
   const server: Server = material
@@ -80,13 +77,12 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   return {
     url: `${material ? 'https' : 'http'}://${formatAddress({ host: listen.host, port })}/`,
     stop: async () => {
-      server.close().closeAllConnections();
+      const closed = new Promise((resolve) => server.close(resolve));
+      server.closeAllConnections();
       local?.close();
       material?.close();
-      await calls?.then(
-        (each) => each.close(),
-        () => undefined,
-      );
+      calls?.close();
+      await closed;
     },
   };
 }
