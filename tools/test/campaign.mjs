@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // Runs longer tests than `npm test`. Simulations run with many seeds, and end-to-end tests run repeatedly on a busy machine.
-//   npm run campaign [-- STAGE …]     stages: simulation mutants e2e http2
+//   npm run campaign [-- STAGE … [OPTION …]]     stages: storm simulation mutants e2e http2 deploy; the options are those of the storm
 import { spawn } from 'node:child_process';
-import { checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs';
+import { checkNames, inSequence, jest, runLanes, simulator, storm } from './runner.mjs';
 
 /** Number of seeds for each simulation area. A run of this size is expected to reach every rare state. */
 const SEEDS = 1_000;
@@ -12,6 +12,8 @@ const JOB_SEEDS = 100_000;
 const RUNS_UNDER_LOAD = 5;
 /** Number of random frame sequences in the differential test against node:http2. */
 const HTTP2_RUNS = 500_000;
+/** Tests that follow docs/deployment.md. They need root and further programs, and have their own stage. */
+const DEPLOYMENT = 'tools/deployment/e2e';
 /** Time limit for a stage. A stage that takes longer counts as hung. */
 const LIMIT = { minutesMax: 12 * 60 };
 
@@ -23,7 +25,7 @@ const seedsOf =
 async function underLoad() {
   const load = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
   try {
-    return await jest('e2e', ['--config', 'jest.campaign.config.cjs'], LIMIT);
+    return await jest('e2e', ['--config', 'jest.campaign.config.cjs', `--testPathIgnorePatterns=${DEPLOYMENT}`], LIMIT);
   } finally {
     load.kill('SIGKILL');
   }
@@ -35,7 +37,14 @@ async function besideNodeHttp2() {
   return await jest('http2', ['libs/network/rpc/src/http2/twin.spec.ts'], LIMIT);
 }
 
+const args = process.argv.slice(2);
+const firstOption = args.findIndex((arg) => arg.startsWith('-'));
+const wanted = firstOption < 0 ? args : args.slice(0, firstOption);
+const options = args.slice(wanted.length);
+
 const STAGES = {
+  // First, so that a wrong option shows at once.
+  storm: () => storm(options),
   simulation: inSequence(
     seedsOf('cluster'),
     seedsOf('store'),
@@ -50,10 +59,11 @@ const STAGES = {
   mutants: () => simulator(['--mutants'], LIMIT),
   e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),
   http2: besideNodeHttp2,
+  deploy: () => jest('deploy', ['--config', 'jest.campaign.config.cjs', DEPLOYMENT], LIMIT),
 };
 
-const wanted = process.argv.slice(2);
-checkNames(wanted, Object.keys(STAGES));
+// Without the storm, an option is as wrong as an unknown stage.
+checkNames(wanted.length === 0 || wanted.includes('storm') ? wanted : args, Object.keys(STAGES));
 await runLanes(
   Object.fromEntries(Object.entries(STAGES).filter(([name]) => wanted.length === 0 || wanted.includes(name))),
 );

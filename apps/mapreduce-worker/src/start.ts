@@ -6,8 +6,10 @@ import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
   DataFolder,
+  exposeSpace,
   Metrics,
   nodeService,
+  nodeTracing,
   openTls,
   type Running,
   type ServiceContext,
@@ -42,6 +44,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const log = new ServiceLog(identity, config.logLevel, context.output);
   for (const warning of config.warnings) log.warn(warning);
   const metrics = new Metrics(identity);
+  const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
   const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
@@ -83,6 +86,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const worker = new Worker(
     {
       ...ports,
+      tracer,
       pool,
       outputs,
       files: new JobFiles(scratch, log),
@@ -100,6 +104,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     worker.receive(session, message),
   );
   exposeWorker(metrics, { pool, outputs, shuffledBytes: () => shuffledBytes });
+  exposeSpace(metrics, data.folder);
   obstacle = () => (worker.registered ? undefined : 'no master is connected');
   const status = new StatusServer(metrics, obstacle, tls.clients);
   await status.listen(config.httpListen, tls.clients);
@@ -121,6 +126,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
       tls.close();
       await rm(scratch, { recursive: true, force: true, maxRetries: 3 });
       await data.release();
+      await tracer?.close();
     },
   };
 }

@@ -8,8 +8,10 @@ import {
   type Log,
   type Probes,
   type Random,
+  type RequestObserver,
   serveRequests,
   type Timers,
+  type Tracer,
   type Transport,
 } from '@synod/runtime';
 import { Commits } from './commits';
@@ -36,6 +38,8 @@ export interface CoordinatorParts {
     readonly coordination: Coordination;
     readonly log: Log;
     readonly probes: Probes;
+    readonly tracer?: Tracer | undefined;
+    readonly requests?: RequestObserver | undefined;
   };
   readonly guard: Guard;
   /** Addresses of the consensus members, which issue timestamps. */

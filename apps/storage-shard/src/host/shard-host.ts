@@ -15,7 +15,7 @@ import {
 } from '@synod/messages';
 import type { Group, NodeId } from '@synod/groups';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { type Clock, type Log, type Probes, SynodError, type Timers } from '@synod/runtime';
+import { type Clock, type Log, type Probes, SynodError, type Timers, type Tracer } from '@synod/runtime';
 import {
   type Decision,
   type Lock,
@@ -54,7 +54,13 @@ const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
 export interface ShardHostParts {
   readonly shard: ShardId;
   readonly shardCount: number;
-  readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly log: Log; readonly probes: Probes };
+  readonly ports: {
+    readonly clock: Clock;
+    readonly timers: Timers;
+    readonly log: Log;
+    readonly probes: Probes;
+    readonly tracer?: Tracer | undefined;
+  };
   readonly timestamps: TimestampSource;
   readonly flow: WriteFlow;
   readonly readBudget: ReadBudget;
@@ -129,6 +135,11 @@ export class ShardHost {
   /** Number of in-doubt transactions on this shard: prepared, but with no known outcome. Always 0 on a follower. */
   get inDoubtCount(): number {
     return this.inDoubt.size;
+  }
+
+  /** Number of transactions that are still in doubt although the shard has begun to ask their anchors. */
+  get overdueCount(): number {
+    return [...this.inDoubt.olderThan(this.options.sweepAfterUs)].length;
   }
 
   /** Returns the locks of the transactions in doubt, each with the time since this leader first saw the lock. */

@@ -1,6 +1,6 @@
 import { clusterKey, EtcdCoordination, type EtcdCredentials } from '@synod/metadata';
 import { channelTls, GrpcChannels, grpcTransport, type TlsFiles, TlsMaterial } from '@synod/rpc';
-import { type Log, silentLog, SynodError, systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { type Log, silentLog, SynodError, systemClock, systemRandom, systemTimers, type Tracer } from '@synod/runtime';
 import { checkOption } from './limits';
 import type { CacheOptions } from './recent-reader';
 import { SynodClient } from './synod-client';
@@ -19,9 +19,12 @@ export interface ConnectOptions extends CacheOptions {
    */
   readonly tls?: TlsFiles | undefined;
   readonly log?: Log;
+  readonly tracer?: Tracer | undefined;
 }
 
 const TIMEOUT_MS = 8_000;
+/** Time that must be left for another try. With less, the error of the last try tells more than a timeout would. */
+const TRY_MIN_US = 1_000_000;
 /** Delay before the client checks for a TLS mismatch. The check runs only if no consensus member has answered by then. */
 const PROBE_AFTER_US = 1_000_000;
 
@@ -37,24 +40,35 @@ export async function connect({
   tls,
   cacheBytes,
   log = silentLog,
+  tracer,
 }: ConnectOptions): Promise<SynodClient<EtcdCoordination>> {
   if (endpoints.length === 0) throw new SynodError('invalid-argument', 'no endpoint is given: name a consensus member');
   if (cacheBytes !== undefined) checkOption(cacheBytes, 'cacheBytes');
   const material = tls && new TlsMaterial(tls, log);
-  const channels = new GrpcChannels({}, channelTls(material));
+  const channels = new GrpcChannels({}, channelTls(material), 'built-in', tracer);
   const clocks = { clock: systemClock, timers: systemTimers, random: systemRandom };
   const coordination = new EtcdCoordination({ ...clocks, channels }, { endpoints, identity: 'client', credentials });
   const transport = grpcTransport({ channels, log, fault: crash });
+  let released = false;
   const release = (): void => {
+    released = true;
     coordination.close();
     channels.close();
     material?.close();
   };
   // Outside a secure cluster the store's connections are not encrypted, and must not carry the token.
   const tokens = material?.isCluster === true ? coordination : undefined;
+  const lastTryUs = systemClock.monotonicUs() + timeoutMs * 1_000 - TRY_MIN_US;
   const greet = async (): Promise<void> => {
-    await tokens?.renewToken();
-    await coordination.range(clusterKey());
+    try {
+      await tokens?.renewToken();
+      await coordination.range(clusterKey());
+    } catch (error) {
+      // A single call has a time limit of its own, which may be shorter than the caller's.
+      const again = error instanceof SynodError && error.kind === 'unavailable' && !released;
+      if (!again || systemClock.monotonicUs() > lastTryUs) throw error;
+      await greet();
+    }
   };
   try {
     await withinMs(timeoutMs, unlessTlsDiffers(greet(), endpoints, tls), endpoints);
@@ -62,7 +76,9 @@ export async function connect({
     release();
     throw error;
   }
-  return new SynodClient(coordination, () => endpoints, { ...clocks, transport, log, tokens }, release, { cacheBytes });
+  return new SynodClient(coordination, () => endpoints, { ...clocks, transport, log, tokens, tracer }, release, {
+    cacheBytes,
+  });
 }
 
 /**

@@ -4,17 +4,20 @@ import {
   Metadata,
   status,
   type ClientDuplexStream,
+  type ClientUnaryCall,
   type ServiceError,
   type StatusObject,
 } from '@grpc/grpc-js';
 import {
-  SynodError,
   type CalledMethod,
   type CallOptions,
   type Channels,
   type ClientStream,
   type NodeRole,
+  type Span,
   type StreamHandler,
+  SynodError,
+  type Tracer,
 } from '@synod/runtime';
 import { parseAddress } from './address';
 import { callError, type CallKind } from './error-table';
@@ -28,7 +31,7 @@ import type { GrpcEngine } from './server-engine';
 import { RenewedChannelCredentials } from './tls/tls-credentials';
 import type { ChannelTls } from './tls/channel-tls';
 import type { TlsMaterial } from './tls/tls-material';
-import { currentTraceId, TRACE_ID_KEY } from './trace';
+import { currentTraceId, TRACE_ID_KEY, TRACEPARENT_KEY } from './trace';
 
 const untouched = (bytes: Buffer): Buffer => bytes;
 
@@ -42,18 +45,43 @@ export class GrpcChannels implements Channels {
    * Creates a set of gRPC client channels.
    * @param tls TLS settings; without them, calls are not encrypted
    * @param engine HTTP/2 implementation for the streams of a `Transport`. All other calls use grpc-js.
+   * @param tracer recorder of a span for each unary call of traced work
    */
   constructor(
     limits: Partial<RpcLimits> = {},
     private readonly tls?: ChannelTls,
     private readonly engine: GrpcEngine = 'built-in',
+    private readonly tracer?: Tracer,
   ) {
     quietGrpc();
     this.limits = { ...DEFAULT_RPC_LIMITS, ...limits };
     this.dialler = new Http2Dialler(this.limits);
   }
 
-  async callUnary<Request, Response>(
+  callUnary<Request, Response>(
+    address: string,
+    method: CalledMethod<Request, Response>,
+    request: NoInfer<Request>,
+    options: CallOptions & { readonly deadlineMs: number },
+  ): Promise<Response> {
+    const parent = this.tracer?.active();
+    if (parent === undefined) return this.sendUnary(address, method, request, options);
+    return this.sendTraced(address, method, request, options, parent);
+  }
+
+  private sendTraced<Request, Response>(
+    address: string,
+    method: CalledMethod<Request, Response>,
+    request: Request,
+    options: CallOptions & { readonly deadlineMs: number },
+    parent: Span,
+  ): Promise<Response> {
+    const span = parent.child(method.path.slice(1), { 'rpc.system': 'grpc', 'server.address': address }, 'client');
+    const metadata = { ...options.metadata, [TRACEPARENT_KEY]: span.traceparent };
+    return span.during(() => this.sendUnary(address, method, request, { ...options, metadata }));
+  }
+
+  private async sendUnary<Request, Response>(
     address: string,
     method: CalledMethod<Request, Response>,
     request: NoInfer<Request>,
@@ -255,9 +283,13 @@ function requestMetadata({ metadata = {} }: CallOptions): Metadata {
   return all;
 }
 
-function cancelOn(signal: AbortSignal | undefined, call: { cancel(): void }): void {
-  if (signal?.aborted === true) call.cancel();
-  else signal?.addEventListener('abort', () => call.cancel(), { once: true });
+/** Cancels a call when a signal aborts. Stops listening at the end of the call, because one signal may serve any number of calls. */
+function cancelOn(signal: AbortSignal | undefined, call: ClientUnaryCall): void {
+  if (signal === undefined) return;
+  const cancel = (): void => call.cancel();
+  if (signal.aborted) return cancel();
+  signal.addEventListener('abort', cancel, { once: true });
+  call.once('status', () => signal.removeEventListener('abort', cancel));
 }
 
 function kindOf({ idempotent = false }: CallOptions): CallKind {

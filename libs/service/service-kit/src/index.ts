@@ -1,5 +1,7 @@
 // Settings from flags, environment and file.
 export { givenText, loadConfig, readSettings, type ConfigSources, type ReadSettings } from './config';
+export { readConfigFile } from './config-file';
+export { hostSetting } from './host-setting';
 export { flagsOf, unknownVariables, type Alias, type AliasedSetting, type Settings } from './setting-names';
 export {
   addressesSetting,
@@ -22,7 +24,9 @@ export { checkPlaintext, conflictWithCertsDir, consensusTlsSettings, readSecurit
 export { UsageError } from './usage-error';
 // Parts of a running service.
 export { countedRefusals, openTls, type NodeTls } from './node-tls';
+export { nodeTracing } from './node-tracing';
 export { createFolder, DataFolder, FIXTURES, isDataFolder, processUsing, type Version } from './data-folder';
+export { exposeSpace, timedDisk } from './disk-metrics';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';
 export { ServiceLog } from './service-log';

@@ -1,6 +1,6 @@
 import winston from 'winston';
 import { currentTraceId } from '@synod/rpc';
-import type { Log, LogFields } from '@synod/runtime';
+import type { Log, LogFields, Tracer } from '@synod/runtime';
 import { lineFormat, type LogFormat } from './log-format';
 import { LogTail } from './log-tail';
 
@@ -9,6 +9,7 @@ export class ServiceLog implements Log {
   /** Newest lines, which the gRPC service `Node` returns. */
   readonly tail = new LogTail();
   private readonly logger: winston.Logger;
+  private tracer: Tracer | undefined;
 
   constructor(
     identity: { readonly service: string; readonly node: string },
@@ -22,6 +23,11 @@ export class ServiceLog implements Log {
       format: lineFormat(format),
       transports: [output].flat().map((stream) => new winston.transports.Stream({ stream })),
     });
+  }
+
+  /** Adds the id of the active span's trace to all further lines. */
+  addTraceIds(tracer: Tracer): void {
+    this.tracer = tracer;
   }
 
   debug(message: string, fields?: LogFields): void {
@@ -42,7 +48,7 @@ export class ServiceLog implements Log {
 
   private write(level: string, message: string, fields: LogFields | undefined): void {
     if (!this.logger.isLevelEnabled(level)) return;
-    const traceId = currentTraceId();
+    const traceId = this.tracer?.active()?.traceId ?? currentTraceId();
     const all = { ...fields, ...(traceId === undefined ? {} : { traceId }) };
     this.tail.add(level, message, all);
     this.logger.log(level, message, all);
