@@ -37,6 +37,6 @@ function judge(
   ].filter((problem) => problem !== false);
   if (problems.length > 0) return [leaderless > 0 || failure ? 'silent' : 'not-ready', problems.join(' ')];
   if (failure !== undefined) return ['silent', words.gone];
-  if (nodes.length === 0 || count('unknown') > 0) return ['unknown', words.asking];
-  return shards.length === 0 ? ['not-ready', words.unfounded] : ['up', words.well(nodes.length, shards.length)];
+  if (shards.length === 0 || count('unknown') > 0) return ['unknown', words.asking];
+  return ['up', words.well(nodes.length, shards.length)];
 }

@@ -52,7 +52,6 @@ export const EN = {
     notReady: (count: number) => `${counted(count, 'node is', 'nodes are')} not ready.`,
     leaderless: (count: number) => `${counted(count, 'shard has', 'shards have')} no known leader.`,
     weakened: (count: number) => `${counted(count, 'shard lacks', 'shards lack')} a replica.`,
-    unfounded: 'The cluster waits for its storage nodes.',
     asking: 'Asking the nodes …',
     gone: 'The cluster does not answer.',
   },

@@ -50,7 +50,6 @@ export const ZH: Words = {
     notReady: (count) => `${count} 个节点未就绪。`,
     leaderless: (count) => `${count} 个分片没有已知的领导者。`,
     weakened: (count) => `${count} 个分片缺少副本。`,
-    unfounded: '集群正在等待存储节点。',
     asking: '正在查询节点……',
     gone: '集群没有响应。',
   },
