@@ -1,5 +1,5 @@
 import type { FunctionComponent } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { type PageProps, useWords, WordsContext } from './context';
 import { Coordination } from './pages/coordination';
 import { Jobs } from './pages/jobs';
@@ -102,7 +102,9 @@ function Frame({ children }: { children: preact.ComponentChildren }) {
               />
             )}
             {cluster ? (
-              <View key={cluster.user} {...{ cluster, query, refresh }} />
+              <Guarded key={page} news={cluster}>
+                <View key={cluster.user} {...{ cluster, query, refresh }} />
+              </Guarded>
             ) : (
               !problem && <p class="empty">{words.loading}</p>
             )}
@@ -111,6 +113,13 @@ function Frame({ children }: { children: preact.ComponentChildren }) {
       </main>
     </>
   );
+}
+
+/** Shows a sentence instead of a view that cannot be drawn, and tries again whenever `news` changes. */
+function Guarded({ news, children }: { news: unknown; children: preact.ComponentChildren }) {
+  const [error, retry] = useErrorBoundary() as [Error | undefined, () => void];
+  useEffect(() => void (error && retry()), [news]);
+  return error ? <Notice failure={{ kind: 'internal', message: String(error) }} /> : <>{children}</>;
 }
 
 /** Opens a page for the keys 1 to 5, and moves to the search field for the slash. */

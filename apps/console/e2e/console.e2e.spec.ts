@@ -1,5 +1,5 @@
 import { permissionOf, type Right } from '@synod/access';
-import { eventually, installedChromium, processesNaming, whereInstalled } from '@synod/harness';
+import { eventually, installedChromium, processesNaming, succeeds, whereInstalled } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { type Browser, chromium } from 'playwright-core';
 import { ODD_KEY, persistently, ShownCluster } from './shown-cluster';
@@ -33,6 +33,13 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   const call = (name: string, request: object): Promise<unknown> =>
     visitor.page.evaluate(`fetch('api/${name}', { method: 'POST', body: ${JSON.stringify(JSON.stringify(request))},
       headers: { 'x-synod-token': sessionStorage.getItem('synod-token') } }).then((response) => response.json())`);
+
+  /** Repeats a call as long as a node is too slow to answer it. */
+  const answerTo = (name: string, request: object): Promise<unknown> =>
+    eventually(`an answer to ${name}`, async () => {
+      const answer = await call(name, request);
+      return /"unavailable"|"outcome-unknown"|"missing":\["/.test(JSON.stringify(answer)) ? undefined : answer;
+    });
 
   async function switchTo(user: string): Promise<void> {
     await visitor.button(/^Sign out/).click();
@@ -70,12 +77,16 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   });
 
   it('shows the recovery after a button has killed the leader', async () => {
-    killed = await visitor.consensusLeader();
-    await visitor.button(`Kill ${killed}`).click();
-    await visitor.sees(
-      '.events li',
-      new RegExp(`consensus-\\d leads since \\d\\d:\\d\\d, after ${killed} fell silent`),
-    );
+    // On a busy machine, another election may come just before or after the kill. The newest leader then names another predecessor.
+    for (let tries = 1; ; tries++) {
+      killed = await visitor.consensusLeader();
+      await visitor.button(`Kill ${killed}`).click();
+      const news = new RegExp(`consensus-\\d leads since \\d\\d:\\d\\d, after ${killed} fell silent`);
+      const seen = visitor.sees('.events li', news);
+      if (await (tries < 3 ? succeeds(seen) : seen.then(() => true))) break;
+      await visitor.button(`Start ${killed}`).click();
+      await visitor.sees('.verdict', 'All 7 nodes answer');
+    }
     await visitor.sees('.verdict', '1 of 7 nodes does not answer.');
     // The writes happened before anybody looked.
     await visitor.sees('.chart.write .peak', /peak \d/);
@@ -143,8 +154,8 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.button(`Start ${killed}`).click();
     await visitor.sees('.verdict', 'All 7 nodes answer');
     await persistently(() => cluster.synod.kv.get('vault/gold'));
-    expect(await call('activity', {})).toMatchObject({ result: { hotKeys: [] } });
-    expect(await call('row', { key: 'vault/gold' })).toMatchObject({ failure: { kind: 'permission-denied' } });
+    expect(await answerTo('activity', {})).toMatchObject({ result: { hotKeys: [], missing: [] } });
+    expect(await answerTo('row', { key: 'vault/gold' })).toMatchObject({ failure: { kind: 'permission-denied' } });
   });
 
   it('shows another user only their own keys, until the user is removed', async () => {
@@ -159,7 +170,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       watches: {},
     };
     for (const [name, request] of Object.entries(forbidden))
-      expect([name, await call(name, request)]).toMatchObject([name, { failure: { kind: 'permission-denied' } }]);
+      expect([name, await answerTo(name, request)]).toMatchObject([name, { failure: { kind: 'permission-denied' } }]);
     await visitor.open('store');
     await visitor.sees('.rows .notice', 'You lack the right');
     await visitor.open('store?prefix=orders/');

@@ -44,7 +44,11 @@ const REQUESTS: { readonly [Name in CallName]: z.ZodType<RequestOf<Name>> } = {
 };
 
 type Handlers = {
-  readonly [Name in CallName]: (request: RequestOf<Name>, token: string) => ResultOf<Name> | Promise<ResultOf<Name>>;
+  readonly [Name in CallName]: (
+    request: RequestOf<Name>,
+    token: string,
+    host: string,
+  ) => ResultOf<Name> | Promise<ResultOf<Name>>;
 };
 
 /** Answers the calls of the page. The cluster checks the rights for each call, because each session calls as its own user. */
@@ -70,15 +74,15 @@ export class Calls {
   }
 
   /** @throws {SynodError} `unauthenticated` for an unknown token; `invalid-argument` for a malformed call; any error of the cluster */
-  async answer(name: string, body: unknown, token: string): Promise<unknown> {
+  async answer(name: string, body: unknown, token: string, host: string): Promise<unknown> {
     if (!Object.hasOwn(REQUESTS, name)) throw new SynodError('invalid-argument', 'the console has no such call');
     if (name !== 'hello' && !this.sessions.knows(token))
       throw new SynodError('unauthenticated', 'the session has ended');
     const parsed = REQUESTS[name as CallName].safeParse(body);
     if (!parsed.success) throw new SynodError('invalid-argument', z.prettifyError(parsed.error));
-    const handle = this.handlers[name as CallName] as (request: unknown, token: string) => unknown;
+    const handle = this.handlers[name as CallName] as (request: unknown, token: string, host: string) => unknown;
     try {
-      return await handle(parsed.data, token);
+      return await handle(parsed.data, token, host);
     } catch (error) {
       // The user was removed, or has a new password.
       if (name === 'cluster' && isKind(error, 'unauthenticated')) this.sessions.end(token);
@@ -109,7 +113,7 @@ export class Calls {
     };
     return {
       hello: () => ({ token: this.sessions.ownToken }),
-      signIn: async (credentials) => ({ token: await this.sessions.signIn(credentials) }),
+      signIn: async (credentials, _, host) => ({ token: await this.sessions.signIn(credentials, host) }),
       signOut: (_, token) => {
         if (token !== this.sessions.ownToken) this.sessions.end(token);
         return {};

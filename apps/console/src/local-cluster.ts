@@ -20,6 +20,8 @@ export interface LocalClusterOptions {
    * - `none`: the console offers no actions
    */
   readonly control: Pick<Supervisor, 'kill' | 'start' | 'running'> | 'signals' | 'none';
+  /** Reports whether the cluster is still starting. A node that dies then would end the start, so the console offers no actions. */
+  readonly isStarting?: () => boolean;
 }
 
 /** Kills and pauses the nodes of a development cluster, so that a visitor can watch the recovery. */
@@ -27,7 +29,11 @@ export class LocalCluster {
   /** Functions that resume the paused nodes, by node id. */
   private readonly paused = new Map<string, () => void>();
 
-  constructor(private readonly options: LocalClusterOptions) {}
+  private readonly onExit = (): void => this.close();
+
+  constructor(private readonly options: LocalClusterOptions) {
+    process.once('exit', this.onExit);
+  }
 
   nodes(): NodeAddress[] {
     return this.options
@@ -36,8 +42,8 @@ export class LocalCluster {
   }
 
   actionsFor(id: string): NodeAction[] {
-    const { control, plan } = this.options;
-    if (control === 'none' || !plan().processes.some((node) => node.id === id)) return [];
+    const { control, plan, isStarting } = this.options;
+    if (control === 'none' || isStarting?.() === true || !plan().processes.some((node) => node.id === id)) return [];
     if (control !== 'signals' && !control.running().some((node) => node.id === id)) return ['start'];
     return ['kill', this.paused.has(id) ? 'resume' : 'pause'];
   }
@@ -56,6 +62,7 @@ export class LocalCluster {
 
   /** Resumes all paused nodes, so that they can stop in order. */
   close(): void {
+    process.off('exit', this.onExit);
     for (const resume of this.paused.values()) resume();
   }
 

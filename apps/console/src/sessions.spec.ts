@@ -15,7 +15,11 @@ function someSessions() {
     await time.advance(minutes * MINUTE_US);
     sessions.sweep();
   };
-  return { sessions, pass, signIn: (user: string, password = 'right') => sessions.signIn({ user, password }) };
+  return {
+    sessions,
+    pass,
+    signIn: (user: string, password = 'right', host = 'here') => sessions.signIn({ user, password }, host),
+  };
 }
 
 describe('sessions', () => {
@@ -56,11 +60,25 @@ describe('sessions', () => {
     expect(tokens.filter((token) => sessions.knows(token))).toEqual([tokens[0], ...tokens.slice(-8)]);
   });
 
+  it("can begin during a flood of another host's logins", async () => {
+    const { signIn } = someSessions();
+    const flood = Promise.allSettled(Array.from({ length: 20 }, () => signIn('ann', 'wrong', 'elsewhere')));
+    await expect(signIn('bob')).resolves.toEqual(expect.any(String));
+    await flood;
+  });
+
+  it('do not begin after the console has stopped', async () => {
+    const { sessions, signIn } = someSessions();
+    const login = signIn('ann');
+    sessions.close();
+    await expect(login).rejects.toMatchObject({ kind: 'unavailable' });
+  });
+
   it('are bounded, and so are the logins in progress', async () => {
     const { signIn } = someSessions();
     const flood = await Promise.allSettled(Array.from({ length: 20 }, (_, index) => signIn(`flood${index}`)));
-    expect(flood.filter(({ status }) => status === 'fulfilled')).toHaveLength(8);
-    for (let user = 8; user < 64; user++) await signIn(`user${user}`);
+    expect(flood.filter(({ status }) => status === 'fulfilled')).toHaveLength(4);
+    for (let user = 4; user < 64; user++) await signIn(`user${user}`);
     await expect(signIn('late')).rejects.toMatchObject({ kind: 'overloaded' });
   });
 });

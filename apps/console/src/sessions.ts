@@ -11,8 +11,8 @@ const LIFETIME_US = 12 * 3_600_000_000;
 const SESSIONS_MAX = 64;
 /** Number of sessions of one user. A further login ends the user's oldest session, so that one user cannot fill the table. */
 const USER_SESSIONS_MAX = 8;
-/** Number of passwords that are checked at once. */
-const LOGINS_MAX = 8;
+/** Number of passwords from one host that are checked at once. With one limit for all hosts, a stranger could block every login. */
+const HOST_LOGINS_MAX = 4;
 
 /** State that the console keeps for a visitor. */
 export interface Visit {
@@ -36,7 +36,9 @@ interface Session<V> {
 export class Sessions<V extends Visit> {
   readonly ownToken = newToken();
   private readonly sessions = new Map<string, Session<V>>();
-  private logins = 0;
+  /** Logins in progress, each with the visitor's host. */
+  private readonly logins = new Map<V, string>();
+  private closed = false;
 
   /** @param createVisit receives no credentials for the visitors who have not signed in */
   constructor(
@@ -61,12 +63,14 @@ export class Sessions<V extends Visit> {
    * Checks a password with the cluster, and returns the token of the new session.
    * @throws {SynodError} `unauthenticated` for a wrong user or password; `unavailable`; `overloaded`
    */
-  async signIn(credentials: PasswordCredentials): Promise<string> {
-    if (this.logins >= LOGINS_MAX) throw new SynodError('overloaded', 'too many logins at once; try again');
+  async signIn(credentials: PasswordCredentials, host: string): Promise<string> {
+    if ([...this.logins.values()].filter((each) => each === host).length >= HOST_LOGINS_MAX)
+      throw new SynodError('overloaded', 'too many logins at once; try again');
     const visit = this.createVisit(credentials);
-    this.logins++;
+    this.logins.set(visit, host);
     try {
       await visit.check();
+      if (this.closed) throw new SynodError('unavailable', 'the console is stopping');
       const own = [...this.sessions].filter(([, { user }]) => user === credentials.user);
       for (const [oldest] of own.slice(0, 1 - USER_SESSIONS_MAX)) this.end(oldest);
       if (this.sessions.size >= SESSIONS_MAX)
@@ -75,7 +79,7 @@ export class Sessions<V extends Visit> {
       visit.rest();
       throw error;
     } finally {
-      this.logins--;
+      this.logins.delete(visit);
     }
     const token = newToken();
     this.add(token, visit, credentials.user);
@@ -98,6 +102,7 @@ export class Sessions<V extends Visit> {
   }
 
   close(): void {
+    this.closed = true;
     for (const token of this.sessions.keys()) this.end(token);
   }
 

@@ -61,7 +61,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   let calls: Calls | undefined;
   const listener = consoleListener({
     fileAt: (url) => (files ??= readStaticFiles(path.join(programs, 'console')))(url),
-    answer: (name, body, token) => (calls ??= new Calls({ endpoints, tls }, local)).answer(name, body, token),
+    answer: (...call) => (calls ??= new Calls({ endpoints, tls }, local)).answer(...call),
   });
   const material = identity && new TlsMaterial({ identity }, log);
   const server: Server = material

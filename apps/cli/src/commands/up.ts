@@ -99,16 +99,21 @@ async function up(options: UpOptions, command: Command): Promise<void> {
     if (!single) announceStart(plan, json);
     const cluster = await clusterOf(plan, folder, options);
     const supervisor = cluster instanceof Supervisor ? cluster : undefined;
+    let isStarting = true;
     const page = await startLocalConsole(PROGRAMS, {
       folder,
       plan: () => supervisor?.plan ?? plan,
       control: supervisor ?? 'none',
+      isStarting: () => isStarting,
     });
     // The console stops first, because it resumes the nodes that a visitor has paused.
     const stop = stopRequested().then(() => page.stop());
     await runInForeground(cluster, stop, {
       readyMs: READY_MS,
-      onReady: () => announceReady(readyCluster(cluster, plan, page.url), folder, json),
+      onReady: () => {
+        isStarting = false;
+        announceReady(readyCluster(cluster, plan, page.url), folder, json);
+      },
     }).finally(() => page.stop());
   } finally {
     await Promise.all(locks.map((lock) => lock.release()));

@@ -9,6 +9,9 @@ it.each([
   ['{"user":"ann","accessToken":"plan\\"ted","n":1}', '{"user":"ann","accessToken":"(hidden)","n":1}'],
   ['a -----BEGIN EC PRIVATE KEY-----\nplanted\n-----END EC PRIVATE KEY----- b', 'a (hidden) b'],
   ['cut off: -----BEGIN PRIVATE KEY-----\nplanted…', 'cut off: (hidden)'],
+  ["{ user: 'ann', password: 'planted' }", "{ user: 'ann', password: (hidden) }"],
+  ['password: planted\nuser: ann', 'password: (hidden)\nuser: ann'],
+  ['AWS_SECRET_ACCESS_KEY=planted SECRET_KEY=planted', 'AWS_SECRET_ACCESS_KEY=(hidden) SECRET_KEY=(hidden)'],
   ['the token has expired: log in again', 'the token has expired: log in again'],
 ])('%j becomes %j', (text, expected) => {
   expect(redacted({ lines: [text] }, [])).toEqual({ lines: [expected] });

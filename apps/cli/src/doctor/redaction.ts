@@ -1,5 +1,5 @@
 const HIDDEN = '(hidden)';
-const SECRET_WORD = '(?:password|passwd|secret|token|credentials?|authorization|api[_-]?key)';
+const SECRET_WORD = '(?:password|passwd|secret|token|credentials?|authorization|(?:api|access|secret|private)[_-]?key)';
 const SECRET_NAME = new RegExp(`${SECRET_WORD}$`, 'i');
 /** Minimum length of a secret that is searched for by its value. Hiding a shorter text everywhere would reveal it, and ruin the report. */
 const SECRET_LENGTH_MIN = 6;
@@ -12,6 +12,8 @@ const SECRET_FORMS = [
   /()\beyJ[\w-]+\.[\w-]+\.[\w-]*/g,
   new RegExp(String.raw`(${SECRET_WORD}\\*"\s*:\s*\\*")(?:\\\\|\\"(?![,}])|[^"])*`, 'gi'),
   new RegExp(String.raw`(${SECRET_WORD}=)(?:"[^"]*"|'[^']*'|[^\s&]+)`, 'gi'),
+  // Node prints objects in the first form, and YAML has the second.
+  new RegExp(String.raw`(${SECRET_WORD}: )(?:'[^']*'|"[^"]*"|[^\s"]+(?=$|\n|\\n))`, 'gi'),
 ];
 
 /**

@@ -15,7 +15,7 @@ export class Events {
 
   newestFirst(nowMs: number): ClusterEvent[] {
     return [...this.events.values()]
-      .filter(({ timeMs }) => nowMs - timeMs <= HOUR_MS)
+      .filter(({ timeMs }) => Math.abs(nowMs - timeMs) <= HOUR_MS)
       .sort((a, b) => b.timeMs - a.timeMs);
   }
 

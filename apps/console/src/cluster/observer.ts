@@ -111,6 +111,8 @@ export class Observer {
   private async refresh(): Promise<void> {
     if (Date.now() - this.lookedMs > ATTENTION_MS) {
       this.isComparable = false;
+      // The user may have lost the right meanwhile.
+      if (this.isOperator && this.credentials !== undefined) this.verdict = 'none';
       for (const node of this.roster.list()) node.health = 'unknown';
     }
     this.lookedMs = Date.now();
@@ -194,12 +196,13 @@ export class Observer {
     } catch (error) {
       node.vitals = undefined;
       if (isKind(error, 'permission-denied')) this.refused(error);
+      if (isKind(error, 'unauthenticated') && this.isOperator) this.verdict = 'none';
     }
   }
 
   /** Forgets all measurements, because the visitor has no right to them, or no longer has it. */
   private refused(refusal: unknown): void {
-    if (this.verdict === 'admitted') [this.history, this.events] = [new History(), new Events()];
+    if (typeof this.verdict !== 'object') [this.history, this.events] = [new History(), new Events()];
     this.verdict = { refusal, atMs: Date.now() };
     for (const node of this.roster.list()) Object.assign(node, { vitals: undefined, sampledMs: 0 });
   }

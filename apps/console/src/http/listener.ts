@@ -10,10 +10,13 @@ import { checkHost, checkOrigin, type Refusal, SECURITY_HEADERS } from './gate';
 const BODY_BYTES_MAX = 64 * 1024;
 /** Maximum number of calls in progress. An open page makes at most six. */
 const CALLS_MAX = 256;
+/** Time after which a call gives up its place. Without the limit, calls that wait for a store without shards would use up all places. */
+const CALL_MS_MAX = 40_000;
 
 export interface Served {
   readonly fileAt: StaticFiles;
-  readonly answer: (name: string, body: unknown, token: string) => Promise<unknown>;
+  /** @param host IP address of the visitor */
+  readonly answer: (name: string, body: unknown, token: string, host: string) => Promise<unknown>;
 }
 
 /** Returns the HTTP handler of the console: `/healthz`, the files of the page, and the calls below `/api/`. */
@@ -26,7 +29,8 @@ export function consoleListener({ fileAt, answer }: Served): RequestListener {
       const body = await bodyOf(request);
       if (calls >= CALLS_MAX) throw new SynodError('overloaded', `the console is answering ${CALLS_MAX} calls`);
       calls++;
-      return { result: await answer(name, body, token).finally(() => calls--) };
+      const host = request.socket.remoteAddress ?? '';
+      return { result: await inTime(() => answer(name, body, token, host)).finally(() => calls--) };
     } catch (error) {
       return { failure: failureOf(error) };
     }
@@ -60,6 +64,15 @@ export function consoleListener({ fileAt, answer }: Served): RequestListener {
       .catch((error: unknown): Refusal => ({ status: 500, text: String(error) }))
       .then((refusal) => refusal && send(response, refusal.status, 'text/plain', `${refusal.text}\n`));
   };
+}
+
+function inTime<T>(work: () => Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const late = (): void => reject(new SynodError('outcome-unknown', `no answer within ${CALL_MS_MAX / 1_000} s`));
+    const answer = work();
+    const timer = setTimeout(late, CALL_MS_MAX).unref();
+    void answer.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }
 
 function send(response: ServerResponse, status: number, type: string, body: string | Buffer): undefined {
