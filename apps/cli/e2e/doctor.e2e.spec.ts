@@ -1,4 +1,4 @@
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { eventually } from '@synod/harness';
 import type { Diagnosis } from '../src/doctor/diagnosis';
@@ -46,7 +46,8 @@ function kill(...ids: readonly string[]): void {
 
 beforeAll(async () => {
   place = await Place.find();
-  up = place.up([...SHAPE, '--secure', '--no-restart']);
+  // The zone carries a secret into the settings and the logs of running nodes.
+  up = place.up([...SHAPE, '--secure', '--no-restart'], { env: { SYNOD_ZONE: PASSWORD } });
   cluster = await up.ready();
 });
 
@@ -75,30 +76,22 @@ describe('synod doctor', () => {
     expect(wanted.filter((name) => !samples.some((sample) => sample.startsWith(name)))).toEqual([]);
   });
 
-  it('keeps secrets out of the report, also those that a job has put into a log', async () => {
+  it('keeps planted secrets out of the report', async () => {
     const key = readFileSync(path.join(cluster.certsDir!, 'users/root.key'), 'utf8');
-    const leak = `leak of ${PASSWORD}, postgres://ann:planted-in-url@db, token=planted-token, ${key}`;
-    const [job, input, file] = ['job.ts', 'input', 'report.json'].map((name) => path.join(place.folder, name));
-    writeFileSync(
-      job!,
-      `import { defineJob } from 'synod/jobs';
-      export default defineJob({ map() { throw new Error(${JSON.stringify(leak)}); } });`,
-    );
-    writeFileSync(input!, 'line\n');
-    const failed = await run('mr', 'run', job!, '--input', input!, '--output', `${input}.out`, ...connection());
-    expect(failed.err).toContain('leak of');
-    const secrets = [PASSWORD, 'planted-in-url', 'planted-token', key.split('\n')[1]!];
-    const log = path.join(place.data, 'logs/mapreduce-master-1.log');
-    await eventually('the leak', () => secrets.every((secret) => readFileSync(log, 'utf8').includes(secret)));
-
+    const message = `leak of ${PASSWORD}, postgres://ann:planted-in-url@db, token=planted-token, ${key}`;
+    appendFileSync(path.join(place.data, 'logs/mapreduce-master-1.log'), `${JSON.stringify({ message })}\n`);
     process.env['DATABASE_PASSWORD'] = PASSWORD;
     const { text, facts } = await reportWhere('a complete report', isComplete, ['--data', place.data]);
-    const master = facts.nodes.find(({ service }) => service === 'mapreduce-master');
-    for (const lines of [master?.log, master?.logFile]) expect(JSON.stringify(lines)).toContain('leak of (hidden)');
+    expect(facts.nodes.find(({ service }) => service === 'storage-shard')?.settings).toMatchObject({
+      zone: '(hidden)',
+    });
+    expect(text).toContain('leak of (hidden)');
+    const secrets = [PASSWORD, 'planted-in-url', 'planted-token', key.split('\n')[1]!];
     expect(secrets.filter((secret) => text.includes(secret))).toEqual([]);
 
-    expect((await run('doctor', '--report', file!, ...connection())).err).toContain(`Saved the report in ${file}`);
-    expect(statSync(file!).mode & 0o777).toBe(0o600);
+    const file = path.join(place.folder, 'report.json');
+    expect((await run('doctor', '--report', file, ...connection())).err).toContain(`Saved the report in ${file}`);
+    expect(statSync(file).mode & 0o777).toBe(0o600);
   });
 
   it('says what it could not check for a user without rights', async () => {

@@ -16,7 +16,7 @@ const SECRET_FORMS = [
 
 /**
  * Returns a copy of JSON data without secrets. Nodes keep their own secrets out of logs and settings. This second filter also covers
- * texts that users wrote, such as the error message of a job.
+ * texts that users wrote, such as a name or a path.
  * @param secrets texts that must not appear anywhere
  */
 export function redacted<T>(data: T, secrets: readonly string[]): T {
