@@ -21,13 +21,11 @@ export function oracleProtocol(): OracleProtocol {
     up: {
       encode: (batch) => up.encode({ requests: batch.map(toWire) }),
       decode: (bytes) =>
-        up
-          .decode(bytes)
-          .requests.map(({ id, count, traceparent }) => ({
-            id,
-            body: { kind: 'timestamps', count },
-            traceparent: traceparent || undefined,
-          })),
+        up.decode(bytes).requests.map(({ id, count, traceparent }) => ({
+          id,
+          body: { kind: 'timestamps', count },
+          traceparent: traceparent || undefined,
+        })),
     },
     down: {
       encode: (batch) => down.encode({ responses: batch.map(responseToWire) }),
