@@ -40,9 +40,9 @@ beforeAll(async () => {
     detached: true, // A process group of its own, as on a terminal.
   });
   for (const output of [nx.stdout, nx.stderr]) output?.on('data', (text: Buffer) => (printed += text.toString()));
-  await eventually('all services to be ready', () => {
+  await eventually('the five services and the console to be ready', () => {
     if (nx.exitCode !== null) throw new Error(`${command} ended: ${printed}`);
-    return printed.match(/^.* ready$/gm)?.length === 5;
+    return printed.match(/^.* ready$/gm)?.length === 6;
   });
 });
 
@@ -52,6 +52,11 @@ afterAll(async () => {
   process.kill(-(nx.pid ?? 0), 'SIGINT');
   await msUntilGone(all);
   await place.remove();
+});
+
+it('Nx prints the address of the console, which serves its page', async () => {
+  const [address = ''] = /http:\S+(?= ready)/.exec(printed) ?? [];
+  expect(await (await fetch(address)).text()).toContain('<title>Synod');
 });
 
 it('the commands for a cluster of your own', async () => {
