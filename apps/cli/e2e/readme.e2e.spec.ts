@@ -43,6 +43,8 @@ beforeAll(async () => {
   await eventually('the five services and the console to be ready', () => {
     if (nx.exitCode !== null) throw new Error(`${command} ended: ${printed}`);
     return printed.match(/^.* ready$/gm)?.length === 6;
+  }).catch((cause: unknown) => {
+    throw new Error(`${command} printed:\n${printed}`, { cause });
   });
 });
 

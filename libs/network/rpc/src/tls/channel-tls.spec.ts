@@ -14,6 +14,7 @@ it('every service belongs to a role, except the services that several roles offe
     'grpc.health.v1.Health',
     'grpc.reflection.v1.ServerReflection',
     'grpc.reflection.v1alpha.ServerReflection',
+    'synod.node.v1.Node',
     'synod.peer.v1.Peer',
   ]);
 });
