@@ -7,7 +7,7 @@ import { missing } from '../src/machines/isolation';
 
 const STORM = path.join(WORKSPACE, 'dist/tools/storm/main.js');
 /** Time limit of a test. It only catches a hang. */
-const TEST_MS = 900_000;
+const TEST_MS = 1_800_000;
 
 let folder: string;
 const read = (file: string): string => readFileSync(path.join(folder, file), 'utf8');

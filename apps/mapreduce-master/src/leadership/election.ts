@@ -11,7 +11,7 @@ import { SynodError } from '@synod/runtime';
 import { ConsensusJournal } from '../journal/consensus-journal';
 import { deposed, epochIs, FencedWriter } from '../journal/fenced-writer';
 import type { Ports } from '../ports';
-import { either, pause, RETRY_US, sharedController } from '../waiting';
+import { pause, RETRY_US, sharedController } from '../waiting';
 import type { Candidate } from './term';
 
 /** Time after which a standby replaces a silent leader. */
@@ -93,15 +93,11 @@ export class Election {
     if (leader === undefined || leader.incarnation === this.self.incarnation) return true;
     this.candidate.follow(leader.address === this.self.address ? undefined : leader.address);
     let established = false;
-    // Each call adds a listener to its signal, so the calls must not share one.
-    const { signal, unlink } = either(changed);
     try {
-      for await (const answer of this.ports.followLeader(leader.address, signal))
+      for await (const answer of this.ports.followLeader(leader.address, changed))
         established = Number(answer.epoch) === epoch;
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
-    } finally {
-      unlink();
     }
     return established && !changed.aborted;
   }
