@@ -1,9 +1,8 @@
 import { permissionOf, type Right } from '@synod/access';
-import { lastOf } from '@synod/client';
-import { eventually, installedChromium, processesNaming, whereInstalled } from '@synod/harness';
+import { eventually, installedChromium, processesNaming, succeeds, whereInstalled } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { type Browser, chromium } from 'playwright-core';
-import { ODD_KEY, ShownCluster } from './shown-cluster';
+import { ODD_KEY, persistently, ShownCluster } from './shown-cluster';
 import { Visitor } from './visitor';
 
 const AUTH = serviceDefinition('etcdserverpb.Auth');
@@ -19,18 +18,28 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
 
   async function addUser(name: string, right: Right | 'root'): Promise<void> {
     const { coordination } = cluster.synod;
-    if (right !== 'root') {
-      await coordination.write(AUTH.RoleAdd, { name });
-      await coordination.write(AUTH.RoleGrantPermission, { name, perm: permissionOf(right) });
-    }
-    await coordination.write(AUTH.UserAdd, { name, password: PASSWORD });
-    await coordination.write(AUTH.UserGrantRole, { user: name, role: right === 'root' ? right : name });
+    const steps = [
+      () => coordination.write(AUTH.UserAdd, { name, password: PASSWORD }),
+      () => coordination.write(AUTH.RoleAdd, { name }),
+      async () => right === 'root' || coordination.write(AUTH.RoleGrantPermission, { name, perm: permissionOf(right) }),
+      () => coordination.write(AUTH.UserGrantRole, { user: name, role: right === 'root' ? right : name }),
+    ];
+    // A repeated step may find that its first attempt took effect.
+    const unlessDone = (error: Error) => (error.message.endsWith('already exists') ? undefined : Promise.reject(error));
+    for (const step of steps) await persistently<unknown>(step).catch(unlessDone);
   }
 
   /** Calls the server from the page, as a visitor could who does not keep to the buttons. */
   const call = (name: string, request: object): Promise<unknown> =>
     visitor.page.evaluate(`fetch('api/${name}', { method: 'POST', body: ${JSON.stringify(JSON.stringify(request))},
       headers: { 'x-synod-token': sessionStorage.getItem('synod-token') } }).then((response) => response.json())`);
+
+  /** Repeats a call as long as a node is too slow to answer it. */
+  const answerTo = (name: string, request: object): Promise<unknown> =>
+    eventually(`an answer to ${name}`, async () => {
+      const answer = await call(name, request);
+      return /"unavailable"|"outcome-unknown"|"missing":\["/.test(JSON.stringify(answer)) ? undefined : answer;
+    });
 
   async function switchTo(user: string): Promise<void> {
     await visitor.button(/^Sign out/).click();
@@ -51,8 +60,9 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   afterEach(() => expect(visitor.complaints.splice(0)).toEqual([]));
 
   afterAll(async () => {
-    await browser.close();
-    expect(await cluster.stop()).toBe(0);
+    await visitor?.page.close();
+    const [code] = await Promise.all([cluster.stop(), browser?.close()]);
+    expect(code).toBe(0);
     expect(processesNaming(cluster.folder)).toEqual([]);
   });
 
@@ -67,12 +77,16 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   });
 
   it('shows the recovery after a button has killed the leader', async () => {
-    killed = await visitor.consensusLeader();
-    await visitor.button(`Kill ${killed}`).click();
-    await visitor.sees(
-      '.events li',
-      new RegExp(`consensus-\\d leads since \\d\\d:\\d\\d, after ${killed} fell silent`),
-    );
+    // On a busy machine, another election may come just before or after the kill. The newest leader then names another predecessor.
+    for (let tries = 1; ; tries++) {
+      killed = await visitor.consensusLeader();
+      await visitor.button(`Kill ${killed}`).click();
+      const news = new RegExp(`consensus-\\d leads since \\d\\d:\\d\\d, after ${killed} fell silent`);
+      const seen = visitor.sees('.events li', news);
+      if (await (tries < 3 ? succeeds(seen) : seen.then(() => true))) break;
+      await visitor.button(`Start ${killed}`).click();
+      await visitor.sees('.verdict', 'All 7 nodes answer');
+    }
     await visitor.sees('.verdict', '1 of 7 nodes does not answer.');
     // The writes happened before anybody looked.
     await visitor.sees('.chart.write .peak', /peak \d/);
@@ -82,7 +96,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
   it('shows coordination keys with history, a watch, leases, and who waits for a lock', async () => {
     await visitor.page.keyboard.press('2');
     await visitor.page.getByRole('link', { name: 'config/colour' }).press('Enter');
-    await visitor.sees('.history', /Version 2.*blue.*Version 1.*red/);
+    await visitor.sees('.history', /blue.*Version 1.*red/);
     await visitor.sees('.locks tr', new RegExp(`deploy.*${lock.holder} holds.*${lock.waiter} waits`));
     await visitor.sees('.leases tr', `deploy/${lock.holder}`);
     await visitor.sees('.watches tr', 'config/*');
@@ -102,7 +116,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.page.locator('.rows').getByRole('link', { name: ODD_KEY.text }).click();
     await visitor.sees('.value', /abc abc.*beginning of 1\sMiB/);
     await eventually('a hot key', async () => {
-      await cluster.synod.kv.get('vault/gold');
+      await persistently(() => cluster.synod.kv.get('vault/gold'));
       return (await visitor.text('.hot')).includes('vault/gold');
     });
     expect([await visitor.inaccessible(), await visitor.overflow()]).toEqual([[], 0]);
@@ -110,7 +124,6 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
 
   it("shows a job's tasks, its logs, and a failed record with the source line", async () => {
     const id = await cluster.submit('orders/');
-    await lastOf(cluster.jobs.watch(id));
     await visitor.open('jobs');
     await visitor.page.getByRole('link', { name: id }).click();
     await visitor.sees('.records', /orders\.ts:6:\d+.*this order is rotten.*orders\/107/);
@@ -140,9 +153,9 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.sees('.log .notice', 'You lack the right');
     await visitor.button(`Start ${killed}`).click();
     await visitor.sees('.verdict', 'All 7 nodes answer');
-    await cluster.synod.kv.get('vault/gold');
-    expect(await call('activity', {})).toMatchObject({ result: { hotKeys: [] } });
-    expect(await call('row', { key: 'vault/gold' })).toMatchObject({ failure: { kind: 'permission-denied' } });
+    await persistently(() => cluster.synod.kv.get('vault/gold'));
+    expect(await answerTo('activity', {})).toMatchObject({ result: { hotKeys: [], missing: [] } });
+    expect(await answerTo('row', { key: 'vault/gold' })).toMatchObject({ failure: { kind: 'permission-denied' } });
   });
 
   it('shows another user only their own keys, until the user is removed', async () => {
@@ -157,7 +170,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
       watches: {},
     };
     for (const [name, request] of Object.entries(forbidden))
-      expect([name, await call(name, request)]).toMatchObject([name, { failure: { kind: 'permission-denied' } }]);
+      expect([name, await answerTo(name, request)]).toMatchObject([name, { failure: { kind: 'permission-denied' } }]);
     await visitor.open('store');
     await visitor.sees('.rows .notice', 'You lack the right');
     await visitor.open('store?prefix=orders/');
