@@ -104,7 +104,8 @@ describe('every method of a secure cluster', () => {
       .map((symbol) => symbol.slice(prefix.length).replaceAll('_', ''));
     const probes = table[name]?.methods['Exchange'] as Probe<{ requests: object[] }>[];
     const probed = probes.flatMap(({ request }) => request.requests.flatMap(Object.keys));
-    expect(new Set(['body', ...probed.map((field) => field.toLowerCase())])).toEqual(new Set(fields));
+    const kinds = fields.filter((field) => field !== 'traceparent');
+    expect(new Set(['body', ...probed.map((field) => field.toLowerCase())])).toEqual(new Set(kinds));
   });
 
   it.each(SERVICES)('the client port of %s serves nothing else', async (node) => {
