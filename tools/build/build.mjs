@@ -26,7 +26,8 @@ export function bundleOptions(overrides) {
     platform: 'node',
     target: 'node20',
     format: 'cjs',
-    external: [...UNBUNDLED, TRACING.required],
+    // The test harness looks up the file of axe-core, and some tools import the harness.
+    external: [...UNBUNDLED, TRACING.required, 'axe-core'],
     alias: importNames(),
     // Node's global `Buffer` is a getter, which costs a call at each use. A variable of the bundle costs nothing.
     banner: { js: '"use strict"; var Buffer = globalThis.Buffer;' },
