@@ -24,6 +24,8 @@ export interface AskOptions {
   readonly tryTimeoutUs: number;
   /** Whether it is safe to send the request twice. If true, the client sends the request again after a lost answer. */
   readonly idempotent: boolean;
+  /** Whether the request changes nothing. A lost answer then does not matter, and the error is never `outcome-unknown`. */
+  readonly readOnly?: boolean;
 }
 
 const PAUSE_MIN_US = 10_000;
@@ -96,7 +98,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
         else if (error.kind === 'overloaded') await backoff.pause(leftUs);
         // A rejection applies to one copy of the request only. An earlier copy may have taken effect.
         else if (!mayResend(error, options)) throw lost ?? error;
-        if (error.kind === 'outcome-unknown') lost = error;
+        if (error.kind === 'outcome-unknown' && options.readOnly !== true) lost = error;
       } finally {
         if (stream.inflight === 0 && this.retired.delete(stream)) stream.close();
       }

@@ -1,6 +1,6 @@
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
 import { serveRequests, SynodError } from '@synod/runtime';
-import { FailoverClient } from './failover-client';
+import { type AskOptions, FailoverClient } from './failover-client';
 import { ShardBatcher } from './shard-batcher';
 import { MemoryCluster } from './testing';
 
@@ -25,7 +25,7 @@ function served(login: () => string) {
     oracleProtocol(),
   );
   const target = { name: 'server', candidates: () => ['server:1'], led: false, leader: undefined };
-  const ask = (count: number, options = { idempotent: false }) =>
+  const ask = (count: number, options: Pick<AskOptions, 'idempotent' | 'readOnly'> = { idempotent: false }) =>
     client.ask(target, { kind: 'timestamps', count }, { timeoutUs: 5e6, tryTimeoutUs: 100_000, ...options });
   return { time, valid, ask };
 }
@@ -55,6 +55,14 @@ it.each([
   valid.token = 'new';
   await expect(time.until(ask(1))).rejects.toMatchObject({ kind });
   expect(await time.until(repeated)).toMatchObject({ kind: 'outcome-unknown' });
+});
+
+it('a read fails with the answer of the node, although the answer to an earlier copy was lost', async () => {
+  const { time, valid, ask } = served(() => 'old');
+  const read = ask(500, { idempotent: true, readOnly: true }).catch((error: unknown) => error);
+  await time.advance(5_000);
+  valid.token = 'new';
+  expect(await time.until(read)).toMatchObject({ kind: 'unauthenticated' });
 });
 
 it('a forbidden call does not fail or reorder the other calls of its batch', async () => {

@@ -1,5 +1,5 @@
 import { mutationBytes, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
-import { type ErrorResponse, failureOfRead } from '@synod/runtime';
+import type { ErrorResponse } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
 import type { Routing } from './routing';
@@ -43,15 +43,12 @@ export class ShardRouter {
     const { routing, ports } = this;
     const target =
       request.kind === 'get-recent' ? routing.anyReplica(shard, ports.random.below(1 << 16)) : routing.shard(shard);
-    try {
-      return await this.failover.ask(target, request, {
-        timeoutUs,
-        tryTimeoutUs: TRY_TIMEOUT_US + TRY_US_PER_BYTE * writtenBytes(request),
-        idempotent: true,
-      });
-    } catch (error) {
-      throw onlyReads(request) ? failureOfRead(error) : error;
-    }
+    return this.failover.ask(target, request, {
+      timeoutUs,
+      tryTimeoutUs: TRY_TIMEOUT_US + TRY_US_PER_BYTE * writtenBytes(request),
+      idempotent: true,
+      readOnly: onlyReads(request),
+    });
   }
 
   /** Returns the address of a shard's probable leader; undefined if it is unknown. */

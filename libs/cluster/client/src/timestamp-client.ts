@@ -1,5 +1,5 @@
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
-import { type Cancel, failureOfRead, SynodError, type Traced } from '@synod/runtime';
+import { type Cancel, SynodError, type Traced } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
 import { FailoverClient, type Target } from './failover-client';
@@ -96,7 +96,8 @@ export class TimestampClient {
   private async serve(batch: readonly Waiter[]): Promise<void> {
     const count = batch.reduce((sum, waiter) => sum + waiter.count, 0);
     try {
-      const options = { timeoutUs: TIMEOUT_US, tryTimeoutUs: TRY_TIMEOUT_US, idempotent: true };
+      // A lost timestamp does no harm, so the request counts as a read.
+      const options = { timeoutUs: TIMEOUT_US, tryTimeoutUs: TRY_TIMEOUT_US, idempotent: true, readOnly: true };
       const answer = await this.failover.ask(this.oracle, { kind: 'timestamps', count }, options);
       let next = answer.first;
       for (const waiter of batch) {
@@ -104,9 +105,7 @@ export class TimestampClient {
         next += BigInt(waiter.count);
       }
     } catch (error) {
-      // A lost timestamp does no harm, so the error is never `outcome-unknown`.
-      const failure = failureOfRead(error);
-      for (const waiter of batch) waiter.reject(failure);
+      for (const waiter of batch) waiter.reject(error);
     }
   }
 }
