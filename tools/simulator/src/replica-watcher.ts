@@ -8,6 +8,7 @@ import {
   NO_BALLOT,
   type ReplicaRecord,
   fencingBallotOf,
+  type Value,
   type Vote,
 } from '@synod/paxos';
 import type { Member, RecoveredState, ReplicationObserver } from '@synod/groups';
@@ -20,6 +21,8 @@ interface Vouched {
 
 /** Listener through which an additional checker observes the logs of the Paxos groups. */
 export interface LogListener {
+  /** Observes a value that a leader asks a member to vote for. */
+  proposed(group: string, value: Value): void;
   /** Observes a vote after the voter has synced it to disk. */
   voted(group: string, by: Member, vote: Pick<Vote, 'instance' | 'ballot'>): void;
   /** Observes each log entry once, when the first replica applies the entry. */
@@ -61,6 +64,10 @@ export class ReplicaWatcher implements ReplicationObserver {
         return;
       default:
     }
+  }
+
+  sentNow(group: string, { message }: Envelope): void {
+    if (message.kind === 'accept') this.listener?.proposed(group, message.value);
   }
 
   applied(group: string, by: Member, delivery: Delivery): void {

@@ -89,6 +89,8 @@ export interface RecoveredState {
 export interface ReplicationObserver {
   /** Called for each outgoing message that may be sent only after its log record is durable, such as a vote. */
   vouched(group: GroupId, from: Member, envelope: Envelope): void;
+  /** Called for each outgoing message that does not wait for the disk, such as a proposal. */
+  sentNow?(group: GroupId, envelope: Envelope): void;
   applied(group: GroupId, by: Member, delivery: Delivery): void;
   /** Called at a restart, before the replica starts. */
   recovered(group: GroupId, by: Member, records: readonly ReplicaRecord[], rebuilt: RecoveredState): void;

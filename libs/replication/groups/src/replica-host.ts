@@ -331,7 +331,10 @@ export class ReplicaHost {
     const vouching: { group: HostedGroup<unknown>; envelope: Envelope }[] = [];
     for (const { group, effects } of stepped) {
       for (const effect of effects) {
-        for (const envelope of effect.sendNow) this.send(group, envelope);
+        for (const envelope of effect.sendNow) {
+          this.options.observer?.sentNow?.(group.bootstrap.group, envelope);
+          this.send(group, envelope);
+        }
         for (const record of effect.persist) records.push({ group: group.bootstrap.group, record });
         for (const envelope of effect.send) vouching.push({ group, envelope });
         for (const from of effect.needsSnapshot) this.fetchSnapshot(group, from);

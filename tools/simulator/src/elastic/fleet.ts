@@ -45,7 +45,7 @@ export class Fleet {
    * lose data again.
    */
   toleratesLossOf({ name }: Machine): boolean {
-    const shards = [...this.members.configurations.values()].map(({ members }) => members);
+    const shards = this.members.possibleConfigurations().map(({ members }) => members);
     const lost = shards.flat().filter((member) => !this.exists(member));
     const keepsTwo = shards.every(
       (members) => members.filter(({ nodeId, learner }) => nodeId !== name && !learner).length >= 2,

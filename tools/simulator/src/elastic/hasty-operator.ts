@@ -1,8 +1,8 @@
-import { DEFAULT_SETTINGS, type SettingsChange } from '@synod/metadata';
+import type { SettingsChange } from '@synod/metadata';
 import { Draws } from '@synod/simulation';
 import { type ClientHost, endOfFailure, pause, sleep, type Workload } from '../workload/workload';
 import type { Fleet, Machine } from './fleet';
-import { insist, settled } from './settling';
+import { insist, restoreSettings, settled } from './settling';
 
 const ACTIONS = ['join', 'drain', 'undrain', 'lose-disk', 'lose-node', 'restart', 'pause', 'shrink'] as const;
 type Action = (typeof ACTIONS)[number];
@@ -58,8 +58,7 @@ export class HastyOperator implements Workload {
   async finish(host: ClientHost): Promise<void> {
     const { fleet, leaving } = this;
     const { admin } = this.fleet.cluster;
-    // A final read may first wait on a dead connection to a restarted node. With a short retention, its snapshot would expire meanwhile.
-    await admin.changeSettings({ paused: false, replicas: 3, retentionMs: DEFAULT_SETTINGS.retentionMs });
+    await restoreSettings(fleet);
     for (const machine of [...fleet.present, ...fleet.absent]) {
       if (fleet.present.filter((each) => !leaving.has(each)).length >= 3) break;
       if (fleet.absent.includes(machine)) fleet.switchOn(machine);

@@ -1,6 +1,6 @@
 import type { GroupConfiguration, GroupId, GroupMember, Member } from '@synod/groups';
 import { invariant } from '@synod/invariant';
-import { changeIn, type Delivery, formatBallot, type Vote, voters } from '@synod/paxos';
+import { changeIn, type Delivery, formatBallot, type Value, type Vote, voters } from '@synod/paxos';
 import type { Cancel } from '@synod/runtime';
 import type { World } from '@synod/simulation';
 import type { LogListener } from '../replica-watcher';
@@ -34,6 +34,8 @@ export class MemberWatcher implements LogListener {
   private hasGrown = false;
   /** Number of learners that have become voters. */
   promotions = 0;
+  /** Proposed configurations of each shard. A majority may have voted for one before any replica knows it. */
+  private readonly proposals = new Map<GroupId, GroupConfiguration[]>();
   /** Votes for each log position. */
   private readonly votes = new Map<string, { readonly replicaId: number; readonly ballot: string }[]>();
   private readonly listeners = new Set<(change: MemberChange) => void>();
@@ -43,6 +45,16 @@ export class MemberWatcher implements LogListener {
   onChange(listener: (change: MemberChange) => void): Cancel {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
+  }
+
+  /** Returns the configurations that shards have, or may get from a proposal that is still open. */
+  possibleConfigurations(): GroupConfiguration[] {
+    return [...this.configurations].flatMap(([group, chosen]) => [chosen, ...this.openProposals(group)]);
+  }
+
+  proposed(group: GroupId, value: Value): void {
+    const proposal = changeIn<GroupMember>(value);
+    if (proposal !== undefined) this.proposals.set(group, [...this.openProposals(group), proposal]);
   }
 
   voted(group: GroupId, { replicaId }: Member, { instance, ballot }: Pick<Vote, 'instance' | 'ballot'>): void {
@@ -64,6 +76,11 @@ export class MemberWatcher implements LogListener {
     if (new Set(after.members.map(({ nodeId }) => nodeId)).size < after.members.length)
       this.world.probes.sometimes('node-is-a-member-twice');
     for (const listener of this.listeners) listener({ leader, members: [...before.members, ...after.members] });
+  }
+
+  private openProposals(group: GroupId): GroupConfiguration[] {
+    const chosenVersion = this.configurations.get(group)?.version ?? 0;
+    return (this.proposals.get(group) ?? []).filter(({ version }) => version > chosenVersion);
   }
 
   private checkMajority(place: string, voterIds: readonly number[]): void {

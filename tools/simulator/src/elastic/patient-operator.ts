@@ -4,7 +4,7 @@ import { Broken } from '../broken';
 import type { ClientHost, Workload } from '../workload/workload';
 import { fewestMoves } from './fewest-moves';
 import type { Fleet, Machine } from './fleet';
-import { insist, settled } from './settling';
+import { insist, restoreSettings, settled } from './settling';
 
 /** Limit on the number of replica moves, as a multiple of the minimum number needed. */
 const MOVES_PER_OPTIMUM_MAX = 1.05;
@@ -54,8 +54,9 @@ export class PatientOperator implements Workload {
     cluster.world.probes.sometimes('moves-counted');
   }
 
-  finish(host: ClientHost): Promise<void> {
-    return settled(this.fleet, host);
+  async finish(host: ClientHost): Promise<void> {
+    await restoreSettings(this.fleet);
+    await settled(this.fleet, host);
   }
 
   check() {

@@ -1,5 +1,5 @@
 import { slotPrefix } from '@synod/groups';
-import { readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
+import { DEFAULT_SETTINGS, readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
 import { prefixEnd } from '@synod/runtime';
 import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
 import { Broken } from '../broken';
@@ -29,6 +29,14 @@ export async function settled(fleet: Fleet, host: ClientHost): Promise<void> {
     if (flaws.length === 0) return;
     if (world.now > giveUpUs) throw new Broken('liveness', 'store-settles', flaws.join('; '));
   }
+}
+
+/**
+ * Restores the default settings that the final reads need. A final read may first wait on a dead connection to a restarted node. With a
+ * short retention, its snapshot would expire meanwhile.
+ */
+export function restoreSettings({ cluster }: Fleet): Promise<void> {
+  return cluster.admin.changeSettings({ paused: false, replicas: 3, retentionMs: DEFAULT_SETTINGS.retentionMs });
 }
 
 /** Repeats a request until the request succeeds. */
