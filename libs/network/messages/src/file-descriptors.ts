@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import 'protobufjs/ext/descriptor';
+import descriptorSchema from 'protobufjs/google/protobuf/descriptor.json';
 import { DESCRIPTOR_SET_BASE64 } from './gen/schema';
 
 /** Descriptor of a .proto file, with the data that a gRPC reflection service needs. */
@@ -113,7 +113,9 @@ function joined(scope: string | undefined, { name = '' }: Named): string {
   return scope === undefined || scope === '' ? name : `${scope}.${name}`;
 }
 
+let descriptorRoot: protobuf.Root | undefined;
+
 function fileDescriptorType(): protobuf.Type {
-  const root = (protobuf as unknown as { descriptor: protobuf.Namespace }).descriptor;
-  return root.lookupType('FileDescriptorProto');
+  descriptorRoot ??= protobuf.Root.fromJSON(descriptorSchema);
+  return descriptorRoot.lookupType('.google.protobuf.FileDescriptorProto');
 }

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
+import { SCHEMA_JSON } from './gen/schema';
 import type { MessageTypes } from './gen/types';
 import { messageCodec } from './message-codec';
 import { messageType } from './schema';
@@ -53,7 +54,7 @@ function typesIn(namespace: protobuf.NamespaceBase): protobuf.Type[] {
 }
 
 it('the codec of every message type agrees with plain protobufjs', () => {
-  const types = typesIn(messageType('mvccpb.KeyValue').root);
+  const types = typesIn(protobuf.Root.fromJSON(JSON.parse(SCHEMA_JSON) as protobuf.INamespace));
   expect(types.length).toBeGreaterThan(100);
   for (const type of types) {
     const codec = messageCodec(type.fullName.slice(1) as keyof MessageTypes);

@@ -1,14 +1,19 @@
 import protobuf from 'protobufjs';
 import { SCHEMA_JSON } from './gen/schema';
 
-let root: protobuf.Root | undefined;
+let root: protobuf.Namespace | undefined;
+/** Message types whose fields are resolved. */
+const resolved = new Set<protobuf.Type>();
 
-/** Returns the schema of all files in protos/. The first call builds the schema. */
-function schema(): protobuf.Root {
+/**
+ * Returns the schema of all files in protos/. The first call builds the schema, but resolves no types. Resolving all of them would slow down
+ * the start of every program, and most programs use only a few.
+ */
+function schema(): protobuf.Namespace {
   // Without the package "long", protobufjs reads 64-bit integers as numbers and silently loses precision above 2^53.
   if (protobuf.util.Long === undefined)
     throw new Error('the package "long" is missing; protobufjs needs it: run npm ci');
-  root ??= protobuf.Root.fromJSON(JSON.parse(SCHEMA_JSON) as protobuf.INamespace);
+  root ??= new protobuf.Root().addJSON((JSON.parse(SCHEMA_JSON) as protobuf.INamespace).nested ?? {});
   return root;
 }
 
@@ -17,7 +22,21 @@ function schema(): protobuf.Root {
  * @throws {Error} if protos/ does not contain this type
  */
 export function messageType(name: string): protobuf.Type {
-  return schema().lookupType(`.${name}`);
+  const type = schema().lookupType(`.${name}`);
+  resolve(type);
+  return type;
+}
+
+/** Prepares a message type for encoding and decoding, together with the types of its fields. */
+function resolve(type: protobuf.Type): void {
+  if (resolved.has(type)) return;
+  resolved.add(type);
+  // A nested type inherits its wire format, such as the packing of lists, from the enclosing type.
+  if (type.parent instanceof protobuf.Type) resolve(type.parent);
+  type.resolveAll();
+  for (const { resolvedType } of type.fieldsArray) {
+    if (resolvedType instanceof protobuf.Type) resolve(resolvedType);
+  }
 }
 
 /**

@@ -47,17 +47,19 @@ function createDefinition(name: string): Record<string, MethodDefinition<Message
         path: `/${name}/${method.name}`,
         requestStream: method.requestStream === true,
         responseStream: method.responseStream === true,
-        requestSerialize: (message) => request.encode(message),
-        requestDeserialize: (bytes) => request.decode(bytes),
-        responseSerialize: (message) => response.encode(message),
-        responseDeserialize: (bytes) => response.decode(bytes),
+        requestSerialize: (message) => request().encode(message),
+        requestDeserialize: (bytes) => request().decode(bytes),
+        responseSerialize: (message) => response().encode(message),
+        responseDeserialize: (bytes) => response().decode(bytes),
       };
       return [method.name, definition];
     }),
   );
 }
 
-function codecOf(type: { readonly fullName: string } | null): MessageCodec<unknown, unknown> {
+/** Returns a function that creates a codec at its first call. Most programs use only a few methods of a service. */
+function codecOf(type: { readonly fullName: string } | null): () => MessageCodec<unknown, unknown> {
   if (type === null) throw new Error('a method of the schema has a type that is not in it');
-  return messageCodec(type.fullName.slice(1) as keyof MessageTypes);
+  let codec: MessageCodec<unknown, unknown> | undefined;
+  return () => (codec ??= messageCodec(type.fullName.slice(1) as keyof MessageTypes));
 }
