@@ -21,15 +21,15 @@ const SEEDS = {
   users: 20,
   jobs: 1000,
 };
-/**
- * List of `area=count` pairs: the number of seeds that the `simulation` stage runs on the unmodified code. The `mutants` stage does not
- * need to run these seeds again as a control.
- */
-const SOUND_THROUGH = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
+/** `SEEDS` as `area=count` pairs. The `simulation` stage runs these seeds, so the `mutants` stage needs no control runs for them. */
+const SEED_PAIRS = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
 
-const seedsOf = (area) => () => simulator(['--area', area, '--seeds', String(SEEDS[area])]);
-const lint = (files = []) => check(bin('oxlint'), ['--type-aware', '-c', 'oxlint.config.mjs', ...files]);
-const tsc = (project) => () => check(process.execPath, ['node_modules/ts7/bin/tsc', '--noEmit', '-p', project]);
+// `GOMAXPROCS` limits the linter to one type checker, for the same reason as in `tsc` below.
+const lint = (files = []) =>
+  check(bin('oxlint'), ['--type-aware', '-c', 'oxlint.config.mjs', ...files], { env: { GOMAXPROCS: '1' } });
+// Parallel checkers each check the shared types again, which nearly doubles the CPU time. The other lane can use the second core.
+const tsc = (project) => () =>
+  check(process.execPath, ['node_modules/ts7/bin/tsc', '--noEmit', '--checkers', '1', '-p', project]);
 // Code for the browser has its own project, so that no other code sees the types of the DOM.
 const typecheck = inSequence(tsc('tsconfig.json'), tsc('tools/playground/browser'), tsc('apps/console/browser'));
 const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
@@ -49,8 +49,8 @@ const LANES = [
     contracts,
     // The heap of a worker grows with each file, which slows garbage collection. The limit makes Jest replace the worker.
     unit: () => jest('unit', ['--config', 'jest.config.cjs', '--workerIdleMemoryLimit=600MB']),
-    simulation: inSequence(...Object.keys(SEEDS).map(seedsOf)),
-    mutants: () => simulator(['--mutants', '--recorded', '--sample', '--sound-through', ...SOUND_THROUGH]),
+    simulation: () => simulator(['--areas', ...SEED_PAIRS]),
+    mutants: () => simulator(['--mutants', '--recorded', '--sample', '--sound-through', ...SEED_PAIRS]),
   },
 ];
 

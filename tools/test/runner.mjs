@@ -23,12 +23,12 @@ const scratch = mkdtempSync(path.join(tmpdir(), 'synod-test-'));
  * @param report path of the report file, which the command writes after its last test
  * @returns exit code and output; the code is 1 if the command hung or leaked a process
  */
-function run(command, args, { onLine = () => undefined, report = undefined, minutesMax = 45 } = {}) {
+function run(command, args, { onLine = () => undefined, report = undefined, minutesMax = 45, env = {} } = {}) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd: WORKSPACE,
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, FORCE_COLOR: '0', TMPDIR: scratch },
+      env: { ...process.env, ...env, FORCE_COLOR: '0', TMPDIR: scratch },
       detached: true, // A process group of its own, so that all of it can be killed.
     });
     running.add(child.pid);
@@ -77,8 +77,8 @@ function killGroup(pid) {
 export const bin = (name) => path.join(WORKSPACE, 'node_modules/.bin', name);
 
 /** Runs a command as a test stage, which passes if the exit code is 0. */
-export async function check(command, args) {
-  const { code, output } = await run(command, args);
+export async function check(command, args, options = {}) {
+  const { code, output } = await run(command, args, options);
   return { passed: code === 0 ? 1 : 0, failed: code === 0 ? 0 : 1, notRun: [], output };
 }
 

@@ -13,15 +13,18 @@ import { SoundSeeds } from './sound-seeds';
 /** Path of the bundled `seed-main.ts`. */
 const SEED_PROGRAM = path.join(__dirname, 'seed-main.js');
 
+type NumbersByArea = Partial<Record<AreaName, number>>;
+
 interface Options {
   readonly area?: AreaName;
+  readonly areas?: NumbersByArea;
   readonly seeds: number;
   readonly first: number;
   readonly seed?: number;
   readonly mutants?: boolean | readonly string[];
   readonly recorded?: boolean;
   readonly sample?: boolean;
-  readonly soundThrough: Partial<Record<AreaName, number>>;
+  readonly soundThrough: NumbersByArea;
   readonly counts?: boolean;
   readonly trace?: boolean;
 }
@@ -36,6 +39,11 @@ async function main(): Promise<void> {
       ).choices(Object.keys(AREAS)),
     )
     .option('--seeds <count>', 'number of seeds to run', positive, 200)
+    .addOption(
+      new Option('--areas <area=count...>', 'several areas, each with its number of seeds')
+        .argParser(withPair)
+        .conflicts(['area', 'seeds', 'seed', 'mutants']),
+    )
     .option('--first <seed>', 'first seed', whole, 1)
     .option('--seed <seed>', 'run only this seed, and print the digest of its trace', whole)
     .option('--trace', 'with --seed: print the full trace')
@@ -45,7 +53,7 @@ async function main(): Promise<void> {
     .option(
       '--sound-through <area=seed...>',
       'with --mutants: seeds of an area up to this one are known to pass without a bug',
-      withSoundSeed,
+      withPair,
       {},
     )
     .option('--counts', 'print "N passed, N failed" as the last line')
@@ -75,24 +83,39 @@ async function one(seed: number, options: Options): Promise<void> {
   process.exitCode = result.fault === undefined ? 0 : 1;
 }
 
+/** Simulates many seeds. All areas share their processes, because a new process needs several runs to reach its full speed. */
 async function campaign(options: Options): Promise<{ passed: number; failed: number }> {
-  const area = areaOf(options);
-  const { rareStates, rareStatesFromSeeds } = AREAS[area];
-  const sum = new Campaign();
-  const seeds = Array.from({ length: options.seeds }, (_, index) => options.first + index);
-  for await (const result of runSeeds(SEED_PROGRAM, area, seeds, { processes: availableParallelism() })) {
-    sum.add(result);
-    if (result.fault !== undefined) printFailure(result, areaOf(options));
-    if (sum.seeds % Math.max(50, Math.ceil(options.seeds / 20)) === 0)
-      process.stderr.write(`${sum.seeds} of ${options.seeds} seeds, ${sum.failures.length} failed\n`);
+  const plan = Object.entries(options.areas ?? { [areaOf(options)]: options.seeds }) as [AreaName, number][];
+  const sums = new Map(plan.map(([area]) => [area, new Campaign()]));
+  const runs = plan.flatMap(([area, length]) =>
+    Array.from({ length }, (_, index) => ({ area, seed: options.first + index })),
+  );
+  const total = { passed: 0, failed: 0 };
+  for await (const result of runSeeds(SEED_PROGRAM, runs, { processes: availableParallelism() })) {
+    sums.get(result.area)?.add(result);
+    total[result.fault === undefined ? 'passed' : 'failed']++;
+    if (result.fault !== undefined) printFailure(result, result.area);
+    const done = total.passed + total.failed;
+    if (done % Math.max(50, Math.ceil(runs.length / 20)) === 0)
+      process.stderr.write(`${done} of ${runs.length} seeds, ${total.failed} failed\n`);
   }
+  for (const [area, sum] of sums) {
+    if (sums.size > 1) process.stdout.write(`\narea ${area}\n`);
+    total.failed += printSum(sum, area);
+  }
+  return total;
+}
+
+/** Prints the result of one area. Returns the number of rare states that its seeds should have reached, but did not. */
+function printSum(sum: Campaign, area: AreaName): number {
+  const { rareStates, rareStatesFromSeeds } = AREAS[area];
   process.stdout.write(`${sum.lines(rareStates).join('\n')}\n`);
-  const missing = options.seeds >= rareStatesFromSeeds ? sum.neverReached(rareStates) : [];
+  const missing = sum.seeds >= rareStatesFromSeeds ? sum.neverReached(rareStates) : [];
   for (const state of missing) process.stdout.write(`FAILED: no seed reached the rare state ${state}\n`);
   const failed = sum.failures.length + missing.length;
   const named = sum.failures.map(({ seed, fault }) => `${seed} (${fault?.name ?? ''})`).join(', ');
   process.stdout.write(failed === 0 ? 'clean\n' : `FAILED: ${failed}${named === '' ? '' : `; seeds ${named}`}\n`);
-  return { passed: sum.seeds - sum.failures.length, failed };
+  return missing.length;
 }
 
 async function mutants(options: Options): Promise<{ passed: number; failed: number }> {
@@ -152,11 +175,11 @@ function whole(text: string): number {
   return value;
 }
 
-/** Parses `area=seed`, and adds the pair to the earlier pairs. */
-function withSoundSeed(text: string, earlier: Options['soundThrough']): Options['soundThrough'] {
-  const [area = '', seed] = text.split('=');
-  if (!(area in AREAS) || seed === undefined) throw new InvalidArgumentError('expected a pair such as store=40');
-  return { ...earlier, [area]: whole(seed) };
+/** Parses `area=number`, and adds the pair to the earlier pairs. */
+function withPair(text: string, earlier: NumbersByArea | undefined): NumbersByArea {
+  const [area = '', number] = text.split('=');
+  if (!(area in AREAS) || number === undefined) throw new InvalidArgumentError('expected a pair such as store=40');
+  return { ...earlier, [area]: whole(number) };
 }
 
 /** Parses a positive integer. */

@@ -44,7 +44,8 @@ export async function hunt(
     let tried = 0;
     // Disable V8's optimizing compiler for a single run, because the optimization would take longer than it saves.
     const pool = recordedOnly ? { processes: 1, flags: ['--no-opt'] } : { processes: availableParallelism() };
-    for await (const result of runSeeds(program, mutant.area, seeds, pool)) {
+    const runs = seeds.map((seed) => ({ area: mutant.area, seed }));
+    for await (const result of runSeeds(program, runs, pool)) {
       tried++;
       if (result.fault === undefined) continue;
       if (!mutant.killedBy.includes(result.fault.name)) {

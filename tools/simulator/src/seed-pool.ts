@@ -8,6 +8,12 @@ const SEED_TIMEOUT_MS = 120_000;
 /** Limits garbage collection to one thread. There is already one process per CPU core, so more threads would only compete for the cores. */
 const ONE_COLLECTOR = '--single-threaded-gc';
 
+/** One simulation. */
+export interface Run {
+  readonly area: AreaName;
+  readonly seed: number;
+}
+
 export interface PoolOptions {
   readonly processes: number;
   /** Command-line flags for Node. */
@@ -46,17 +52,16 @@ export class SeedProcess {
 }
 
 /**
- * Runs one simulation per seed in a pool of child processes. Yields results as they finish.
+ * Runs simulations in a pool of child processes. Yields results as they finish.
  * @param program path of the bundled `seed-main.ts`, which may contain a planted bug
  */
 export async function* runSeeds(
   program: string,
-  area: AreaName,
-  seeds: Iterable<number>,
+  runs: Iterable<Run>,
   { processes: count, flags }: PoolOptions,
-): AsyncGenerator<SeedResult> {
-  const queue = seeds[Symbol.iterator]();
-  const finished: SeedResult[] = [];
+): AsyncGenerator<Run & SeedResult> {
+  const queue = runs[Symbol.iterator]();
+  const finished: (Run & SeedResult)[] = [];
   let wake: () => void = () => undefined;
   const processes = Array.from({ length: count }, () => new SeedProcess(program, flags));
   let running = count;
@@ -64,7 +69,9 @@ export async function* runSeeds(
 
   const work = async (process: SeedProcess): Promise<void> => {
     for (let next = queue.next(); next.done !== true && !over; next = queue.next()) {
-      finished.push(await process.run(area, next.value));
+      const { area, seed } = next.value;
+      const result = await process.run(area, seed);
+      finished.push({ area, ...result });
       wake();
     }
     process.kill();
