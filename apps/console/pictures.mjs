@@ -10,7 +10,7 @@ import { buildProject, WORKSPACE } from '../../tools/build/build.mjs';
 
 const PICTURES = { 'console.png': 'en', 'console.zh-CN.png': 'zh-CN' };
 const PORT_BASE = '7379';
-/** Time between two steps of the story. The charts need some history. */
+/** Time between two steps of the screenshot scenario, so that the charts have some history to show. */
 const STEP_MS = 40_000;
 const PATIENCE_MS = 120_000;
 

@@ -27,7 +27,7 @@ async function run(...args: readonly string[]): Promise<{ code: number; out: str
 
 const connection = (): string[] => ['--endpoints', cluster.consensus.join(), '--certs-dir', cluster.certsDir!];
 
-/** Runs the doctor until the report meets a condition. A node on a busy machine may miss a deadline. */
+/** Reruns the doctor until its report meets a condition. Retries are needed because a node on a busy machine may miss a deadline. */
 function reportWhere(what: string, holds: (report: Report) => boolean, flags = connection()) {
   return eventually(what, async () => {
     const { code, out } = await run('doctor', '--report', '-', ...flags);

@@ -38,7 +38,7 @@ async function query(expr: string): Promise<Sample[]> {
   return (await api<{ result: Sample[] }>(`query?query=${encodeURIComponent(expr)}`)).result;
 }
 
-/** Returns prometheus.yml with its lines for a secure cluster, with the addresses of this cluster, and with short intervals. */
+/** Returns prometheus.yml adapted for this test: TLS settings uncommented, this cluster's addresses as targets, and short intervals. */
 function configuration(): string {
   const targets = cluster.processes.map(({ address }) => httpAddressOf(address));
   return readMonitoring('prometheus.yml')

@@ -65,7 +65,7 @@ export async function targetOf(options: EndpointOptions): Promise<Target> {
   return { ...(await namedTarget(options)), endpoints: await endpointsOf(options) };
 }
 
-/** Returns the target with all members that the options name, whether they run or not. May prompt for a password. */
+/** Returns the connection target: the caller's identity and all members named in the options, running or not. May prompt for a password. */
 export async function namedTarget(options: EndpointOptions): Promise<Target> {
   const { addresses: endpoints } = namedEndpoints(options);
   const identity = await identityOf(options, {

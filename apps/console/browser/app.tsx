@@ -115,14 +115,14 @@ function Frame({ children }: { children: preact.ComponentChildren }) {
   );
 }
 
-/** Shows a sentence instead of a view that cannot be drawn, and tries again whenever `news` changes. */
+/** Error boundary that shows a notice if its children fail to render. It renders them again whenever the `news` prop changes. */
 function Guarded({ news, children }: { news: unknown; children: preact.ComponentChildren }) {
   const [error, retry] = useErrorBoundary() as [Error | undefined, () => void];
   useEffect(() => void (error && retry()), [news]);
   return error ? <Notice failure={{ kind: 'internal', message: String(error) }} /> : <>{children}</>;
 }
 
-/** Opens a page for the keys 1 to 5, and moves to the search field for the slash. */
+/** Handles keyboard shortcuts: `1` to `5` open a page, and `/` focuses the search field. */
 function followShortcut(event: KeyboardEvent): void {
   if (event.target instanceof HTMLInputElement || event.altKey || event.ctrlKey || event.metaKey) return;
   const page = PAGES[Number(event.key) - 1];

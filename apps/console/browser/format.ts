@@ -26,7 +26,7 @@ export function durationText(ms: number): string {
   return `${numberText(ms / size)}\u00a0${unit}`;
 }
 
-/** Formats a moment in the visitor's time zone. A moment of the last day needs no date. */
+/** Formats a timestamp in the visitor's time zone. Omits the date if the timestamp is within 24 hours of now. */
 export function timeText(ms: number): string {
   return (Math.abs(Date.now() - ms) < DAY_MS ? TIME : DATE_AND_TIME).format(ms);
 }

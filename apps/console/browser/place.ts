@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 export const PAGES = ['overview', 'coordination', 'store', 'jobs', 'nodes'] as const;
 export type PageName = (typeof PAGES)[number];
 
-/** Page and its parameters. They live in the address, as `#store?prefix=user/`, so every view has a link. */
+/** Current page and its parameters. Both are stored in the URL, as in `#store?prefix=user/`, so every view has a link. */
 export interface Place {
   readonly page: PageName;
   readonly query: Readonly<Record<string, string | undefined>>;

@@ -1,14 +1,14 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Answer, CallName, Failure, RequestOf, ResultOf } from '../src/api';
 
-/** Name under which the tab stores its token. A cookie would also go to every other port of the host, where jobs may listen. */
+/** Key of the token in `sessionStorage`. A cookie is unsafe: browsers send it to every port of the host, and a job may listen on one. */
 const TOKEN = 'synod-token';
 /** Time limit for one call. The server's own limits are shorter. */
 const CALL_MS = 45_000;
 const REFRESH_MS = 1_000;
-/** Pause after a refusal. Nodes log each refusal. */
+/** Delay before retrying a call that failed with `permission-denied`. The delay is long because nodes log each denial. */
 const REFUSED_MS = 30_000;
-/** Factor between the duration of a call and the pause after it, so that a costly list takes a small share of the cluster's time. */
+/** Pause after a call, as a multiple of the call's duration. Expensive calls thus repeat less often, which limits the cluster's load. */
 const REST_FACTOR = 4;
 const REST_MS_MAX = 10_000;
 
@@ -110,7 +110,10 @@ export function useLive<Name extends CallName>(
   return state.question === question ? state : {};
 }
 
-/** Calls the server. The call `cluster` runs on every page, so it also replaces a token that has ended, such as after a restart. */
+/**
+ * Calls the server. If the `cluster` call finds the token invalid, for example after a restart, gets a new token and retries. Only that
+ * call needs this check, because every page makes it.
+ */
 async function ask<Name extends CallName>(name: Name, request: RequestOf<Name>, signal: AbortSignal) {
   const token = sessionStorage.getItem(TOKEN);
   const answer = await call(name, request, signal);

@@ -29,7 +29,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     for (const step of steps) await persistently<unknown>(step).catch(unlessDone);
   }
 
-  /** Calls the server from the page, as a visitor could who does not keep to the buttons. */
+  /** Calls the server's API directly from the page, as a visitor could do to bypass the user interface. */
   const call = (name: string, request: object): Promise<unknown> =>
     visitor.page.evaluate(`fetch('api/${name}', { method: 'POST', body: ${JSON.stringify(JSON.stringify(request))},
       headers: { 'x-synod-token': sessionStorage.getItem('synod-token') } }).then((response) => response.json())`);

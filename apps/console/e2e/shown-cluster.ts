@@ -13,13 +13,13 @@ import { isKind } from '../src/failure';
 const KV = serviceDefinition('etcdserverpb.KV');
 const LOCK = serviceDefinition('v3lockpb.Lock');
 
-/** Key with a control character, invalid UTF-8, markup and Chinese, and the text that the console shows for the key. */
+/** Test key that contains a control character, invalid UTF-8, markup and Chinese. `text` is the form that the console shows. */
 export const ODD_KEY = {
   bytes: Buffer.concat([Buffer.from('odd/\0'), Buffer.from([0xff]), Buffer.from('<img src=x>&#?键')]),
   text: 'odd/\\x00\\xff<img src=x>&#?键',
 };
 
-/** Job that logs, skips one record in line 6, and then waits for ever if its input has the word "wait". */
+/** Source of a test job that logs each record. It throws in line 6 for the value "rotten", which is skipped, and hangs on "wait". */
 const JOB = `import { defineJob } from 'synod/jobs';
 export default defineJob({
   onError: 'skip',
@@ -95,7 +95,10 @@ export class ShownCluster {
     return new ShownCluster(folder, up, ready, synod);
   }
 
-  /** Writes keys with history, odd bytes and a value of 1 MiB. Opens a watch, and a lock with one waiter. */
+  /**
+   * Writes test data: keys with several versions, a key with unusual bytes, and a 1 MiB value. Opens a watch, and creates a lock with one
+   * waiter.
+   */
   async populate(): Promise<{ holder: string; waiter: string }> {
     const { kv, coordination } = this.synod;
     const huge = Buffer.alloc(2 ** 20, 'abc ');

@@ -11,7 +11,7 @@ export class Visitor extends BrowserTab {
     return visitor;
   }
 
-  /** Sends the login form, and again as long as the cluster is too slow to check the password. */
+  /** Submits the login form. Retries while the cluster is too slow to check the password. */
   async signIn(user: string, password: string): Promise<void> {
     await this.page.getByLabel('User').fill(user);
     await this.page.getByLabel('Password').fill(password);

@@ -51,7 +51,7 @@ export interface ClusterView {
   clusterId?: string | undefined;
   /** Reason why the coordination service does not answer. The shards then show their last known state. */
   failure?: Failure | undefined;
-  /** Whether the cluster has refused this user the measurements of the nodes. */
+  /** Whether this user was denied access to the nodes' metrics. */
   restricted: boolean;
   nodes: NodeView[];
   shards: ShardView[];
@@ -134,7 +134,7 @@ export interface Shown {
 
 export interface Listing {
   prefix: string;
-  /** `next` of the previous page; empty for the first page. */
+  /** Pagination cursor: the `next` value of the previous page, or empty for the first page. */
   from: string;
 }
 
@@ -143,7 +143,7 @@ export interface Page<Row> {
   next?: string | undefined;
 }
 
-/** Part of an answer that combines several nodes. */
+/** Fields of a response that merges results from several nodes and may be incomplete. */
 export interface Partly {
   /** Ids of the nodes that did not answer. */
   missing: string[];

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Shown } from './api';
 
-/** Length up to which a key appears in full. Every key of the store fits. */
+/** Maximum number of bytes of a key that the console shows. No key in the store is longer. */
 export const KEY_SHOWN_BYTES = 4_096;
 
 /** Characters that would be invisible, reorder the text around them, or look like an escape. */
@@ -34,7 +34,9 @@ export function shownKey(key: Buffer): Shown {
   return shown(key, KEY_SHOWN_BYTES, '');
 }
 
-/** Returns the beginning of a value. Line breaks, tabs and backslashes stay, because nobody types a value back in. */
+/**
+ * Returns the beginning of a value for display. Line breaks, tabs and backslashes are not escaped, because the text is never parsed back.
+ */
 export function shownValue(value: Buffer, bytesMax: number): Shown {
   return shown(value, bytesMax, '\n\t\\');
 }

@@ -147,7 +147,10 @@ export class Calls {
     };
   }
 
-  /** Kills, starts, pauses or resumes a node. No service does this, so the console relies on the cluster's latest verdict on the visitor. */
+  /**
+   * Kills, starts, pauses or resumes a node. The console performs these actions itself, so it must also authorize them. It uses the result
+   * of the cluster's latest permission check for the visitor.
+   */
   private async act(observer: Observer, name: string, action: RequestOf<'nodeAction'>['action']): Promise<object> {
     if (this.local === undefined) throw new SynodError('failed-precondition', 'this is not a development cluster');
     await observer.look();

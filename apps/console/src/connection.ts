@@ -14,7 +14,7 @@ export interface Clients {
   readonly jobs: MapReduceClient;
 }
 
-/** Answer of consensus members that check users with etcd's flags, outside a secure cluster. */
+/** Error message for a request without a user, from a cluster that uses etcd-style authentication instead of secure mode. */
 const NO_USER = 'etcdserver: user name is empty';
 
 /** Clients that act for one visitor. They connect when they are first needed, and again after `close`. */

@@ -5,7 +5,7 @@ import { SynodError } from '@synod/runtime';
 import { processUsing } from '@synod/service-kit';
 import type { NodeAction } from './api';
 
-/** Time after which a paused node continues by itself. A stopped process cannot notice that its parent has ended. */
+/** Time after which a paused node is resumed automatically. While paused, a process cannot notice that its parent has exited. */
 const PAUSE_MS = 30_000;
 
 /** Development cluster on the console's own machine. */
@@ -14,13 +14,13 @@ export interface LocalClusterOptions {
   /** Folder that contains the data folders of all nodes. */
   readonly folder: string;
   /**
-   * Way in which the console reaches the processes:
+   * Way in which the console controls the nodes' processes:
    * - a supervisor in this process: a killed node stays down until the visitor starts it
-   * - `signals`: other processes supervise the nodes, and start a killed node again
+   * - `signals`: other processes supervise the nodes and restart a killed node
    * - `none`: the console offers no actions
    */
   readonly control: Pick<Supervisor, 'kill' | 'start' | 'running'> | 'signals' | 'none';
-  /** Reports whether the cluster is still starting. A node that dies then would end the start, so the console offers no actions. */
+  /** Reports whether the cluster is still starting. The console offers no actions during startup, because killing a node would abort it. */
   readonly isStarting?: () => boolean;
 }
 

@@ -2,16 +2,16 @@ import { randomBytes } from 'node:crypto';
 import type { PasswordCredentials } from '@synod/metadata';
 import { type Clock, SynodError } from '@synod/runtime';
 
-/** Time without a call after which a session closes its connections. The next call opens them again. */
+/** Idle time after which a session closes its connections. The next request reopens them. */
 const REST_US = 60_000_000;
-/** Time without a call after which a user must sign in again. */
+/** Idle time after which a user must sign in again. */
 const IDLE_US = 30 * 60_000_000;
-/** Time after which a user must sign in again, even with an open page. */
+/** Maximum lifetime of a session. After this time, even an active user must sign in again. */
 const LIFETIME_US = 12 * 3_600_000_000;
 const SESSIONS_MAX = 64;
-/** Number of sessions of one user. A further login ends the user's oldest session, so that one user cannot fill the table. */
+/** Maximum number of sessions per user, so that one user cannot fill the session table. A further login ends the user's oldest session. */
 const USER_SESSIONS_MAX = 8;
-/** Number of passwords from one host that are checked at once. With one limit for all hosts, a stranger could block every login. */
+/** Maximum number of concurrent login attempts per client host. With a single global limit, one attacker could block all logins. */
 const HOST_LOGINS_MAX = 4;
 
 /** State that the console keeps for a visitor. */
@@ -30,8 +30,9 @@ interface Session<V> {
 }
 
 /**
- * Visitors of the console, by token. Each login has its own connection and its own memory of the cluster, so no answer for one user can
- * reach another (invariant `sessions-share-nothing`). Visitors who have not signed in share the console's own token.
+ * Login sessions of the web console, keyed by token. Each session has its own connection and its own cached cluster state, so one user's
+ * data never reaches another user (invariant `sessions-share-nothing`). Anonymous visitors share one session, under the console's own
+ * token.
  */
 export class Sessions<V extends Visit> {
   readonly ownToken = newToken();

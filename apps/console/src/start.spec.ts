@@ -9,7 +9,7 @@ import { consoleIdentity, type RunningConsole, startConsole } from './start';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-console-'));
 const control = { kill: jest.fn(), start: jest.fn(), running: () => [] };
-/** Options of a console whose cluster is gone. */
+/** Options for a console that cannot reach its cluster. */
 const OPTIONS = {
   listen: { host: '127.0.0.1', port: 0 },
   endpoints: ['127.0.0.1:1'],

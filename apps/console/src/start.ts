@@ -87,7 +87,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   };
 }
 
-/** Starts the console of a development cluster. If the usual port is taken, the console takes a free port instead of stopping the cluster. */
+/** Starts the console of a development cluster. If the default port is in use, falls back to a free port instead of failing. */
 export async function startLocalConsole(programs: string, local: LocalClusterOptions): Promise<RunningConsole> {
   const plan = local.plan();
   const certsDir = plan.security?.certsDir;

@@ -133,7 +133,9 @@ export class Worker {
     else this.ledger.session?.send({ report });
   }
 
-  /** Ends the span of an attempt. A stopped attempt is no error: a backup attempt has usually finished first. */
+  /**
+   * Ends an attempt's trace span. A stopped attempt is not marked as an error, because it usually just lost the race to another attempt.
+   */
   private endSpan(attempt: AttemptId, end: AttemptEnd): void {
     this.spans.get(attempt)?.end(end.kind === 'failed' ? end.failure.kind : undefined, { 'synod.outcome': end.kind });
     this.spans.delete(attempt);

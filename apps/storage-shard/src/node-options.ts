@@ -63,7 +63,7 @@ export interface StorageNodeOptions {
   readonly consensus: readonly string[];
   /** Called once if the log or the store fails. The node must then stop. */
   readonly failed: (error: unknown) => void;
-  /** Wraps the handler of all requests, to measure them. */
+  /** Middleware that wraps the node's request handler to record metrics. */
   readonly metered?: (handle: StorageHandler) => StorageHandler;
   readonly times?: ReplicationTimes;
   readonly logLimits?: LogLimits;

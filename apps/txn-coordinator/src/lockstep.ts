@@ -15,7 +15,7 @@ interface Round {
 
 /**
  * Keeps concurrent commits in step, so that they share messages and disk syncs. If several requests are sent together, each response is
- * held back until the other responses arrive. The delay never exceeds a fixed limit or the request's own latency.
+ * held back until the other responses arrive. The delay is capped by both a fixed limit and the request's own latency.
  */
 export class Lockstep {
   private round: Round | undefined;

@@ -20,8 +20,8 @@ export interface Span {
 }
 
 /**
- * Interface for recording traces. The port is absent unless tracing is on, and it is always absent in a simulation. Callers write
- * `tracer?.active()?.child(…)`, so that untraced work does not even evaluate the name and the attributes.
+ * Interface for recording traces. A tracer exists only if tracing is on, and never in a simulation. Callers write
+ * `tracer?.active()?.child(…)`, so that untraced work does not even evaluate the span's name and attributes.
  */
 export interface Tracer {
   /**
@@ -31,9 +31,15 @@ export interface Tracer {
   active(): Span | undefined;
   /** Starts a span below a span of another process. Returns undefined if `traceparent` is absent, invalid or not sampled. */
   resume(traceparent: string | undefined, name: string, attributes?: SpanAttributes, kind?: SpanKind): Span | undefined;
-  /** Calls `work` with `span` as the active span, or without any. Queues use this method to return to the trace of a waiting caller. */
+  /**
+   * Calls `work` with `span` as the active span; if `span` is undefined, no span is active. Queues use this method to resume the trace of a
+   * waiting caller.
+   */
   within<T>(span: Span | undefined, work: () => T): T;
-  /** Calls `work` once for a batch of callers. The work belongs to the first caller's trace, and the other spans get a link to that trace. */
+  /**
+   * Calls `work` once for a batch of callers. The work joins the trace of the first traced caller. The other callers' spans link to that
+   * caller's span.
+   */
   shared<T>(callers: readonly Traced[], work: () => T): T;
 }
 

@@ -6,7 +6,7 @@ const v8 = require('node:v8');
 
 const [checkout, role, ...rest] = process.argv.slice(2);
 
-/** Attempts to connect. On a busy machine, the first ones may time out. */
+/** Maximum number of connection attempts. On a busy machine, the first attempts may time out. */
 const CONNECTS_MAX = 10;
 
 const WORKLOADS = {

@@ -6,7 +6,7 @@ import { HANG_MS, Lab, type Terminal } from './lab';
 
 jest.setTimeout(HANG_MS);
 
-/** Time limit that only catches a hang, for a cluster to notice a change. */
+/** Time limit for a cluster to notice a change. It is generous, because it only has to catch a hang. */
 const NOTICE_MS = 10 * 60_000;
 const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker'];
 const LAB = 'tools/deployment/e2e/lab';

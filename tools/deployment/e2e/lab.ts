@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { eventually, finished, type Finished, WORKSPACE } from '@synod/harness';
 
-/** Time limit that only catches a hang. A command may build an image on a busy machine. */
+/** Time limit for a command or a test. It is generous, because a command may build an image on a busy machine. */
 export const HANG_MS = 40 * 60_000;
 /** Root file system of Debian. It is kept between runs like any other build product, because making it takes minutes. */
 const DEBIAN = path.join(WORKSPACE, 'dist/debian.tar');
@@ -18,7 +18,7 @@ export interface Terminal {
   attempt(commands: string): Promise<Finished>;
 }
 
-/** Computer for tests that install things: namespaces with a fresh copy of the repository. See lab/start.sh. */
+/** Sandbox for tests that install software: Linux namespaces with a fresh copy of the repository. See lab/start.sh. */
 export class Lab {
   private terminals = 0;
 

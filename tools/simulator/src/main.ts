@@ -83,7 +83,7 @@ async function one(seed: number, options: Options): Promise<void> {
   process.exitCode = result.fault === undefined ? 0 : 1;
 }
 
-/** Simulates many seeds. All areas share their processes, because a new process needs several runs to reach its full speed. */
+/** Simulates many seeds. All test areas share one process pool, because a new process needs several runs to warm up. */
 async function campaign(options: Options): Promise<{ passed: number; failed: number }> {
   const plan = Object.entries(options.areas ?? { [areaOf(options)]: options.seeds }) as [AreaName, number][];
   const sums = new Map(plan.map(([area]) => [area, new Campaign()]));

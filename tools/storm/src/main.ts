@@ -4,7 +4,7 @@ import path from 'node:path';
 import { isolated, missing } from './machines/isolation';
 import { argumentsOf, optionsOf, USAGE } from './options';
 
-/** Exit code for a machine that cannot run a storm. Test drivers such as Automake's use it for a test that did not run. */
+/** Exit code if this machine cannot run a storm. Test drivers such as Automake's treat this code as a skipped test. */
 const NOT_RUN = 77;
 
 async function main(): Promise<number> {

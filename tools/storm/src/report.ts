@@ -6,7 +6,7 @@ import type { Tally } from './workloads/tally';
 /** Maximum number of lines, and of characters in a line, that the report quotes from a violation. */
 const QUOTED = { lines: 12, columns: 300 };
 
-/** Number of faults of one kind after which at least one must have shown an effect. */
+/** Number of injections after which a kind of fault must have shown an effect at least once. */
 const TRIES_FOR_EFFECT = 5;
 
 /** Facts that identify a storm. */
@@ -19,7 +19,7 @@ export interface Run {
 
 type Counted = Pick<Tally, 'answers' | 'outageMs'>;
 
-/** Sums of a storm. The size does not depend on the number of rounds. */
+/** Aggregated results of a storm. Memory use does not grow with the number of rounds. */
 export class Report {
   /** Lines that describe the violations. */
   readonly violations: string[] = [];

@@ -6,7 +6,7 @@ import type { Fault, Scheduled } from './faults/schedule';
 import type { Cluster } from './machines/cluster';
 import type { Load } from './workloads/load';
 
-/** Time for each wait on a cluster without faults. The limit only catches a hang. */
+/** Timeout for each wait while no faults are active. It only serves to detect a hang. */
 const PATIENCE_MS = 300_000;
 const POLL_MS = 1_000;
 
@@ -14,7 +14,7 @@ const POLL_MS = 1_000;
 export interface FaultRecord {
   readonly kind: Fault['kind'];
   readonly what: string;
-  /** Start and end, on the clock of the histories. */
+  /** Start and end of the fault, on the same clock as the operation histories. */
   readonly fromMs: number;
   readonly untilMs: number;
   /** Measurement that shows the effect of the fault. */
@@ -38,7 +38,7 @@ export class Round {
     private readonly onFault: (record: FaultRecord) => void,
   ) {}
 
-  /** Runs the round with the faults of a schedule, or with a loss of data that the checkers must find. */
+  /** Runs the round with the scheduled faults. With `'sabotage'`, causes a deliberate data loss instead, which the checkers must detect. */
   async run(faults: readonly (readonly Scheduled[])[] | 'sabotage'): Promise<RoundResult> {
     const { cluster, load } = this;
     const stuck: Anomaly[] = [];
@@ -95,7 +95,7 @@ export function untilReady(cluster: Cluster): Promise<void> {
   return untilNone('nodes that are not ready', () => cluster.unready());
 }
 
-/** Waits for work on a cluster without faults. Rejects if the work hangs. */
+/** Waits for an operation that runs while no faults are active. Rejects if the operation hangs. */
 export async function patiently<T>(what: string, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {

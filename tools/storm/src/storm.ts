@@ -94,7 +94,10 @@ export class Storm {
     return this.beganMs === undefined ? 0 : performance.now() - this.beganMs;
   }
 
-  /** Checks the two things that no round can judge: the nodes during the last deletion, and the effects of all faults. */
+  /**
+   * Runs the final checks: no node may have failed since the last round's checks, and each frequently injected kind of fault must have had
+   * an effect.
+   */
   private checkEnd(): void {
     const { cluster, report } = this;
     for (const [name, verdict] of cluster.processes.flatMap(({ judge }) => Object.entries(judge.check())))

@@ -14,7 +14,7 @@ export interface Series {
 
 /** Labels that Prometheus adds to each series of a target in prometheus.yml. */
 const TARGET_LABELS = { job: 'synod', cluster: 'local', instance: 'node' };
-/** Metric name with optional matchers. A name that is followed by a parenthesis is a function. */
+/** Pattern for a PromQL selector: a metric name with optional label matchers. It skips function names, which are followed by `(`. */
 const SELECTOR = /\b(up|[a-z]\w*_\w+)\b(?!\s*\()(?:\{([^}]*)\})?/g;
 const GROUPING = /\b(?:by|on) \(([^)]*)\)/g;
 
@@ -42,7 +42,7 @@ export function seriesIn(scraped: string): Series[] {
   });
 }
 
-/** Returns the metrics, labels and label values of a query that no series has. */
+/** Returns the metrics, labels and label values that a query uses but that appear in no series. */
 export function unknownIn({ owner, expr, shown }: Query, all: readonly Series[]): string[] {
   const unknown: string[] = [];
   const selected: Series[] = [];

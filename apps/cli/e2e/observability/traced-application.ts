@@ -4,7 +4,7 @@ import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '
 import { eventually, succeeds } from '@synod/harness';
 import { type OtlpReceiver, pathsBelow, type SeenSpan } from '@synod/tracing/testing';
 
-/** Time limit for the spans of one try. */
+/** Time to wait for the spans of one attempt. */
 const TRY_MS = 15_000;
 const TRIES_MAX = 4;
 
@@ -47,8 +47,8 @@ export class TracedApplication {
   }
 
   /**
-   * Runs `work` in a span, and checks that each of the paths leads from that span to another. Repeats `work` if a path is missing: on a
-   * slow machine, an election or a shard's own recovery may give a request another way.
+   * Runs `work` in a span, and checks that the trace contains all `wanted` span paths. Retries `work` if a path is missing: on a slow
+   * machine, an election or a shard's own recovery may route a request differently.
    */
   async trace(work: () => Promise<unknown>, ...wanted: readonly string[]): Promise<SeenSpan> {
     for (let tries = 1; ; tries++) {
@@ -60,7 +60,7 @@ export class TracedApplication {
     }
   }
 
-  /** Waits until each of the paths leads from `root` to a span. Each node exports its spans on its own, so they arrive in any order. */
+  /** Waits until the trace below `root` contains all `wanted` span paths. Nodes export independently, so spans arrive in any order. */
   async expectPaths(root: SeenSpan, ...wanted: readonly string[]): Promise<void> {
     await this.receives(root, wanted, TRY_MS * TRIES_MAX);
     expect(this.pathsBelow(root)).toEqual(expect.arrayContaining(wanted));

@@ -16,7 +16,7 @@ import { type Suspect, type Fixtures, LEASE, SECRET_KEY, STOLEN_WORKER, SUSPECTS
 export interface Probe<Request = unknown> {
   readonly admits: readonly Suspect[];
   readonly request: Request;
-  /** Callers that a worker admits instead, for a method that every node serves. */
+  /** Callers that a MapReduce worker admits, overriding `admits`. Only for methods that every node serves. */
   readonly workerAdmits?: readonly Suspect[];
 }
 
@@ -41,7 +41,7 @@ const only = <const Request>(admits: readonly Suspect[], ...requests: Request[])
   requests.map((request) => ({ admits, request }));
 const root = <const Request>(...requests: Request[]) => only(['root'], ...requests);
 const anybody = <const Request>(request: Request) => only(SUSPECTS, request);
-/** Returns the probe of a method that shows the inside of a node. A worker admits only masters, which forward the requests of users. */
+/** Returns the access test for a method that exposes a node's internals. A worker admits only masters, which forward users' requests. */
 const inside = (admits: readonly Suspect[]): Probe<object>[] => [{ admits, request: {}, workerAdmits: ['master'] }];
 /** Wraps a single request in a batch message, for sending on a stream. */
 const batch = <const Body>(body: Body) => ({ requests: [{ id: 1, ...body }] });

@@ -69,7 +69,7 @@ async function serveConsole(folder: string): Promise<void> {
   await running.stop();
 }
 
-/** Returns the plan that the commands of all services share. */
+/** Loads or creates the cluster plan, which the `serve` commands of all services share. */
 function sharedPlan(folder: string): Promise<ClusterPlan> {
   return loadOrCreatePlan(folder, () => Promise.resolve(planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE))));
 }

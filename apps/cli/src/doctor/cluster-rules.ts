@@ -6,12 +6,12 @@ import { type Facts, type Finding, problem, warning } from './facts';
 import { totalOf } from './samples';
 
 const DAY_MS = 86_400_000;
-/** Remaining lifetime of a certificate that gives a warning, and a problem. */
+/** Thresholds for a certificate's remaining lifetime, in days. Below them, the doctor reports a warning or a problem. */
 const EXPIRY_DAYS = { warning: 30, problem: 7 };
-/** Difference between clocks that gives a warning. A busy node may send a `Date` header that is a second or two old. */
+/** Warning threshold for clock skew. It allows for a busy node, whose `Date` header may be a second or two old. */
 const SKEW_MS = 3_000;
 
-/** Services that clients miss if no node runs, with the consequence. */
+/** Required services, each with the consequence for clients if none of its nodes is running. */
 const NEEDED: readonly (readonly [Service, string])[] = [
   ['txn-coordinator', 'transactions over several shards fail'],
   ['mapreduce-master', 'no job can start or go on'],
@@ -137,7 +137,7 @@ function haltedMoves({ settings, shards }: StoreState): Finding[] {
   ].filter((finding) => finding !== false);
 }
 
-/** Judges the certificates that the nodes use, and those of users, authorities and the console on this machine. */
+/** Checks for expiring certificates. Covers the nodes' certificates, and the user, CA and console certificates stored on this machine. */
 function certificates({ nowMs, nodes, certificates: local }: Facts): Finding[] {
   const expiries = [
     ...nodes.map(({ nodeId, metrics }) => {

@@ -28,7 +28,7 @@ function aStore(running = [1, 2, 3], registration: object = {}): StoreState {
   };
 }
 
-/** Returns the facts of a healthy cluster with three nodes of each service, with changes to the nodes whose ids match. */
+/** Returns the facts of a healthy cluster with three nodes per service. Applies `change` to the nodes whose ids match `changed`. */
 function aCluster(changed = /^$/, change: Partial<NodeFacts> = {}, store = aStore()): Facts {
   const nodes = SERVICES.flatMap((service) =>
     [1, 2, 3].map((number): NodeFacts => {

@@ -13,7 +13,7 @@ export function diagnose(facts: Facts): Finding[] {
   return (['problem', 'warning'] as const).flatMap((level) => findings.filter(({ severity }) => severity === level));
 }
 
-/** Returns one sentence for each kind of fact that is missing for the same reason. */
+/** Returns sentences that describe the facts that could not be collected. Nodes with the same missing fact and reason share a sentence. */
 export function gapsOf({ gaps }: Facts): string[] {
   const nodesByGap = new Map<string, string[]>();
   for (const { nodeId, what, reason } of gaps) {

@@ -13,7 +13,7 @@ export const DEADLINE_MS = 10_000;
 
 export type Health = { readonly down: string } | { readonly down?: undefined; readonly serving: boolean };
 
-/** Asks single nodes for their facts. A failed question becomes a gap, and never ends the examination. */
+/** Collects facts from individual nodes. A failed request is recorded in `gaps` and never aborts the examination. */
 export class Examiner {
   readonly gaps: Facts['gaps'][number][] = [];
   private readonly checks = new Map<string, Promise<Health>>();

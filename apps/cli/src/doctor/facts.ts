@@ -18,7 +18,7 @@ export interface NodeFacts extends KnownNode {
   readonly down?: string | undefined;
   /** Reason why the running node cannot work. */
   readonly notReady?: string | undefined;
-  /** Time by which the node's clock is at least ahead of this machine's clock. Negative if the node's clock is behind. */
+  /** Minimum time by which the node's clock is ahead of this machine's clock. Negative if the node's clock is behind. */
   readonly clockAheadMs?: number | undefined;
   readonly release?: string | undefined;
   readonly settings?: Readonly<Record<string, unknown>> | undefined;
@@ -37,7 +37,7 @@ export type Coordination =
     }
   /** No member answers. */
   | { readonly state: 'unreachable'; readonly reason: string }
-  /** Some members answer, and none of them is confirmed by a majority. */
+  /** Some members answer, but none of them can reach a majority. */
   | { readonly state: 'no-majority' }
   /** The members work, but the read failed; for example, the password is wrong. */
   | { readonly state: 'failed'; readonly reason: string };

@@ -6,7 +6,7 @@ import type { KnownNode, NodeFacts } from './facts';
 /** Number of bytes that are read from the end of a log file. */
 const TAIL_BYTES = 64 * 1024;
 
-/** Cluster of `synod up` on this machine. Its folder names all nodes and keeps their logs, even if nothing runs. */
+/** Cluster of `synod up` on this machine. Its folder contains the node list and the log files, even while the cluster is stopped. */
 export interface LocalCluster {
   readonly folder: string;
   readonly plan: ClusterPlan;
@@ -21,7 +21,7 @@ export function plannedNodes({ plan }: LocalCluster): KnownNode[] {
   }));
 }
 
-/** Returns the last lines of a node's log file; undefined if the node is not planned or the file cannot be opened. */
+/** Returns the last lines of a node's log file; undefined if the node is not in the cluster plan or the file cannot be opened. */
 export async function logFileOf({ folder, plan }: LocalCluster, nodeId: string): Promise<NodeFacts['logFile']> {
   if (!plan.processes.some(({ id }) => id === nodeId)) return undefined;
   const name = path.join(folder, 'logs', `${nodeId}.log`);

@@ -3,13 +3,13 @@ import { countText, sizeText } from '../units';
 import { type Facts, type Finding, type NodeFacts, problem, warning } from './facts';
 import { totalOf } from './samples';
 
-/** Free space that gives a warning, as a multiple of the node's reserve. */
+/** Warning threshold for free disk space, as a multiple of the node's disk reserve. */
 const RESERVES_MIN = 4;
-/** Used part of a member's quota that gives a warning. */
+/** Warning threshold for the used fraction of a member's quota. */
 const QUOTA_PART_MAX = 0.8;
-/** Histogram of the log's syncs, and the bucket above which a sync is slow. Such a sync takes longer than a heartbeat interval. */
+/** Name of the histogram of write-ahead log sync times, and the threshold for a slow sync. A slow sync outlasts a heartbeat interval. */
 const SYNCS = { name: 'synod_wal_sync_seconds', slowSeconds: 0.1 };
-/** Part of all syncs that may be slow, and the number of slow syncs below which the part means nothing. */
+/** Warning thresholds for slow syncs. Their fraction of all syncs must exceed `partMax`, and their number must reach `countMin`. */
 const SLOW_SYNCS = { partMax: 0.01, countMin: 10 };
 /** Age up to which an error in a log is reported. */
 const RECENT_MINUTES = 15;

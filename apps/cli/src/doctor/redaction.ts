@@ -1,10 +1,13 @@
 const HIDDEN = '(hidden)';
 const SECRET_WORD = '(?:password|passwd|secret|token|credentials?|authorization|(?:api|access|secret|private)[_-]?key)';
 const SECRET_NAME = new RegExp(`${SECRET_WORD}$`, 'i');
-/** Minimum length of a secret that is searched for by its value. Hiding a shorter text everywhere would reveal it, and ruin the report. */
+/**
+ * Minimum length of a known secret that is redacted wherever it appears. A shorter secret would also match ordinary text, which would make
+ * the secret guessable and the report unreadable.
+ */
 const SECRET_LENGTH_MIN = 6;
 
-/** Forms of secrets inside a text. The first group of each pattern stays. */
+/** Patterns that match secrets in a text. Redaction keeps the first capture group and hides the rest of the match. */
 const SECRET_FORMS = [
   /()-----BEGIN [A-Z ]*PRIVATE KEY-----[^]*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)/g,
   /(:\/\/)[^/@\s]+(?=@)/g,

@@ -3,7 +3,7 @@ import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { parseAddress, type TlsFiles } from '@synod/rpc';
 
-/** Maximum length of a page. A stranger's server must not fill the memory. */
+/** Maximum length of a response body, so that an untrusted server cannot exhaust this process's memory. */
 const PAGE_LENGTH_MAX = 16 * 2 ** 20;
 /** Resolution of the header `Date`. */
 const DATE_STEP_MS = 1_000;
@@ -11,7 +11,9 @@ const DATE_STEP_MS = 1_000;
 export interface StatusPage {
   readonly ok: boolean;
   readonly text: string;
-  /** Smallest difference between the server's clock and ours that explains the header `Date`. */
+  /**
+   * Minimum time by which the server's clock is ahead of ours, estimated from the `Date` header. Negative if the server's clock is behind.
+   */
   readonly clockAheadMs: number | undefined;
 }
 
@@ -38,7 +40,7 @@ export async function fetchPage(
   return { ok: response.statusCode === 200, text: text.trim(), clockAheadMs };
 }
 
-/** Returns how far `dateMs` lies outside the time of the request. A slow answer therefore never looks like a wrong clock. */
+/** Returns how far `dateMs` lies outside the interval from `sentMs` to `receivedMs`, so a slow response never looks like clock skew. */
 export function leastOffsetMs(dateMs: number, sentMs: number, receivedMs: number): number | undefined {
   if (Number.isNaN(dateMs)) return undefined;
   return dateMs > receivedMs ? dateMs - receivedMs : Math.min(0, dateMs + DATE_STEP_MS - sentMs);

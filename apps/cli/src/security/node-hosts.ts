@@ -5,7 +5,7 @@ import { SERVICES } from '@synod/metadata';
 
 /** Placeholder for the node id in a host name. */
 const NODE = '{node}';
-/** Number of nodes of each service that a pattern stands for. */
+/** Number of nodes per service when `--hosts` is a single pattern instead of a list. */
 const NODES_OF_PATTERN = 3;
 
 /**

@@ -8,7 +8,7 @@ const CHECK_US = 100_000;
 export class LeaderChanges implements BackgroundTask {
   private changes = 0;
   private known: string | undefined;
-  /** Latest leader, even while no member leads. */
+  /** Id of the most recent leader. The id is kept while the cluster has no leader. */
   private latest: string | undefined;
   private cancel: Cancel = () => undefined;
 

@@ -14,7 +14,7 @@ const CHECK_US = 1_000_000;
  */
 export class Separation implements BackgroundTask {
   private leads = false;
-  /** False once the cluster is known not to be new, so that later checks need not read the store. A new cluster has an empty store. */
+  /** Whether the cluster may be new, that is, its store may be empty. Once this is false, later checks skip reading the store. */
   private maybeNew = true;
   private proposing = false;
   private cancelNext: Cancel = () => undefined;

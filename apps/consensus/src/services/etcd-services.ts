@@ -29,7 +29,7 @@ const SMALL = { messageBytesMax: 64 * 1024 };
 
 /**
  * Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately.
- * @param inside handlers of the service `Node`; absent if the member is no process of its own, as in a simulation
+ * @param inside handlers of the service `Node`; absent if the member does not run in its own process, as in a simulation
  */
 export function addEtcdServices(
   server: Pick<GrpcServer, 'addService'>,

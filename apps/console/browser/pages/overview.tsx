@@ -9,7 +9,7 @@ import { useLive } from '../server';
 import type { Words } from '../text/en';
 
 const EVENTS_SHOWN = 30;
-/** Time within which nodes that start one after the other share one line. */
+/** Time window in which node starts are merged into one line of the event list. */
 const SAME_START_MS = 20_000;
 
 export function Overview({ cluster, query, refresh }: PageProps) {
@@ -90,7 +90,7 @@ function Rate({ kind, perSecond, p50Ms, p99Ms }: { kind: WorkKind } & ResultOf<'
   );
 }
 
-/** Puts events into words, newest first. The start of a whole cluster becomes one line. */
+/** Returns a sentence for each event, newest first. When three or more nodes start at about the same time, they share one sentence. */
 function sentencesOf(events: readonly ClusterEvent[], words: Words) {
   const starts = events.filter(({ kind }) => kind === 'started');
   const groups: ClusterEvent[][] = [];

@@ -26,7 +26,7 @@ export function PrefixField({ page, prefix }: { page: PageName; prefix: string }
   );
 }
 
-/** Links to the first and the next page of a list. `from` in the address names the current page. */
+/** Shows links to the first and the next page of a list. The URL parameter `from` identifies the current page. */
 export function Pager({ page, query, next }: Place & { next: string | undefined }) {
   const words = useWords();
   if (!query['from'] && next === undefined) return null;
@@ -38,7 +38,7 @@ export function Pager({ page, query, next }: Place & { next: string | undefined 
   );
 }
 
-/** Links of which one is current. Each sets the parameter `name`; the first choice is the default. */
+/** Shows a group of links, and marks the selected link. Each link sets the URL parameter `name`. The first choice is the default. */
 export function Choices({ page, query, name, choices }: Place & { name: string; choices: Record<string, string> }) {
   const [first] = Object.keys(choices);
   return (

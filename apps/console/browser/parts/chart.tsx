@@ -15,7 +15,7 @@ export function RangeChoice(place: Place) {
   return <Choices {...place} name="range" choices={useWords().ranges} />;
 }
 
-/** Point of a series that a chart reads out: the one under the pointer, or else the newest. */
+/** Tracks the point whose value a chart displays: the point under the pointer, or else the newest point. */
 export function usePointer({ values }: Series) {
   const [share, setShare] = useState<number>();
   const index = Math.round((share ?? 1) * (values.length - 1));
@@ -75,7 +75,7 @@ export function Axis({ series: { endMs, stepMs, values }, index }: { series: Ser
   );
 }
 
-/** Neighbouring points with a measurement, each as index and value. */
+/** Consecutive points of a series without a gap, as pairs of index and value. */
 type Run = (readonly [index: number, value: number])[];
 
 function runsOf({ values }: Series): Run[] {

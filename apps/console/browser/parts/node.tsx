@@ -4,7 +4,7 @@ import { useWords } from '../context';
 import { linkTo } from '../place';
 import { call } from '../server';
 
-/** Shows a node's health and id. The health is also in words, unless the node is well. */
+/** Shows a node's id and a health indicator. A node that is paused or unhealthy also gets a text label. */
 export function NodeName({ node }: { node: NodeView }) {
   const words = useWords();
   const state = node.actions.includes('resume')

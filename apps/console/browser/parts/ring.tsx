@@ -83,7 +83,7 @@ function kindOf({ leader, voters, learners }: ShardView, id: string): (typeof KI
   return learners.includes(id) ? 'learner' : undefined;
 }
 
-/** Returns the point at a share of a full turn, clockwise from the top. */
+/** Returns the coordinates of a point on a circle. `turn` is the angle as a fraction of a full circle, clockwise from the top. */
 function point(turn: number, radius: number): [x: string, y: string] {
   const angle = 2 * Math.PI * turn;
   return [(radius * Math.sin(angle)).toFixed(2), (-radius * Math.cos(angle)).toFixed(2)];

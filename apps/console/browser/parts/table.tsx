@@ -9,7 +9,7 @@ export type Column<Row> = readonly [heading: string, cell: (row: Row) => Compone
 interface TableProps<Row> {
   readonly rows: readonly Row[];
   readonly columns: readonly (Column<Row> | false)[];
-  /** Returns a name that stays with a row, so that the focus survives a refresh. */
+  /** Returns a stable key for a row, so that the row keeps the focus after a refresh. */
   readonly nameOf: (row: Row) => string;
   readonly chosen?: string | undefined;
   /** Sentence that replaces a table without rows. */

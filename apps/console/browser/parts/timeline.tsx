@@ -59,7 +59,7 @@ export function Timeline({ attempts }: { attempts: readonly Attempt[] }) {
   );
 }
 
-/** Returns for each attempt the first row that is free at its start. The attempts must be sorted by their start. */
+/** Assigns each attempt to the first timeline row that is free when the attempt starts. The attempts must be sorted by start time. */
 function rowsOf(attempts: readonly Attempt[]): number[] {
   const freeAtMs: number[] = [];
   return attempts.map(({ startedMs, endedMs }) => {

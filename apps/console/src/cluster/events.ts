@@ -3,14 +3,14 @@ import type { ClusterEvent, Health, ShardView } from '../api';
 import { HOUR_MS } from './history';
 
 const EVENTS_MAX = 100;
-/** Delay of the event loop from which a node counts as having stood still. */
+/** Minimum event-loop delay at which a node counts as stalled. */
 const STALL_MS = 2_000;
-/** Time within which the shards that one node takes from another count as one event. */
+/** Time window for merging events. Shard takeovers between the same two nodes within this window count as one event. */
 const SAME_TAKEOVER_MS = 10_000;
 
-/** Events of the last hour. Some come from the nodes' own records, and the others from comparing two looks at the cluster. */
+/** Cluster events of the last hour. Nodes record some events themselves. The console detects the others by comparing consecutive polls. */
 export class Events {
-  /** Events by a name that is the same whenever a node reports the same event again. */
+  /** Events by deduplication key. An event that a node reports twice gets the same key. */
   private readonly events = new Map<string, ClusterEvent>();
 
   newestFirst(nowMs: number): ClusterEvent[] {

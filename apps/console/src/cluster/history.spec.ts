@@ -2,7 +2,7 @@ import { History, HOUR_MS, SLOT_MS } from './history';
 
 const START_MS = 1_700_000_000_000;
 
-/** Returns a sample whose reads had the given counts by latency in microseconds. */
+/** Returns a test sample. `reads` maps a latency in microseconds to the number of reads with that latency. */
 function aSample(timeMs: number, reads: Record<number, number> = {}) {
   const [latencyBoundsUs, latencyCounts] = [Object.keys(reads).map(Number), Object.values(reads)];
   const work = [{ kind: 'read', count: 0, latencyBoundsUs, latencyCounts }];

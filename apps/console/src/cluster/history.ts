@@ -4,9 +4,9 @@ import { type ResultOf, type Series, WORK_KINDS, type WorkKind } from '../api';
 /** Length of the period that one sample of a node covers. */
 export const SLOT_MS = 5_000;
 export const HOUR_MS = 3_600_000;
-/** Maximum number of values in a series. A longer range joins neighbouring slots. */
+/** Maximum number of points in a series. For longer time ranges, adjacent time slots are merged into one point. */
 const POINTS_MAX = 180;
-/** Time that the samples of a slot need to arrive from all nodes. An earlier sum would be too small. */
+/** Time to wait for all nodes' samples of a time slot. Summing the samples sooner would give too small a total. */
 const SETTLE_MS = 2_000;
 
 /** Number of operations, by the upper bound of their latency in microseconds. */
@@ -20,7 +20,7 @@ interface Slot {
 
 /** Samples of all nodes for the last hour. The history outlives a node, which loses its own samples when it dies. */
 export class History {
-  /** Slots by the number of their period. Invariant `history-is-one-hour`: `add` drops older slots. */
+  /** Time slots, keyed by timestamp divided by `SLOT_MS`. Invariant `history-is-one-hour`: `add` drops slots older than an hour. */
   private readonly slots = new Map<number, Slot>();
 
   get size(): number {
@@ -79,7 +79,10 @@ export class History {
     return { memoryBytes: highest('memoryBytes'), loopDelayMs: highest('loopDelayMs') };
   }
 
-  /** Returns the slots for each point of a series. The series begins with the first sample, so a young cluster fills the chart. */
+  /**
+   * Groups the time slots into the points of a series. The series starts no earlier than the first sample, so a short history still fills
+   * the chart.
+   */
   private grouped(rangeMs: number, nowMs: number): { groups: Slot[][]; endMs: number; stepMs: number } {
     const last = Math.floor((nowMs - SETTLE_MS) / SLOT_MS);
     const known = last - Math.min(last, ...this.slots.keys()) + 1;
@@ -106,7 +109,7 @@ function total(histogram: Histogram): number {
   return [...histogram.values()].reduce((sum, operations) => sum + operations, 0);
 }
 
-/** Returns the latency that the given share of the operations did not exceed; null without operations. */
+/** Returns the latency at the quantile `share` (0 to 1), or null if the histogram is empty. */
 function quantileMs(histogram: Histogram, share: number): number | null {
   let left = total(histogram) * share;
   for (const [boundUs, operations] of [...histogram].sort(([a], [b]) => a - b)) {

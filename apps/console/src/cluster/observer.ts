@@ -15,16 +15,16 @@ import { type KnownNode, Roster } from './roster';
 const HEALTH = serviceDefinition('grpc.health.v1.Health');
 const NODE = serviceDefinition('synod.node.v1.Node');
 
-/** Time for which a look waits for fresh answers. Later answers appear in the next look, so a silent node never delays the page. */
+/** Time that a poll waits for fresh answers. Late answers appear in the next poll, so an unresponsive node never blocks the page. */
 const LOOK_MS = 400;
 /** Time after which a node that does not answer counts as silent. */
 const SILENCE_MS = 2_500;
 /** Pause before the console asks again for measurements that were refused. Nodes log each refusal. */
 const REFUSED_MS = 30_000;
-/** Gap between two looks above which a difference is no event, because its time is unknown. */
+/** Maximum time between two polls whose differences are reported as events. After a longer gap, the time of a change is unknown. */
 const ATTENTION_MS = 15_000;
 
-/** Knowledge of one session about the cluster. The observer asks the cluster only when the page looks, and only with the visitor's rights. */
+/** One session's view of the cluster. The observer queries the cluster only when the page polls, and with the visitor's permissions. */
 export class Observer {
   readonly connection: Connection;
   private roster = new Roster();
@@ -33,12 +33,12 @@ export class Observer {
   private layout: Layout | undefined;
   /** Error of the latest attempt to read the layout. */
   private failure: unknown;
-  /** Latest verdict of the cluster on the visitor's right `operate`. */
+  /** Result of the cluster's latest check of whether the visitor has the `operate` permission. */
   private verdict: 'none' | 'admitted' | { readonly refusal: unknown; readonly atMs: number } = 'none';
   private lookedMs = 0;
   /** Whether `layout` is recent enough to compare the next layout with it. */
   private isComparable = false;
-  /** Questions that wait for an answer, by name. Each is asked only once at a time. */
+  /** Pending requests by name. At most one request per name is in flight. */
   private readonly asking = new Map<string, Promise<void>>();
 
   /** @param planned returns the nodes of a development cluster, which the console knows even if the cluster is down */
@@ -64,7 +64,7 @@ export class Observer {
   }
 
   /**
-   * Asks the cluster for news, and returns its state.
+   * Refreshes and returns the cluster's state.
    * @throws {SynodError} `unauthenticated` if the cluster no longer accepts the visitor
    */
   async look(): Promise<ClusterView> {
@@ -88,7 +88,7 @@ export class Observer {
     return this.history;
   }
 
-  /** Returns the nodes of a role, after a first look if there was none. */
+  /** Returns the nodes that have the given role. Reads the cluster's layout first if it is not known yet. */
   async nodesOf(role: NodeAddress['service']): Promise<KnownNode[]> {
     if (this.layout === undefined) await this.ask('layout', () => this.readLayout());
     if (this.layout === undefined) throw this.failure;
@@ -148,7 +148,7 @@ export class Observer {
     }
   }
 
-  /** Starts afresh, because another cluster answers at the same addresses. The nodes of that cluster would refuse the old client. */
+  /** Resets the connection and all state when a different cluster appears at the same addresses. Its nodes would reject the old client. */
   private meetNewCluster(): void {
     this.connection.close();
     [this.roster, this.history, this.events, this.isComparable] = [new Roster(), new History(), new Events(), false];
@@ -167,7 +167,7 @@ export class Observer {
       await this.ask(question, () => this.readVitals(node));
   }
 
-  /** Asks for a node's health, which needs no right and no majority of consensus members. */
+  /** Requests a node's health. The request needs no permission, and works without a majority of consensus members. */
   private healthOf({ address }: KnownNode): Promise<Health> {
     return this.connection.channels.callUnary(address, HEALTH.Check, {}, { deadlineMs: SILENCE_MS }).then(
       ({ status }) => (status === 'SERVING' ? 'up' : 'not-ready'),

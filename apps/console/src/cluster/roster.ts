@@ -11,7 +11,7 @@ export interface KnownNode extends NodeAddress {
   address: string;
   health: Health;
   vitals: NodeVitals | undefined;
-  /** Time of the newest sample that the history has, on the node's clock. */
+  /** Timestamp of this node's newest sample in the history, by the node's own clock. */
   sampledMs: number;
   registeredMs: number;
 }

@@ -6,11 +6,11 @@ import type { Answer } from '../api';
 import { failureOf } from '../failure';
 import { checkHost, checkOrigin, type Refusal, SECURITY_HEADERS } from './gate';
 
-/** Maximum size of a call. Two keys of the greatest shown length fit, even if each byte is escaped. */
+/** Maximum size of a request body. The limit leaves room for two keys of maximum length, even if every byte is escaped. */
 const BODY_BYTES_MAX = 64 * 1024;
 /** Maximum number of calls in progress. An open page makes at most six. */
 const CALLS_MAX = 256;
-/** Time after which a call gives up its place. Without the limit, calls that wait for a store without shards would use up all places. */
+/** Time limit for a call. Without the limit, calls that wait for a store with no shards would pile up until `CALLS_MAX` is reached. */
 const CALL_MS_MAX = 40_000;
 
 export interface Served {
@@ -23,7 +23,7 @@ export interface Served {
 export function consoleListener({ fileAt, answer }: Served): RequestListener {
   let calls = 0;
 
-  /** A failure of the cluster is news for the page, not a failure of HTTP. It therefore travels with status 200. */
+  /** Runs an API call. Returns a failure as part of the answer, so the page receives it with HTTP status 200. */
   async function call(request: IncomingMessage, name: string, token: string): Promise<Answer<unknown>> {
     try {
       const body = await bodyOf(request);

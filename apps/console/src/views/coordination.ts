@@ -12,13 +12,13 @@ const KV = serviceDefinition('etcdserverpb.KV');
 const LEASE = serviceDefinition('etcdserverpb.Lease');
 const WATCHERS = serviceDefinition('synod.consensus.v1.Watchers');
 
-/** In etcd's API, one zero byte is the lowest key, and as the end of a range it means no end. */
+/** Single zero byte. In etcd's API, it is the lowest possible key; as a range end, it means that the range has no upper bound. */
 const ZERO = Buffer.from([0]);
-/** Limits of a key's history: the number of versions, the bytes that are read for them, and the bytes that are shown of each. */
+/** Limits on a key's history: the number of versions, the total bytes read, and the bytes shown per version. */
 const HISTORY = { versionsMax: 20, readBytesMax: 2 << 20, shownBytes: 4_096 };
 const LEASES_MAX = 50;
 const LEASE_KEYS_SHOWN = 3;
-/** Limits of the search for locks: the keys that are examined, the locks that are shown, and the waiters that are named for each. */
+/** Limits on the lock listing: the number of keys scanned, locks shown, and queue entries shown per lock. */
 const LOCKS = { keysMax: 200, locksMax: 20, queueMax: 10 };
 
 export async function listKeys(etcd: EtcdCoordination, listing: Listing): Promise<ResultOf<'keys'>> {
@@ -34,7 +34,7 @@ export async function listKeys(etcd: EtcdCoordination, listing: Listing): Promis
   };
 }
 
-/** Reads the versions of a key, by reading the key again just before each change. */
+/** Returns a key's versions, newest first. Finds each older version by reading the key at the revision just before the newer one. */
 export async function keyHistory(etcd: EtcdCoordination, key: string): Promise<KeyHistory> {
   const versions: KeyHistory['versions'] = [];
   let [revision, readBytes] = [0n, 0];
@@ -69,8 +69,8 @@ export async function listLeases(etcd: EtcdCoordination): Promise<ResultOf<'leas
 }
 
 /**
- * Finds locks and elections below a prefix. Both are queues of keys named `NAME/LEASE`, and the oldest key holds the lock. The search
- * examines the first keys of the prefix. It also examines the keys of the leases, if the visitor may list leases.
+ * Lists the locks and elections under a key prefix. Each is a queue of keys named `NAME/LEASE`, in which the oldest key is the holder. Only
+ * a limited number of keys under the prefix are scanned. If the user may list leases, the keys attached to leases are scanned too.
  */
 export async function listLocks(etcd: EtcdCoordination, prefix: string): Promise<Lock[]> {
   const { kvs } = await etcd.read(KV.Range, { ...rangeOf({ prefix, from: '' }), keysOnly: true, limit: LOCKS.keysMax });
@@ -126,7 +126,7 @@ async function readLock(etcd: EtcdCoordination, name: string): Promise<Lock> {
   };
 }
 
-/** Returns the name of the lock that a key waits for or holds, in Latin-1; undefined for any other key. */
+/** Returns the lock name, decoded as Latin-1, from a key of the form `NAME/LEASE`. Returns undefined for any other key. */
 function lockNameOf({ key, lease }: { key: Buffer; lease: string }): string | undefined {
   const [text, suffix] = [key.toString('latin1'), `/${hexOf(lease)}`];
   return lease !== '0' && text.endsWith(suffix) ? text.slice(0, -suffix.length) : undefined;

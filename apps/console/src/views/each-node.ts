@@ -4,8 +4,8 @@ import type { Observer } from '../cluster/observer';
 import { isKind } from '../failure';
 
 /**
- * Calls a method at every node of a role. Returns the answers, and the ids of the nodes that gave none.
- * @throws {SynodError} `permission-denied` if a node refuses the visitor
+ * Calls an RPC method on every node that has the given role. Returns the responses, and the ids of the nodes that did not respond.
+ * @throws {SynodError} `permission-denied` if a node denies access to the console's user
  */
 export async function askEachNode<Request extends MessageShape & { input: object }, Response extends MessageShape>(
   observer: Observer,

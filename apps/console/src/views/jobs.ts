@@ -2,11 +2,14 @@ import type { JobProgress, MapReduceClient } from '@synod/client';
 import { parseAttemptId } from '@synod/mapreduce';
 import { type Job, type JobDetails, PAGE_ROWS, type RequestOf, type ResultOf } from '../api';
 
-/** Limits on the console output of a job that one answer contains. */
+/** Limits on the job logs in one response: the number of task attempts, and the total number of characters. */
 const LOGS = { attemptsMax: 100, lengthMax: 200_000 };
 const ENDED: readonly Job['state'][] = ['succeeded', 'failed', 'cancelled'];
 
-/** Returns one page of the jobs, newest first. A page beyond the end becomes the last page, because masters forget old jobs. */
+/**
+ * Returns one page of jobs, newest first. If the requested page is past the end, returns the last page instead. This can happen because
+ * masters drop old jobs from the list.
+ */
 export async function listJobs(
   client: Pick<MapReduceClient, 'list'>,
   { filter, skip }: RequestOf<'jobs'>,

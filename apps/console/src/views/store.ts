@@ -8,7 +8,7 @@ import { askEachNode } from './each-node';
 
 const STORAGE = serviceDefinition('synod.storage.v1.Storage');
 
-/** Number of bytes that are shown of a value in a list, and of a chosen value. */
+/** Maximum number of bytes shown per value: `listed` for a value in a list, and `chosen` for the value that the user has selected. */
 const SHOWN_BYTES = { listed: 120, chosen: 16_384 };
 const HOT_KEYS_MAX = 10;
 
@@ -27,7 +27,7 @@ export async function listRows(synod: SynodClient, { prefix, from }: Listing): P
   };
 }
 
-/** Reads one value. Uses a scan, because a get on every refresh would make the key a hot key. */
+/** Reads one value. Uses a scan instead of a get, so that the console's page refreshes do not make the key show up as a hot key. */
 export async function readRow(synod: SynodClient, text: string): Promise<ResultOf<'row'>> {
   const key = bytesOf(text);
   const [row] = (await synod.kv.scan({ start: key, end: Buffer.concat([key, Buffer.from([0])]), limit: 1 })).rows;

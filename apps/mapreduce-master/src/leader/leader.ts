@@ -41,7 +41,7 @@ interface RunningJob {
   readonly accepted: Deferred;
   /** Controller that aborts at the end of the job or the term. */
   readonly over: AbortController;
-  /** Span of the job during this term; undefined if the job is not traced. */
+  /** Trace span that covers the job during this master's leadership term; undefined if the job is not traced. */
   readonly span: Span | undefined;
 }
 
@@ -49,7 +49,7 @@ interface RunningJob {
 export class Leader {
   readonly bundles: Bundles;
   readonly timelines = new Timelines();
-  /** Start of the term, in milliseconds since 1970. */
+  /** Start time of this master's leadership term, in milliseconds since 1970. */
   readonly sinceMs: number;
   private readonly scheduler: Scheduler<JobPayloads>;
   private readonly admission: Admission;
@@ -195,7 +195,7 @@ export class Leader {
     this.flush();
   }
 
-  /** Returns the outcome of an attempt that has sent no final report. */
+  /** Infers the state of a task attempt that has not sent a final report. */
   private fateOf(attempt: AttemptId): 'running' | 'stopped' | 'lost' {
     if (this.scheduler.workers().some(({ busy }) => busy.has(attempt))) return 'running';
     const phase = this.scheduler.view(parseAttemptId(attempt)?.job ?? '')?.phase;
@@ -241,7 +241,7 @@ export class Leader {
     }
   }
 
-  /** Starts slow work on the input or output of a job. In a traced job, the work has a span. */
+  /** Starts a slow operation on a job's input or output. If the job is traced, the operation gets its own trace span. */
   private perform(
     { kind, job }: { readonly kind: string; readonly job: JobId },
     work: (resources: JobResources) => Promise<SchedulerEvent<JobPayloads>>,

@@ -1,8 +1,8 @@
 import { type AttemptId, type AttemptReport, type JobId, parseAttemptId } from '@synod/mapreduce';
 
-/** Number of attempts that one job's time line keeps. The oldest attempts make room. */
+/** Maximum number of attempts in one job's timeline. Above this limit, the oldest attempts are dropped. */
 const JOB_SPANS_MAX = 2_000;
-/** Number of attempts that all time lines keep together. The oldest jobs make room. */
+/** Maximum total number of attempts in the timelines of all jobs. Above this limit, the oldest jobs' timelines are dropped. */
 const SPANS_MAX = 20_000;
 
 /** Life of one attempt, from its assignment to its final report. */
@@ -50,8 +50,8 @@ export class Timelines {
   }
 
   /**
-   * Closes the attempts that will get no report.
-   * @param fateOf returns the outcome of an attempt without a report
+   * Marks task attempts as ended if they were stopped or lost without sending a final report.
+   * @param fateOf returns the state of an attempt that has not sent a final report
    */
   sweep(fateOf: (attempt: AttemptId) => 'running' | 'stopped' | 'lost', nowMs: number): void {
     for (const span of this.open) {

@@ -5,12 +5,12 @@ import { type Channels, SynodError } from '@synod/runtime';
 type NodeHandlers = Required<ServiceHandlers<'synod.node.v1.Node'>>;
 
 const NODE = serviceDefinition('synod.node.v1.Node');
-/** Time limit for the answer of a worker. */
+/** Maximum time to wait for a worker's response to a forwarded request. */
 const DEADLINE_MS_MAX = 5_000;
 
 /**
- * Extends the master's service `Node`: forwards each request that names a worker to that worker. The master calls with its own certificate,
- * so the user's token never reaches a machine that runs the code of jobs.
+ * Wraps the master's `Node` gRPC service so that requests addressed to a worker are forwarded to that worker. The master forwards them with
+ * its own certificate, so the user's token never reaches a machine that runs job code.
  * @param addressOf returns the address of a registered worker
  */
 export function withWorkerRelay(

@@ -8,7 +8,7 @@ import type { MasterMessage } from './session-protocol';
 type Jobs = Pick<Scheduler<JobPayloads>, 'spec' | 'plan'>;
 
 /**
- * Converts an effect of the scheduler into the message to the worker.
+ * Converts a scheduler effect into a message for a worker.
  * @param traceparent trace context of the job, if the job is traced
  */
 export function messageOf(effect: WorkerEffect<JobPayloads>, jobs: Jobs, traceparent?: string): MasterMessage {

@@ -1,8 +1,8 @@
 import type { Span, Tracer } from '@synod/runtime';
 
 /**
- * Tracer of an executor. It records nothing, and only puts the trace context of the running attempt on the requests to the store. The spans
- * of the storage nodes then lie directly below the attempt's span. An exporter would need the collector's credentials, which user code
+ * Tracer for an executor process. It only adds the running attempt's trace context to store requests, so the storage nodes' spans become
+ * children of the attempt's span. It records no spans itself: exporting them would need the trace collector's credentials, which user code
  * must not see.
  */
 export class TraceRelay implements Tracer {

@@ -4,8 +4,8 @@ import { type RefusalLog, SynodError } from '@synod/runtime';
 type NodeHandlers = Required<ServiceHandlers<'synod.node.v1.Node'>>;
 
 /**
- * Restricts the service `Node` of a secure cluster's worker to masters. A worker cannot check users, so a master checks them and forwards
- * their requests.
+ * Wraps a worker's `Node` gRPC service so that only masters may call it. Used in secure clusters. A worker cannot check a user's
+ * credentials, so users send their requests through a master.
  */
 export function mastersOnly(node: NodeHandlers, refusals: Pick<RefusalLog, 'note'>): NodeHandlers {
   const checked =

@@ -3,9 +3,9 @@ import { keyBytes, keyText } from '../state/key-text';
 
 /** Length of one window. The estimate covers the current and the previous window. */
 const WINDOW_US = 5_000_000;
-/** Number of accesses that a window keeps. A key with 1% of the accesses appears about 5 times. */
+/** Maximum number of key accesses sampled per time window. A key that gets 1% of the accesses appears about 5 times in the sample. */
 const SAMPLE_SIZE = 512;
-/** Number of appearances below which a key in a partial sample is chance, not a hot key. */
+/** Minimum number of times that a key must appear in the sample to count as hot. Not applied if the sample contains every access. */
 const APPEARANCES_MIN = 3;
 
 interface Window {
@@ -42,7 +42,7 @@ export class HotKeys {
     if (place < SAMPLE_SIZE) sample[place] = { key: keyText(key), use };
   }
 
-  /** Returns the keys of the last 5 to 10 seconds, the most used first. */
+  /** Returns the hot keys of the last 5 to 10 seconds, ordered from most to least accessed. */
   hottest(): HotKey[] {
     const nowUs = this.ports.clock.monotonicUs();
     this.advance(nowUs);

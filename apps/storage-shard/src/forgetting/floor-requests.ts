@@ -19,8 +19,9 @@ const LEASE_STEP = spanOf(1_000);
 /** Maximum time for which a client can keep a snapshot readable beyond the retention time: one day. */
 const HOLD_MAX_MS = 86_400_000;
 /**
- * Maximum time for which a client can keep a snapshot readable beyond the retention time, as a multiple of the retention time. It applies
- * in addition to `HOLD_MAX_MS`. With this relative limit, an operator can release old snapshots by lowering the retention time.
+ * Limit on how long a client can keep a snapshot readable after the retention time has passed, expressed as a multiple of the retention
+ * time. The absolute limit `HOLD_MAX_MS` also applies. The relative limit lets an operator release old snapshots by lowering the retention
+ * time.
  */
 const HOLD_RETENTIONS_MAX = 600;
 /**

@@ -17,8 +17,8 @@ const VISITS_PER_SECOND = 200;
 const YOUNG_MAX = 4_096;
 
 /**
- * Decides when a shard probably has enough obsolete versions to justify a garbage scan, by counting writes. A write is counted only after
- * the garbage-collection floor has passed it, because the overwritten version must stay readable until then.
+ * Decides when a shard probably has enough obsolete versions to justify a garbage scan. The estimate counts the writes that are older than
+ * the garbage-collection floor. Newer writes do not count yet, because the versions that they overwrote must stay readable.
  * Source: the threshold of PostgreSQL's autovacuum.
  */
 export class SearchSchedule {

@@ -30,8 +30,8 @@ export class Withdrawal implements BackgroundTask, Standing {
   /**
    * Whether each of this node's shards would still have a responsive majority without this node. Shards with a single voter are ignored.
    *
-   * False until this node sees its own corruption in the registry. Before that, two corrupt nodes may be unaware of each other, and both
-   * would restart first.
+   * Always false until the registry shows this node as corrupt. Without this wait, two corrupt nodes could each count on the other and
+   * restart at the same time.
    */
   get canBeSpared(): boolean {
     if (this.node.routing.find('storage-shard', this.node.nodeId)?.corrupt !== true) return false;

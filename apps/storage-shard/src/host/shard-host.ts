@@ -137,7 +137,7 @@ export class ShardHost {
     return this.inDoubt.size;
   }
 
-  /** Number of transactions that are still in doubt although the shard has begun to ask their anchors. */
+  /** Number of transactions that have been in doubt for longer than `sweepAfterUs`, the age at which recovery looks up their outcome. */
   get overdueCount(): number {
     return [...this.inDoubt.olderThan(this.options.sweepAfterUs)].length;
   }

@@ -4,7 +4,7 @@ import { guardedService } from './guarded-service';
 
 type NodeHandlers = Required<ServiceHandlers<'synod.node.v1.Node'>>;
 
-/** Puts a guard in front of the service `Node`. Only root may read the log, because a line can quote a key or the input of a job. */
+/** Adds access checks to the `Node` service. Only root may read the log, because log lines can contain keys or job input. */
 export function guardedNode(guard: Guard, node: NodeHandlers): ServiceHandlers<'synod.node.v1.Node'> {
   return guardedService(guard, 'synod.node.v1.Node', {
     GetLog: { admits: ['administrator'], handle: node.GetLog },

@@ -23,7 +23,10 @@ export interface ConnectOptions extends CacheOptions {
 }
 
 const TIMEOUT_MS = 8_000;
-/** Time that must be left for another try. With less, the error of the last try tells more than a timeout would. */
+/**
+ * Minimum time that must remain before the deadline to retry connecting. A later retry would probably time out, and a timeout is less
+ * informative than the previous attempt's error.
+ */
 const TRY_MIN_US = 1_000_000;
 /** Delay before the client checks for a TLS mismatch. The check runs only if no consensus member has answered by then. */
 const PROBE_AFTER_US = 1_000_000;

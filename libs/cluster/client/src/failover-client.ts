@@ -24,7 +24,7 @@ export interface AskOptions {
   readonly tryTimeoutUs: number;
   /** Whether it is safe to send the request twice. If true, the client sends the request again after a lost answer. */
   readonly idempotent: boolean;
-  /** Whether the request changes nothing. A lost answer then does not matter, and the error is never `outcome-unknown`. */
+  /** Whether the request is read-only. A read-only request never fails with `outcome-unknown`, even if its response is lost. */
   readonly readOnly?: boolean;
 }
 

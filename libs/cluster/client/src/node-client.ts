@@ -9,11 +9,13 @@ export type NodeAddress = Pick<NodeRegistration, 'service' | 'nodeId' | 'address
 
 export interface NodeClientOptions {
   readonly channels: Channels;
-  /** Whether the cluster is secure. Otherwise only consensus members check users, and only they receive the token. */
+  /** Whether the cluster is secure. In an insecure cluster, only consensus members authenticate users, so only they receive the token. */
   readonly secure: boolean;
-  /** Returns the caller's current token; absent if a certificate names the caller, or if the cluster has no users. */
+  /** Returns the caller's current token. Absent if the caller authenticates with a certificate, or if the cluster has no users. */
   readonly token?: () => string | undefined;
-  /** Returns the running nodes. The client looks for masters there, which answer for the workers of a secure cluster. */
+  /**
+   * Returns the running nodes. In a secure cluster, the client sends calls for a worker through one of the MapReduce masters in this list.
+   */
   readonly nodes: () => readonly NodeAddress[];
   /** Time limit for the answer of one node. */
   readonly deadlineMs?: number;
@@ -26,7 +28,10 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** Asks single nodes about themselves. Each method throws a `SynodError` if the node does not answer or refuses the caller. */
+/**
+ * Client that queries individual nodes for their logs, health and settings. Each method throws a `SynodError` if the node does not answer
+ * or rejects the caller.
+ */
 export class NodeClient {
   constructor(private readonly options: NodeClientOptions) {}
 
@@ -47,7 +52,7 @@ export class NodeClient {
     return { release, settings: Object.fromEntries(settings.map(({ name, value }) => [name, JSON.parse(value)])) };
   }
 
-  /** Calls a unary method that changes nothing at one node. */
+  /** Calls a read-only unary method on one node. */
   async call<Request extends MessageShape & { input: object }, Response extends MessageShape>(
     node: NodeAddress,
     method: MethodDefinition<Request, Response>,

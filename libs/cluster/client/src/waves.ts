@@ -63,7 +63,10 @@ export class Waves {
   }
 }
 
-/** Binds `send` to the active span. A wave would otherwise send all its requests in the trace of the caller that started it. */
+/**
+ * Binds `send` to the active span. Otherwise, all requests of a batch (wave) would appear in the trace of the caller that started the
+ * batch.
+ */
 function inCallersTrace<T>(tracer: Tracer, send: () => T): () => T {
   const span = tracer.active();
   return () => tracer.within(span, send);

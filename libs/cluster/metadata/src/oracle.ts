@@ -31,8 +31,8 @@ export const ORACLE_DEFAULTS: OracleOptions = { windowMs: 3_000, waitingMax: 16_
 const RETAKE_MIN_US = 100_000;
 const RETAKE_SPREAD_US = 200_000;
 /**
- * Largest lead of the timestamps over the wall clock that the oracle waits out. After a larger lead, the oracle logs a warning, and its time
- * runs at half speed until the wall clock has caught up.
+ * Threshold for how far timestamps may be ahead of the wall clock. Up to this threshold, the oracle lets the wall clock catch up. Above it,
+ * the oracle logs a warning, and advances its time at half speed until the wall clock has caught up.
  */
 const LEAD_MAX_MS = 5_000;
 
@@ -47,7 +47,10 @@ interface OracleTerm {
   readonly holder: string;
   readonly startedUs: number;
   readonly startedWallMs: number;
-  /** Physical part of the term's first timestamp. It is ahead of `startedWallMs` if the previous oracle had reserved that far. */
+  /**
+   * Physical time of this oracle term's first timestamp. It is later than `startedWallMs` if the previous oracle had reserved timestamps
+   * beyond that wall-clock time.
+   */
   readonly baseMs: number;
   /** Exclusive upper bound for issued timestamps, persisted in the coordination store. Invariant `below-logged-bound`. */
   bound: bigint;

@@ -5,7 +5,10 @@ import type { Synod } from './api/synod';
 
 type Call = (...args: unknown[]) => Promise<unknown>;
 
-/** Returns the tracer of a connection; undefined if the application has no tracer provider and no variable asks for an export. */
+/**
+ * Returns the tracer for a connection. Returns undefined if tracing is off. Tracing needs either the application's tracer provider or an
+ * exporter configured by `OTEL_*` environment variables.
+ */
 export function clientTracing(): Tracing | undefined {
   return openTracing({
     usesApplicationProvider: hasApplicationProvider(),
@@ -29,7 +32,7 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     return Object.fromEntries(names.map((name) => [name, wrap(name)])) as Pick<T, Name>;
   }
 
-  /** Records one span for the whole iteration, with the requests for all its pages below. */
+  /** Records one span for the whole iteration. The request for each page becomes a child span. */
   async function* entries(...args: Parameters<KeyValues['entries']>): AsyncGenerator<KeyValue> {
     const span = begin('kv.entries');
     const rows = synod.kv.entries(...args)[Symbol.asyncIterator]();

@@ -13,7 +13,10 @@ const NODE_URI = 'synod://node/';
 const NAME = /^\w[\w.@-]{0,63}$/;
 const HOST_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*$/;
 
-/** Name and role in the certificate of the console. The console is only a server, so its key admits nobody to the cluster. */
+/**
+ * Name and role in the web console's certificate. The certificate is valid only for server authentication, so it cannot be used to access
+ * the cluster.
+ */
 export const CONSOLE = { kind: 'node', name: 'console', role: 'console' } as const;
 
 /** Returns the certificate fields for a node or a user. Only nodes get a `synod://node/` URI, and only nodes may act as servers. */

@@ -2,7 +2,7 @@ import protobuf from 'protobufjs';
 import { SCHEMA_JSON } from './gen/schema';
 
 let root: protobuf.Namespace | undefined;
-/** Message types whose fields are resolved. */
+/** Message types that are already prepared for encoding and decoding (see `resolve`). */
 const resolved = new Set<protobuf.Type>();
 
 /**

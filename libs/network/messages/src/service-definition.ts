@@ -57,7 +57,7 @@ function createDefinition(name: string): Record<string, MethodDefinition<Message
   );
 }
 
-/** Returns a function that creates a codec at its first call. Most programs use only a few methods of a service. */
+/** Returns a getter that creates the codec lazily, because most programs use only a few methods of a service. */
 function codecOf(type: { readonly fullName: string } | null): () => MessageCodec<unknown, unknown> {
   if (type === null) throw new Error('a method of the schema has a type that is not in it');
   let codec: MessageCodec<unknown, unknown> | undefined;

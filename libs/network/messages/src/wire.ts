@@ -112,7 +112,7 @@ export function clusterToWire(batch: readonly Numbered<unknown>[]): { clusterId?
   return clusterId === undefined ? {} : { clusterId };
 }
 
-/** Returns an encoder of requests that adds their trace context. An untraced request has the same bytes as without tracing. */
+/** Wraps a request encoder so that it adds each request's trace context. A request without a trace context is encoded unchanged. */
 export function withTraceparent<Body, Message>(
   toWire: (request: Numbered<Body>) => Message,
 ): (request: Numbered<Body>) => Message {

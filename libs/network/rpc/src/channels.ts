@@ -45,7 +45,7 @@ export class GrpcChannels implements Channels {
    * Creates a set of gRPC client channels.
    * @param tls TLS settings; without them, calls are not encrypted
    * @param engine HTTP/2 implementation for the streams of a `Transport`. All other calls use grpc-js.
-   * @param tracer recorder of a span for each unary call of traced work
+   * @param tracer tracer that records a span for each unary call made within a trace
    */
   constructor(
     limits: Partial<RpcLimits> = {},
@@ -283,7 +283,7 @@ function requestMetadata({ metadata = {} }: CallOptions): Metadata {
   return all;
 }
 
-/** Cancels a call when a signal aborts. Stops listening at the end of the call, because one signal may serve any number of calls. */
+/** Cancels a call when a signal aborts. Removes the abort listener when the call ends, because many calls may share one signal. */
 function cancelOn(signal: AbortSignal | undefined, call: ClientUnaryCall): void {
   if (signal === undefined) return;
   const cancel = (): void => call.cancel();

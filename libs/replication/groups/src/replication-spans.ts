@@ -3,13 +3,14 @@ import type { BarrierResult, GroupId, ProposeResult } from './api';
 import type { LoggedRecord } from './node-log';
 
 /**
- * Spans of the groups on one node. A proposal has `paxos.propose` until its command is applied, and below it `wal.sync` for the leader's
- * own vote. Many traces share one log entry and one sync. Each of them gets its own two spans.
+ * Records tracing spans for the Paxos groups on one node. Each proposal gets a `paxos.propose` span, which ends when its command is
+ * applied. A child span, `wal.sync`, covers writing the leader's own vote to disk. Each trace gets its own two spans, even if many traces
+ * share one log entry and one sync.
  *
- * The Paxos core knows nothing of traces. It passes commands on unchanged, so a command in a vote is the same object as in its proposal.
+ * The Paxos core has no tracing. It passes command objects on unchanged, so this class matches votes to proposals by object identity.
  */
 export class ReplicationSpans {
-  /** Spans of the proposals whose vote has not reached the log yet, by command. */
+  /** Spans of proposed commands, keyed by command. An entry is removed when the leader's vote for the command is appended to the log. */
   private readonly unlogged = new Map<Uint8Array, Span>();
 
   constructor(private readonly tracer: Tracer) {}
@@ -37,13 +38,15 @@ export class ReplicationSpans {
     });
   }
 
-  /** Records the span of a read that waits until the leadership is confirmed. */
+  /** Records a span for a read barrier: the time that a read waits for confirmation of leadership. */
   awaitsBarrier(group: GroupId, result: Promise<BarrierResult>): void {
     const span = this.tracer.active()?.child('paxos.read-barrier', { 'synod.group': group });
     if (span !== undefined) void result.then(({ kind }) => span.end(kind === 'ready' ? undefined : kind));
   }
 
-  /** Records the spans of an append to the log. They include the wait for the sync that is already running. */
+  /**
+   * Records `wal.sync` spans for an append to the write-ahead log. Each span includes any time spent waiting for an earlier sync to finish.
+   */
   appended(records: readonly LoggedRecord[], durable: Promise<void>): void {
     if (this.unlogged.size === 0) return;
     for (const { record } of records) {

@@ -15,7 +15,7 @@ function churn(tx: PointTransaction, number: number): void {
   }
 }
 
-/** Ends the process with the first error, as a service does. */
+/** Prints the error and exits the process, as a real service does on its first error. */
 function fail(error: Error): never {
   writeSync(2, `${error.message}\n`);
   process.exit(1);

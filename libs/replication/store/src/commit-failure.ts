@@ -5,8 +5,8 @@ import { setImmediate } from 'node:timers/promises';
 const FULL_BYTES = 1024 * 1024;
 
 /**
- * Returns an error that explains a failed commit of LMDB to an operator. lmdb-js only says "Commit failed", and hides the reason in a
- * promise. On a full disk that reason misleads: LMDB reports a short write as an input/output error, as if the disk were broken.
+ * Returns an error that explains a failed LMDB commit to an operator. lmdb-js reports only "Commit failed", and puts the cause in a separate
+ * promise. On a full disk, that cause is misleading: LMDB reports a partial write as an I/O error, as if the disk were broken.
  * @param freeBytes free space on the disk of `folder`; undefined if it is unknown
  */
 export async function commitFailure(cause: Error, folder: string, freeBytes = freeBytesOf(folder)): Promise<Error> {

@@ -57,7 +57,7 @@ export const DEFAULT_PORT_BASE = 2379;
 /** Offset from a node's client port to its HTTP port for metrics and health checks. */
 const HTTP_OFFSET = 1000;
 
-/** Default port of the console. It follows the HTTP port of the first consensus node, where no node of any cluster shape listens. */
+/** Default port of the console: the first consensus node's HTTP port plus one. No node uses this port in any cluster shape. */
 export const DEFAULT_CONSOLE_PORT = DEFAULT_PORT_BASE + HTTP_OFFSET + 1;
 
 /** Returns the usual port of a cluster's console. It moves with `--port-base`, like all other ports. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { isMap, isNode, LineCounter, parseDocument } from 'yaml';
 import { UsageError } from './usage-error';
 
-/** Number of lines that are examined as the cause of a syntax error. Each costs one parse of the file. */
+/** Maximum number of lines to test when locating a syntax error. Each test parses the file once. */
 const SUSPECTS_MAX = 100;
 
 /** Key of a configuration file, with its value and its place. */
@@ -55,8 +55,8 @@ export function readConfigFile(path: string): FileEntry[] {
 }
 
 /**
- * Returns the number of the line that causes a syntax error: the nearest line without which the text parses. The parser often reports
- * another line. For example, it notices a missing quote only at the end of the file.
+ * Returns the number of the line that causes a syntax error. Picks the line closest to `reported` whose removal makes the text parse. The
+ * parser often reports the wrong line: for example, it notices a missing quote only at the end of the file.
  */
 function wrongLine(text: string, reported: number): number {
   const lines = text.split('\n');

@@ -9,7 +9,7 @@ export interface ConfigSources {
   /** Command-line arguments, without the paths of Node.js and of the script. */
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Names of flags for error messages, if `argv` was made from a file. */
+  /** File location and key behind each flag, if `argv` was generated from a file. Error messages show these instead of the flag. */
   readonly origins?: ReadonlyMap<string, string>;
 }
 
@@ -83,7 +83,7 @@ function valueOf(names: SettingNames, given: ReadonlyMap<string, Given>): unknow
   return parsed.data;
 }
 
-/** Adds the values that a given setting implies for settings that are not given. */
+/** Adds the defaults that one setting implies for other settings. Keeps any value that is already set. */
 function addImplied(names: SettingNames, given: Map<string, Given>): void {
   const source = given.get(names.setting)?.source;
   if (names.implies === undefined || source === undefined) return;

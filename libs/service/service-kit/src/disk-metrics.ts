@@ -22,7 +22,7 @@ export function exposeSpace(metrics: MetricSet, folder: string): void {
 }
 
 /**
- * Returns a disk that exports the duration of each durable write. Every acknowledged request waits for such a write.
+ * Wraps a disk so that it records the duration of each durable write as a metric. Every acknowledged request waits for such a write.
  * @param others further histograms for the same durations
  */
 export function timedDisk(disk: Disk, metrics: MetricSet, ...others: readonly Histogram[]): Disk {

@@ -8,8 +8,8 @@ const HTTP_PORT_OFFSET = 1_000;
 const HOST_WANTED = 'a name or an IP address without a port is wanted';
 
 /**
- * Returns the setting `--host`, which opens a node to other machines. The setting supplies every address that is not given: the node
- * listens on all interfaces, and advertises the host.
+ * Returns the setting `--host`, which makes a node reachable from other machines. Unless addresses are set explicitly, the node listens on
+ * all interfaces and advertises this host.
  * @param ports default ports of the service
  */
 export function hostSetting(ports: {

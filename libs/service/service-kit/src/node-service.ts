@@ -4,7 +4,7 @@ import { RELEASE } from '@synod/runtime';
 import type { ServiceLog } from './service-log';
 import type { Vitals } from './vitals';
 
-/** Names of settings that may hold a secret, at any depth. Numbers and switches with such names stay visible. */
+/** Pattern for the names of settings, including nested ones, that may hold a secret. Numeric and boolean values are never hidden. */
 const SECRET_NAME = /password|secret|token|credential|header/i;
 const HIDDEN = '(hidden)';
 
@@ -15,7 +15,7 @@ export interface NodeParts {
   readonly vitals: Pick<Vitals, 'report'>;
   /** Returns the reason why the node is not ready; undefined if the node is ready. */
   readonly obstacle: () => string | undefined;
-  /** Returns undefined unless the node leads its service. */
+  /** Returns the node's leadership details; undefined if the node is not the leader of its service. */
   readonly leadership?: () => nodeV1.Leadership | undefined;
 }
 
@@ -39,7 +39,7 @@ export function nodeService(parts: NodeParts): Required<ServiceHandlers<'synod.n
   };
 }
 
-/** Returns a value as it may leave the node, in a form that JSON can hold. */
+/** Returns a setting's value in a JSON-compatible form, with secrets redacted. */
 function shown(name: string, value: unknown): unknown {
   if (value === undefined || typeof value === 'boolean') return value;
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value);

@@ -12,7 +12,7 @@ export interface Alias {
 export interface AliasedSetting<S extends z.ZodType = z.ZodType> {
   readonly schema: S;
   readonly aliases: readonly Alias[];
-  /** Returns defaults for other settings, from the value of this one. `given` returns the value that another setting was given. */
+  /** Derives defaults for other settings from this setting's value. `given` looks up the value supplied for another setting. */
   readonly implies?: (value: string, given: (setting: string) => unknown) => Readonly<Record<string, string>>;
 }
 

@@ -66,7 +66,7 @@ export class Vitals {
     this.loop.disable();
   }
 
-  /** Ends each period at a multiple of `PERIOD_MS`, so that the samples of all nodes add up. */
+  /** Schedules the next sample for a wall-clock multiple of `PERIOD_MS`, so that the samples of all nodes cover the same periods. */
   private sampleLater(): void {
     const leftMs = PERIOD_MS - (this.time.clock.wallMs() % PERIOD_MS);
     // A timer may fire slightly early. The same period must not end twice.

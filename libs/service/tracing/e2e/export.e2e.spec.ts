@@ -6,7 +6,7 @@ import type { Tracing } from '../src/tracing';
 
 const QUEUE_SPANS = 100;
 const BATCH_SPANS = 10;
-/** Time limit of an export, longer than that of a test. */
+/** Export timeout that is too long to expire during a test. */
 const NEVER_MS = '3600000';
 
 let receiver: OtlpReceiver;

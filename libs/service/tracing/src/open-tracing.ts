@@ -11,7 +11,7 @@ export function hasApplicationProvider(): boolean {
   return (globalThis as { [REGISTERED]?: { trace?: unknown } })[REGISTERED]?.trace !== undefined;
 }
 
-/** Returns a tracer, or undefined if tracing is off. Only in the first case does the process load the OpenTelemetry SDK. */
+/** Returns a tracer, or undefined if tracing is off. Loads the OpenTelemetry SDK only if tracing is on. */
 export function openTracing(options: TracingOptions): Tracing | undefined {
   if (variable('OTEL_SDK_DISABLED')?.toLowerCase() === 'true') return undefined;
   if (options.usesApplicationProvider === true) return load().applicationTracing();
@@ -19,8 +19,8 @@ export function openTracing(options: TracingOptions): Tracing | undefined {
 }
 
 /**
- * Reports whether the standard variables ask for an export. An unsupported value is only a warning, because platforms set these variables
- * for all their programs, and a node must start without traces too.
+ * Reports whether the standard OTEL_* environment variables turn on span export. An unsupported value only logs a warning: hosting
+ * platforms set these variables for all their programs, and the node must still start.
  */
 function wantsExport(log: TracingOptions['log']): boolean {
   const endpoint = variable('OTEL_EXPORTER_OTLP_TRACES_ENDPOINT') ?? variable('OTEL_EXPORTER_OTLP_ENDPOINT');
@@ -40,7 +40,7 @@ function wantsExport(log: TracingOptions['log']): boolean {
   return true;
 }
 
-/** Returns a variable of this process, where the OpenTelemetry SDK also reads its settings. An empty variable counts as unset. */
+/** Returns a variable from `process.env`, which the OpenTelemetry SDK also reads. An empty variable counts as unset. */
 function variable(name: string): string | undefined {
   return process.env[name]?.trim() || undefined;
 }

@@ -7,11 +7,14 @@ import type { SpanCounts, Tracing } from './tracing';
 const KINDS = { client: otel.SpanKind.CLIENT, server: otel.SpanKind.SERVER, internal: otel.SpanKind.INTERNAL };
 
 /**
- * The `Tracer` port on top of OpenTelemetry. It keeps its own active span, apart from the application's context. Otherwise the background
- * work of a client would appear below whichever span of the application was active during `connect`.
+ * Implementation of `Tracer` on top of OpenTelemetry. It tracks the active span separately from the application's context. Otherwise a
+ * client's background work would be attributed to the application span that was active during `connect`.
  */
 export class OtelTracer implements Tracing {
-  /** Active span. Node follows promises only after the first `run`, so a process pays nothing before its first sampled request. */
+  /**
+   * Active span. `AsyncLocalStorage` starts tracking promises only at its first `run`, so it costs nothing before the first sampled
+   * request.
+   */
   private readonly current = new AsyncLocalStorage<OtelSpan | undefined>();
 
   constructor(

@@ -10,7 +10,7 @@ export interface TracingOptions {
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
-/** Numbers of spans since the start. The difference is waiting for the next export, or was dropped. */
+/** Span counts since startup. Spans that have ended but are not exported are either waiting for the next export or were dropped. */
 export interface SpanCounts {
   ended: number;
   exported: number;

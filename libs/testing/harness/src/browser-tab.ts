@@ -11,7 +11,7 @@ export function installedChromium(): LaunchOptions {
   return { executablePath, args: ['--disable-gpu', '--disable-software-rasterizer'] };
 }
 
-/** Browser tab on one site. It collects everything that must not happen. */
+/** Browser tab on one site. Collects console messages, page errors and requests to other hosts, so that tests can check for them. */
 export class BrowserTab {
   /** Errors and warnings in the browser's log, and requests to other hosts. */
   readonly complaints: string[] = [];

@@ -60,7 +60,7 @@ export async function playgroundArea(say: (text: string) => void): Promise<strin
   }
 }
 
-/** Opens a link several times, each time with an empty cache. Returns the median value of a script. */
+/** Opens a link several times, each time with an empty cache, and evaluates `script` in the page. Returns the median result. */
 async function measure(browser: Browser, link: string, script: string): Promise<number> {
   const values: number[] = [];
   while (values.length < ROUNDS) {

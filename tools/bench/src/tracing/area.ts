@@ -13,7 +13,10 @@ import { median, table, whole } from '../measure';
 const WORKSPACE = path.resolve(__dirname, '../../..');
 const PROGRAM = path.join(WORKSPACE, 'tools/bench/programs/tracing-process.cjs');
 const WORKLOADS = ['get', 'put', 'transaction', 'coordination put'];
-/** Operations in one turn. Short turns give all contenders the same neighbours on a busy machine. */
+/**
+ * Number of operations that one configuration runs before the next takes over. Short turns expose all configurations to the same background
+ * load.
+ */
 const TURN_OPERATIONS = 50;
 const WARM_UP_ROUNDS = 7;
 const ROUNDS = 11;
@@ -24,7 +27,7 @@ interface Usage {
   readonly bytes: number;
 }
 
-/** Cluster in one process, and a client that sends one operation at a time. Without batches, each operation pays for all its spans. */
+/** Single-process cluster and its client. The client sends one operation at a time, so batching cannot spread the cost of spans. */
 class Pair {
   private constructor(
     readonly name: string,
@@ -47,7 +50,7 @@ class Pair {
     return new Pair(name, cluster, fork(PROGRAM, [checkout, 'client'], { env }), folder);
   }
 
-  /** Runs one turn, and returns the usage for each operation. */
+  /** Runs `TURN_OPERATIONS` operations, and returns the average processor time and allocated bytes per operation. */
   async turn(workload: string): Promise<Usage> {
     const before = await this.usageAfter({});
     const after = await this.usageAfter({ workload, count: TURN_OPERATIONS });
@@ -107,7 +110,7 @@ export async function tracingArea(say: (text: string) => void, other: string): P
   }
 }
 
-/** Returns a row for each pair. A ratio is the median of the ratios to the first pair within one round. */
+/** Returns a table row for each cluster-client pair. Each round compares every pair with the first pair; the row shows the median ratio. */
 async function compare(pairs: readonly Pair[], workload: string): Promise<string[][]> {
   const rounds: Usage[][] = [];
   for (let round = -WARM_UP_ROUNDS; round < ROUNDS; round++) {

@@ -7,7 +7,7 @@ import type { Playback } from './playback';
 
 export const Language = createContext<Words<Label>>(EN);
 
-/** Returns the words of the reader's language. */
+/** Returns the UI texts in the user's language. */
 export function useWords(): Words<Label> {
   return useContext(Language);
 }

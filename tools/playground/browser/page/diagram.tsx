@@ -109,7 +109,7 @@ function Links({ playback, scene: { nodes, cuts, flights }, selection }: Props):
   );
 }
 
-/** Draws the messages in flight. This is the only part of the page that is redrawn for every picture of the screen. */
+/** Draws the messages in flight. This is the only part of the page that is redrawn on every animation frame. */
 function Messages({ playback, scene, selection, select }: Props): JSX.Element {
   useUpdates(playback, 'clock');
   const { labels } = useWords();

@@ -45,7 +45,7 @@ export function Events({ playback }: { readonly playback: Playback }): JSX.Eleme
   );
 }
 
-/** Reports whether the notes of a later frame reach back to an earlier frame. */
+/** Reports whether the event list of `later` includes every event since `earlier`. */
 function covers(later: Frame | undefined, earlier: Frame | undefined): boolean {
   return later !== undefined && earlier !== undefined && later.noteCount - later.notes.length <= earlier.noteCount;
 }

@@ -2,9 +2,9 @@ import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 
 /**
- * Keeps the keyboard's focus on the stage. Buttons come and go there: a message arrives, or a command is no longer on offer. If the focused
- * button disappears, the focus moves to the row of commands.
- * @returns reference to put on the stage's element
+ * Keeps the keyboard focus inside the stage element. Buttons there disappear when a message arrives or a command becomes unavailable. If
+ * the focused button disappears, the focus moves to the row of commands.
+ * @returns ref to attach to the stage element
  */
 export function useFocusKeeper(): RefObject<HTMLElement> {
   const stage = useRef<HTMLElement>(null);

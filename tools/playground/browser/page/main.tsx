@@ -11,7 +11,7 @@ function openLink(address: string): void {
   playback.open(bookmark, problems);
 }
 
-/** Makes the address a link to the moment on the screen. */
+/** Updates the address bar with a link to the moment currently shown. */
 function updateAddress(): void {
   const { script, frame } = playback;
   if (frame !== undefined) history.replaceState(null, '', formatLink({ script, atMs: frame.atMs }, RELEASE_ID));

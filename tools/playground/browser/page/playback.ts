@@ -18,9 +18,9 @@ import type { Notice } from '../../src/text/words';
 const HOP_REAL_MS = 800;
 /** Virtual milliseconds for each real millisecond while no message is in flight, at normal speed. */
 const IDLE_RATE = 0.7;
-/** Maximum lead of the page's clock over the latest frame. The clock waits there for a slow worker. */
+/** Maximum time by which the page's clock may run ahead of the latest frame. At this limit, the clock waits for the worker. */
 const LEAD_MS_MAX = 4 * TICK_MS;
-/** Longest real pause that counts as elapsed time. A hidden tab must not make the run jump ahead. */
+/** Maximum real time that one animation frame may add to the clock. The limit keeps the run from jumping ahead after the tab was hidden. */
 const REAL_STEP_MS_MAX = 100;
 
 /** Virtual time without any event after which the playback pauses. */
@@ -28,10 +28,16 @@ const IDLE_MS_MAX = 10_000;
 
 const MESSAGE_VERBS: readonly Verb[] = ['lose', 'delay', 'repeat'];
 
-/** Reader's wish. It becomes a request when the worker is free, and then sees the newest frame. Undefined means that nothing is needed. */
+/**
+ * Queued user action. Once the worker is free, it is called with the newest frame. It returns the request to send, or undefined if none is
+ * needed.
+ */
 type Wish = (frame: Frame) => Omit<Seek, 'script'> | undefined;
 
-/** Clock and remote control of a run. Holds the script, asks the worker for frames, and notifies the page of changes. */
+/**
+ * Playback controller for a simulation run. Holds the clock and the script, requests frames from the worker, and notifies the page of
+ * changes.
+ */
 export class Playback {
   script!: Script;
   /** Frame on the screen; undefined while a chapter starts. */
@@ -49,7 +55,7 @@ export class Playback {
   notices: readonly Notice[] = [];
   private readonly listeners = { state: new Set<() => void>(), clock: new Set<() => void>() };
   private wishes: Wish[] = [];
-  /** Request that the worker is answering. `playing` marks a request that only keeps up with the clock. */
+  /** Request that the worker is answering. `playing` is true if the advancing playback clock caused the request, rather than the user. */
   private pending: { readonly script: Script; readonly playing: boolean } | undefined;
   private worker: Worker | undefined;
   private animation = 0;
@@ -77,7 +83,10 @@ export class Playback {
     this.proceed();
   }
 
-  /** Gives a command at the current time. Plays on, unless the command concerns a message: the reader may want to catch the others, too. */
+  /**
+   * Issues a command at the current time, and resumes playback. A command on a message does not resume playback, because the user may want
+   * to tamper with other messages first.
+   */
   command(command: Command): void {
     this.wish(({ atMs, violation, tour }) => {
       // A second click on the button of a step must not start the next step, too.
@@ -114,7 +123,7 @@ export class Playback {
     this.emit('state');
   }
 
-  /** Goes to a time. Replaces all earlier wishes, so that dragging the slider builds up no queue. */
+  /** Jumps to a virtual time. Discards all queued user actions, so that dragging the slider builds up no backlog. */
   seek(toMs: number): void {
     this.wishes = [];
     this.jump('events', () => ({ toMs }));

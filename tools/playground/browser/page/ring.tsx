@@ -7,7 +7,7 @@ const ARC_RADIUS = 76;
 const LABEL_RADIUS = 90;
 /** Radii of the shards' dots. Neighbours alternate between them, so that close dots stay apart. */
 const SHARD_RADII = [66, 59, 52];
-/** Highest number of virtual nodes that get a mark each. */
+/** Maximum number of virtual nodes for which the ring draws individual markers. */
 const MARKED_POINTS_MAX = 48;
 
 interface Props {

@@ -6,11 +6,11 @@ const MINORITY = ['n1', 'n2'];
 const MAJORITY = ['n3', 'n4', 'n5'];
 const LINKS_ACROSS = MINORITY.flatMap((a) => MAJORITY.map((b) => linkName(a, b)));
 
-/** Returns a write at the leader. If two nodes believe that they lead, picks the one with the higher number. */
+/** Returns a command that sends a write to the leader. If two nodes claim to be leader, picks the higher-numbered node. */
 const write = (scene: Scene): Command[] => each('write', marked(scene, 'leader').at(-1) ?? 'nobody');
 const powerCycle = (node: string): Command[] => [...each('crash', node), ...each('restart', node)];
 
-/** Goal that all running nodes have the same log, with nothing but chosen values. */
+/** Goal that is reached when all running nodes have the same log, and the log contains only chosen values. */
 const logsAgree: Goal = ({ scene }) => {
   const running = board(scene, 'logs')?.rows.filter(({ node }) => !marked(scene, 'down').includes(node)) ?? [];
   const logs = new Set(running.map(({ entries }) => JSON.stringify(entries)));

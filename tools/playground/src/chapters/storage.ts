@@ -4,7 +4,7 @@ import { after, all, board, type Chapter, each, type Goal, noted, quiet } from '
 const LEAVER = 'storage-4';
 
 const morePoints = (): Command[] => [{ verb: 'more-points' }];
-/** Goal of a step on the ring. The ring changes at once, and has no messages to wait for. */
+/** Goal for a tour step that changes the hash ring. A short delay is enough, because the ring changes instantly and sends no messages. */
 const drawn = after(100);
 const pointsEach =
   (count: number): Goal =>

@@ -5,7 +5,7 @@ import type { Topic } from '../model/topics';
 export type StageName =
   'paxos' | 'paxos-without-leader' | 'bank' | 'textbook-bank' | 'ring' | 'shards' | 'word-count' | 'cluster';
 
-/** Behaviour of a chapter. Its words are in `../text`. */
+/** Behaviour of a chapter. The chapter's text is in `../text`. */
 export interface Chapter {
   readonly stage: StageName;
   /** Bugs that the reader can plant. If a chapter has a tour, the tour exposes each of them. */
@@ -25,7 +25,7 @@ export interface Step {
 interface Progress {
   readonly scene: Scene;
   readonly nowMs: number;
-  /** Notes since the step began. */
+  /** Events recorded since the step began. */
   readonly notes: readonly Note[];
   /** Time since the step began. */
   readonly elapsedMs: number;
@@ -50,7 +50,7 @@ export function noted(topic: Topic, times = 1): Goal {
   return ({ notes }) => notes.filter((note) => note.topic === topic).length >= times;
 }
 
-/** Returns the goal that some messages of a topic are far enough from their senders to be read. */
+/** Returns a goal that is reached when `count` messages of a topic are in flight, far enough from their senders to be legible. */
 export function inFlight(topic: Topic, count = 1): Goal {
   return ({ scene, nowMs }) =>
     scene.flights.filter((flight) => flight.topic === topic && nowMs - flight.startMs >= 40).length >= count;
@@ -58,7 +58,7 @@ export function inFlight(topic: Topic, count = 1): Goal {
 
 export const quiet: Goal = ({ scene }) => scene.flights.length === 0;
 
-/** Returns the goal that the latest request of a client has one of the given outcomes. */
+/** Returns a goal that is reached when the latest client request has one of the given outcomes. */
 export function answered(...outcomes: Outcome[]): Goal {
   return ({ scene }) => outcomes.some((outcome) => outcome === board(scene, 'requests')?.requests.at(-1)?.outcome);
 }
@@ -67,7 +67,7 @@ export function board<K extends Board['kind']>(scene: Scene, kind: K): Extract<B
   return scene.boards.find((candidate): candidate is Extract<Board, { kind: K }> => candidate.kind === kind);
 }
 
-/** Returns the names of the nodes that have a mark. */
+/** Returns the names of the nodes that have the given status mark, such as `leader` or `down`. */
 export function marked(scene: Scene, mark: Mark): string[] {
   return scene.nodes.filter(({ marks }) => marks.includes(mark)).map(({ id }) => id);
 }

@@ -8,7 +8,7 @@ const SILENCE = { silenceMinUs: 1_000_000, silenceMaxUs: 1_200_000, dialTimeoutU
 
 /** Simulated world in which the reader, not a fault plan, decides what breaks. */
 export class PlayWorld extends World {
-  /** Time of the latest tick, counted from the first picture. Negative while the stage is being prepared. */
+  /** Time of the latest tick, counted from the start of the chapter. Negative while the chapter is being prepared. */
   nowMs = -TICK_MS;
   readonly notes: Note[] = [];
   readonly cuts = new Set<string>();
@@ -26,7 +26,7 @@ export class PlayWorld extends World {
     return super.addNode(name, wired, options);
   }
 
-  /** Records a fact for the next picture. Ignores facts from before the first picture. */
+  /** Records an event for the next tick. Ignores events that happen while the chapter is being prepared. */
   note(fact: Fact): void {
     if (this.nowMs >= 0) this.notes.push({ ...fact, atMs: this.nowMs + TICK_MS });
   }
@@ -36,7 +36,7 @@ export class PlayWorld extends World {
     if (!(await this.run(condition))) throw new Error(`seed ${this.seed} never reached this state: ${what}`);
   }
 
-  /** Returns the marks and commands that all machines share. */
+  /** Returns a node's status marks and available commands for crashes and disk faults. */
   machine(node: SimNode<unknown>, disk: 'with-disk' | 'no-disk'): Pick<NodeView, 'id' | 'marks' | 'verbs'> {
     if (node.state === 'down') return { id: node.name, marks: ['down'], verbs: ['restart'] };
     const marks: Mark[] = node.disk.stopped ? ['disk-stopped'] : [];

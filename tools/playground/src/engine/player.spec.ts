@@ -64,7 +64,7 @@ it('a run ends at its time limit', async () => {
 });
 
 describe('a message in flight', () => {
-  /** Tampers with one of the leader's four accepts. Returns the number of accepts that arrive within a time. */
+  /** Drops, delays or duplicates one of the leader's four Accept messages. Returns how many Accepts arrive within `withinMs`. */
   async function arrivals(verb: 'lose' | 'delay' | 'repeat', withinMs: number): Promise<number> {
     const reader = await Reader.open('majority');
     await reader.give('write', 'n1');

@@ -13,8 +13,8 @@ export interface Seek {
 }
 
 /**
- * Returns frames of scripts. The player keeps its latest run, and continues that run if the script allows it. Otherwise the player
- * simulates the script again from the start. Call `seek` only after the previous call has finished.
+ * Computes the frame that a script produces at a given time. The player continues its latest simulation if that simulation matches the
+ * script. Otherwise it simulates the script from the start. Call `seek` only after the previous call has finished.
  */
 export class Player {
   private current: { readonly setup: string; readonly run: Run } | undefined;
@@ -49,7 +49,10 @@ export class Player {
   }
 }
 
-/** Reports whether a run has carried out exactly those actions of a script that lie in its past. */
+/**
+ * Reports whether a run can continue with a script. The actions done so far must be a prefix of the script, and the script's next action
+ * must not be in the past.
+ */
 function canContinue({ actions: done, nowMs }: Run, wanted: Script['actions']): boolean {
   const text = (actions: Script['actions']): string =>
     actions.map(({ atMs, verb, target }) => `${atMs}:${verb}:${target}`).join();

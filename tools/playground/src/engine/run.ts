@@ -5,10 +5,10 @@ import type { Frame, Scene, TourState, Violation } from '../model/scene';
 import { type Action, type Command, endsOf, linkName, RUN_MS_MAX, STEP_MS_MAX, TICK_MS } from '../model/script';
 import type { Stage } from './stage';
 
-/** Number of notes in a frame. */
+/** Maximum number of recent events that a frame carries. */
 const NOTES_SHOWN = 150;
 
-/** Kind of event at which a run pauses: the end of a step of the tour, or any note. */
+/** Condition for pausing a run: never, at the end of a tour step, or at any recorded event. */
 export type Pause = 'never' | 'step' | 'note';
 
 /** Recorded state at one tick. */
@@ -34,7 +34,7 @@ export class Run {
     private readonly steps: readonly Step[],
   ) {}
 
-  /** Prepares a stage, and records its first picture. */
+  /** Prepares the simulated system, and records its initial state. */
   static async start(stage: Stage, steps: readonly Step[]): Promise<Run> {
     const run = new Run(stage, steps);
     await stage.prepare();

@@ -9,9 +9,9 @@ export interface Stage {
   readonly traffic: Traffic;
   /** Names of the invariants that the page lists. The assertions of the production code are active, too. */
   readonly checks: readonly string[];
-  /** Runs the simulation up to the chapter's first picture. */
+  /** Runs the simulation up to the state in which the chapter starts. */
   prepare(): Promise<void>;
-  /** Checks invariants and takes notes. Called at every tick, before `view`. */
+  /** Checks invariants and records events. Called at every tick, before `view`. */
   observe?(): void;
   view(): Pick<Scene, 'nodes' | 'boards' | 'commands'>;
   /** Carries out a command that `view` has offered. The world itself handles crashes, disks, links and messages. */

@@ -8,7 +8,7 @@ export interface Sighting extends Fact {
   readonly label: string;
 }
 
-/** Rules of a stage for showing its messages. */
+/** Rules that decide which simulated messages are shown, and how. */
 export interface Traffic {
   /** Minimum travel time of a visible message. */
   readonly hopMs: number;
@@ -20,9 +20,9 @@ export interface Traffic {
 
 export type MessageVerb = Extract<Verb, 'lose' | 'delay' | 'repeat'>;
 
-/** Extra travel time of a delayed message, in hops. */
+/** Extra travel time of a delayed message, as a multiple of `hopMs`. */
 const DELAY_HOPS = 6;
-/** Distance between a repeated message and its copy, in hops. */
+/** Delay between a duplicated message and its copy, as a multiple of `hopMs`. */
 const COPY_HOPS = 2;
 
 /** Receiving end of one connection. */
@@ -36,7 +36,7 @@ interface Inlet {
   reset(): void;
 }
 
-/** Message that the wire holds back, or the end of a connection that waits behind such messages. */
+/** Pending delivery: either a delayed message, or a connection-close event that is queued behind delayed messages. */
 interface Transit {
   readonly inlet: Inlet;
   readonly deliver: () => void;
@@ -47,9 +47,9 @@ interface Transit {
 }
 
 /**
- * Slows down messages so that a reader can see them and tamper with them. The simulated network delivers a message within a millisecond.
- * The wire then holds the message in front of the receiver, and reports it as a flight. A hidden message waits only for the
- * earlier messages of its connection.
+ * Slows down messages so that the user can see them and tamper with them. The simulated network delivers a message within a millisecond.
+ * This class then delays the handover to the receiver, and reports the message as in flight. A message that is not shown waits only for the
+ * earlier messages on its connection.
  */
 export class Wire {
   /** Rules for showing messages. All messages are hidden while this is undefined. */
@@ -96,7 +96,7 @@ export class Wire {
     this.transits = this.transits.filter((transit) => !isDue(transit));
   }
 
-  /** Loses, delays or repeats a message. Does nothing if the message is no longer in flight. */
+  /** Drops, delays or duplicates a message. Does nothing if the message is no longer in flight. */
   tamper(verb: MessageVerb, id: string): void {
     const transit = this.transits.find(({ flight }) => flight?.id === id);
     if (transit?.flight === undefined) return;
@@ -119,7 +119,7 @@ export class Wire {
     }
   }
 
-  /** Loses all messages in flight between two nodes. */
+  /** Drops all messages in flight between two nodes. */
   cut(a: string, b: string): void {
     this.lose(
       this.transits.filter(
@@ -184,7 +184,10 @@ export class Wire {
     else this.transits.push({ inlet, deliver, dueMs, flight: undefined });
   }
 
-  /** Shows a datagram that is sent into a cut link. The network drops such a message, so the receiver's end would never see it. */
+  /**
+   * Shows a datagram that is sent over a cut link. The sender must do this, because the network drops the datagram before the receiver sees
+   * it.
+   */
   private showIfBlocked(inlet: Inlet, message: unknown): void {
     if (!this.isBlocked(inlet)) return;
     const flight = this.takeOff(inlet, message);
@@ -250,7 +253,10 @@ export class Wire {
     return times.length === 0 ? undefined : Math.max(...times);
   }
 
-  /** Reports whether a cut link loses the messages of a connection. A cut only holds up the messages of other protocols. */
+  /**
+   * Reports whether a connection carries datagrams over a cut link, so that its messages are dropped. For stream protocols, a cut only
+   * delays messages.
+   */
   private isBlocked({ protocol, from, to }: Inlet): boolean {
     return this.world.shape.network.datagramProtocols.includes(protocol) && this.world.network.link(from, to).cut;
   }

@@ -11,7 +11,7 @@ import {
   VERBS,
 } from './script';
 
-/** Moment in a run. A link stores one. */
+/** Moment in a run, as stored in a URL. */
 export interface Bookmark {
   readonly script: Script;
   readonly atMs: number;
@@ -23,8 +23,8 @@ export type LinkProblem = 'chapter' | 'seed' | 'bug' | 'actions' | 'time' | 'rel
 const SEED_MAX = 999_999_999;
 
 /**
- * Returns the fragment of a link to a bookmark, for example `#chapter=majority&seed=1&at=500&do=0:next,400:crash:n2&release=…`.
- * @param release id of the simulated code; other code may turn the same script into another run
+ * Returns the URL fragment for a bookmark, for example `#chapter=majority&seed=1&at=500&do=0:next,400:crash:n2&release=…`.
+ * @param release version of the simulated code; the same script may give a different run in another version
  */
 export function formatLink({ script, atMs }: Bookmark, release: string): string {
   const { chapter, seed, bug } = script;

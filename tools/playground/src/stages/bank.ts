@@ -26,7 +26,7 @@ export const BANK_PLACES: Readonly<Record<string, Point>> = {
   'storage-3': { x: 85, y: 72 },
 };
 
-/** Checks that no money has appeared or vanished. While accounts are locked, a commit may be only partly applied, so nothing is checked. */
+/** Checks that no money has appeared or vanished. Skips the check while any account is locked, because a commit may be partly applied. */
 export function checkTotal(accounts: readonly Account[]): void {
   if (accounts.some(({ locked }) => locked)) return;
   const total = accounts.reduce((sum, { balance }) => sum + balance, 0);

@@ -8,7 +8,7 @@ import { sightCommit, sightMove, sightReplication } from './cluster-sightings';
 /** Size of a simulated cluster, and the part of it that the reader sees. */
 export interface Layout {
   readonly shape: Pick<ClusterShape, 'consensus' | 'storage' | 'spares' | 'coordinators' | 'shards'>;
-  /** Places of the visible nodes. The other nodes run, too. */
+  /** Diagram positions of the visible nodes. Nodes that are not listed still run, but are not drawn. */
   readonly places: Readonly<Record<string, Point>>;
   readonly traffic: Traffic;
   readonly boards: readonly ('accounts' | 'requests' | 'placement')[];

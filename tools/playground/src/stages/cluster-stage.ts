@@ -189,7 +189,7 @@ export class ClusterStage implements Stage {
     return { kind: 'placement', rows };
   }
 
-  /** Takes a note whenever a shard's log changes the shard's members. */
+  /** Reports each membership change of a shard to the page as a note. */
   private noteMoves(): void {
     const { members: watcher } = this.fleet;
     const known = new Map(watcher.configurations);
@@ -214,7 +214,7 @@ function* changesBetween(before: GroupConfiguration, after: GroupConfiguration) 
     if (inside(after, replicaId) === undefined) yield { topic: 'removed', node } as const;
 }
 
-/** Returns an error that a client must expect. Throws any other error, which then ends the run. */
+/** Returns the error if it is a `SynodError`, which clients must expect. Rethrows any other error, which ends the run. */
 function expected(error: unknown): SynodError {
   if (error instanceof SynodError) return error;
   throw error;

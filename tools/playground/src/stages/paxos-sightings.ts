@@ -4,7 +4,7 @@ import type { Sighting } from '../engine/wire';
 
 export const PEER_PROTOCOL = peerProtocol().name;
 
-/** Name of the value without commands. */
+/** Label for a log value that contains no commands. */
 const NO_OP = 'no-op';
 
 /** Returns the Paxos message inside a message between nodes; undefined for heartbeats and other protocols. */

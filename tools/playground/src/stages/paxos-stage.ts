@@ -50,7 +50,10 @@ export class PaxosStage implements Stage {
   /** Values of all accept messages, by `proposalName`. A vote does not repeat its value. */
   private readonly proposals = new Map<string, Value>();
   private readonly requests = new Requests();
-  /** For each waiting write, the function that ends it as unknown, and the process whose crash calls for that. */
+  /**
+   * Pending writes. Each key is a callback that reports the write's outcome as unknown. The value is the process that handles the write;
+   * the callback runs if that process crashes.
+   */
   private readonly waiting = new Map<() => void, SimNode<unknown>['incarnation']>();
 
   /** @param proposers nodes that campaign at once. If there is only one, the first picture shows it as the leader. */

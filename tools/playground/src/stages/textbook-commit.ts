@@ -63,7 +63,7 @@ export class TextbookCoordinator {
     this.send(poll.client, { kind: 'outcome', txn, commit });
   }
 
-  /** Repeats a decision. A transaction that was undecided at a crash counts as aborted. */
+  /** Answers a participant that asks for a transaction's decision. A transaction that was undecided at a crash counts as aborted. */
   private answer(to: string, txn: number): void {
     if (this.polls.has(txn)) return;
     const commit = this.decisions.get(txn) ?? false;
@@ -75,7 +75,7 @@ export class TextbookCoordinator {
 /** State that a participant keeps across crashes. */
 export interface ParticipantDisk {
   readonly balances: Map<Holder, number>;
-  /** Transaction that has this participant's yes, and holds the lock. */
+  /** Transaction for which this participant has voted yes. The transaction holds the lock. */
   prepared: { readonly txn: number; readonly changes: Payment } | undefined;
   readonly finished: Set<number>;
 }

@@ -31,7 +31,7 @@ const WORKER_PLACES: Readonly<Record<string, Point>> = {
   'worker-3': { x: 85, y: 58 },
 };
 const ALL_PAIRS = LINES.flatMap(map);
-/** Tasks of the job with their inputs: the line of a map, or the words that hash to a reduce. */
+/** Tasks of the job with their inputs. A map task gets one line, and a reduce task gets the words that hash to its partition. */
 const TASKS = [
   ...LINES.map((input, index) => ({ name: taskTitle('map', index), input })),
   ...Array.from({ length: PARTITIONS }, (_, index) => ({

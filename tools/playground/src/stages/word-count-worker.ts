@@ -21,7 +21,7 @@ import {
 /** Number of equal parts of a task. The worker reports its progress after each part. */
 const PARTS = 5;
 const PART_US = 90_000;
-/** Additional time for each part of each later task, so that tasks do not end in step. */
+/** Extra time per task part, multiplied by the task's index, so that tasks do not finish at the same moment. */
 const STAGGER_US = 6_000;
 const SLOWDOWN = 20;
 const FETCH_TIMEOUT_US = 1_500_000;
@@ -36,7 +36,7 @@ interface Attempt {
   partsDone: number;
 }
 
-/** Surroundings of a worker that outlive its process. */
+/** Environment of a worker. It survives restarts of the worker's process. */
 export interface Site {
   isSlow(): boolean;
   /** Saves the result of an attempt. */

@@ -15,7 +15,10 @@ export async function vandalize(chapter: ChapterId, seed: number, commandCount: 
   return reader;
 }
 
-/** Returns the available commands in groups. Repairs and work have groups of their own, so that the cluster often makes progress. */
+/**
+ * Returns the available commands in groups, for random selection. Repair commands and workload commands get their own groups, so that they
+ * are picked often enough for the cluster to make progress.
+ */
 function offers({ nodes, flights, cuts, commands }: Scene): Command[][] {
   const of = (things: Scene['nodes'] | Scene['flights']): Command[] =>
     things.flatMap(({ id, verbs }) => verbs.map((verb) => ({ verb, target: id })));

@@ -30,7 +30,7 @@ export class MemberWatcher implements LogListener {
   readonly configurations = new Map<GroupId, GroupConfiguration>();
   /** Lowest replication factor that the simulated operator has requested so far. */
   votersMin = 3;
-  /** Whether every shard has had three voters. Until then the cluster may be too small for three, and want a single voter. */
+  /** Whether all shards have reached three voters yet. Before that, a small cluster may legitimately shrink a shard to one voter. */
   private hasGrown = false;
   /** Number of learners that have become voters. */
   promotions = 0;

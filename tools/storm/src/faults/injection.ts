@@ -14,9 +14,9 @@ export interface Injected {
   heal(): Promise<string | undefined>;
 }
 
-/** Time until a node shows a new wall clock: libfaketime and the header `Date` each keep their value for a second. */
+/** Time until a clock change is visible in a node's responses. Both libfaketime and the `Date` header cache the time for one second. */
 const CLOCK_SHOWS_MS = 2_200;
-/** Tolerance of a clock measurement, for the header's whole seconds and the way of the answer. */
+/** Tolerance of a clock measurement. It allows for network delay and the one-second resolution of the `Date` header. */
 const CLOCK_ERROR_SECONDS = 4;
 
 /** Starts a fault. */

@@ -44,7 +44,10 @@ export const LANES: readonly (readonly Fault['kind'][])[] = [
 /** Largest jump of a clock. It exceeds the store's retention time, and stays within the hour by which certificates are backdated. */
 const JUMP_SECONDS_MAX = 1_800;
 
-/** Returns the lanes of a round. The same arguments give the same faults. No lane takes longer than `roundMs`. */
+/**
+ * Returns a round's fault schedule as lanes: sequences of faults that run concurrently. The same arguments give the same faults. No lane
+ * takes longer than `roundMs`.
+ */
 export function drawSchedule(seed: number, round: number, roundMs: number): Scheduled[][] {
   return LANES.map((kinds, index) => {
     const draws = new Draws(seed, 'storm', `round ${round}, lane ${index}`);

@@ -86,7 +86,7 @@ export class Cluster {
     return Promise.any(claims).catch(() => undefined);
   }
 
-  /** Returns how far the wall clock of a node is ahead, by the header `Date` of its answer; undefined if the node does not answer. */
+  /** Returns how far a node's wall clock is ahead, based on the `Date` header of its response; undefined if the node does not respond. */
   async clockOffsetSeconds(node: PlacedNode): Promise<number | undefined> {
     const date = (await this.get(node, '/healthz'))?.date;
     // The header has whole seconds, so it is half a second behind on average.

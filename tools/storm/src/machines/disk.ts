@@ -26,7 +26,7 @@ export class Disk {
     return bavail * bsize;
   }
 
-  /** Leaves only half of the reserve free. Shrinks the file system, which is much cheaper than writing hundreds of megabytes. */
+  /** Reduces the free space to half of the disk reserve. Shrinking the file system is much cheaper than writing hundreds of megabytes. */
   async shrink(): Promise<void> {
     await this.resize(DISK_BYTES - (await this.freeBytes()) + RESERVE_BYTES / 2);
   }

@@ -18,8 +18,8 @@ const NODE_FLAGS = ['--enable-source-maps', '--trace-warnings'];
 const UNSHARE = ['--net', '--mount', '--pid', '--mount-proc', '--fork', '--kill-child'];
 
 /**
- * First process of the namespaces. It hides the folders in which `ip netns` and libfaketime leave files. It stays as the parent of the
- * storm, because a shell collects orphans and Node.js does not.
+ * Shell command that runs as the init process of the namespaces. It mounts a tmpfs over the folders in which `ip netns` and libfaketime
+ * leave files. The shell remains the storm's parent, because a shell reaps orphaned processes and Node.js does not.
  */
 const INIT = 'mkdir -p /run/netns && mount -t tmpfs storm /run/netns && mount -t tmpfs storm /dev/shm && "$@"; exit $?';
 

@@ -12,7 +12,7 @@ import { type Host, IP, type MachineName, MACHINES } from './layout';
 //   m1, m2, clients ── fast ── tap ── vde_switch ── wirefilter ── vde_switch ── tap ── slow ── m3
 
 const BRIDGES = ['fast', 'slow'] as const;
-/** Port on which nothing listens. The kernel of a machine refuses a connection at once, even if all nodes are down. */
+/** Port on which nothing listens, used to measure round trips. A machine's kernel refuses the connection even if all nodes are down. */
 const CLOSED_PORT = 9;
 
 /** Direction in which packets get lost. */
@@ -21,7 +21,7 @@ export interface Link {
   readonly to: Host;
 }
 
-/** Creates the machines and connects them. Must run in the namespaces of `isolated`, whose end removes everything. */
+/** Creates the machines and connects them. Must run inside `isolated`, which removes the whole network on exit. */
 export async function createNetwork(): Promise<void> {
   await ip([
     'link set lo up',
@@ -52,8 +52,8 @@ export async function createNetwork(): Promise<void> {
 }
 
 /**
- * Drops packets where they arrive, so that the sender gets no error.
- * @returns function that ends the loss, and returns the number of dropped packets
+ * Drops packets at the receiver, so that the sender gets no error.
+ * @returns function that stops dropping packets and returns the number dropped
  */
 export async function dropPackets(links: readonly Link[], percent = 100): Promise<() => Promise<number>> {
   const receivers = [...new Set(links.map(({ to }) => to))];

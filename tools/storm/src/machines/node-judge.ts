@@ -1,14 +1,14 @@
 import { type Anomaly, type Verdict, verdictOf } from '@synod/simulation';
 
 const NO_SPACE = /ENOSPC|No space left on device/;
-/** Number of last log lines that explain a death. */
+/** Number of recent log lines to include in the report of an unexpected process exit. */
 const LAST_LINES = 30;
 /** Maximum number of anomalies of each kind that a node collects. */
 const ANOMALIES_MAX = 10;
 
 /**
- * Judges the life of a node. A process may end only if the storm kills it, and may log no error. There is one exception, which
- * docs/operations.md describes: a write that fails on a full disk ends the process.
+ * Checks a node's process exits and log output. A process must not log errors, and must not exit unless the storm kills it. There is one
+ * exception: a process exits if a write fails on a full disk (see docs/operations.md).
  */
 export class NodeJudge {
   /** Number of processes that ended because of a full disk. */

@@ -46,7 +46,7 @@ export class NodeProcess {
     this.running = { child, closed };
   }
 
-  /** Kills the process and waits for its end. Returns false if it did not run. */
+  /** Kills the process and waits for it to exit. Returns false if it was not running. */
   async kill(): Promise<boolean> {
     if (this.running === undefined) return false;
     const { child, closed } = this.running;

@@ -10,7 +10,7 @@ export function faketimeLibrary(): string | undefined {
     .find((file) => existsSync(file));
 }
 
-/** Wall clock of one machine. The monotonic clock stays right, as it does when an operator or a time daemon sets the time. */
+/** Adjustable wall clock of one machine. Setting it does not affect the monotonic clock, just as on a real machine. */
 export class WallClock {
   /** Variables that make a process use this clock. */
   readonly environment: NodeJS.ProcessEnv;
@@ -27,7 +27,7 @@ export class WallClock {
     this.set(0);
   }
 
-  /** Sets the distance from the true time. */
+  /** Sets the clock's offset from the real time. */
   set(offsetSeconds: number): void {
     // No process may read a half-written file.
     writeFileSync(`${this.file}.new`, `${offsetSeconds < 0 ? '' : '+'}${offsetSeconds}\n`);

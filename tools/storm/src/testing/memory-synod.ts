@@ -10,7 +10,7 @@ export type Bug =
   | 'job fails'
   | 'record counted twice';
 
-/** The calls of the SDK that the workloads use, on maps in memory. Correct for one client at a time, until a test sets `bug`. */
+/** In-memory fake of the SDK calls that the workloads use. It behaves correctly for one client at a time, unless a test sets `bug`. */
 export class MemorySynod {
   bug: Bug | undefined;
   private readonly values = new Map<string, { value: string; modRevision: bigint }>();

@@ -3,17 +3,20 @@ import { type ErrorKind, SynodError } from '@synod/sdk';
 
 const RETRY_MS = 500;
 
-/** Errors that faults explain, and that promise that the call had no effect. Any other error is a finding. */
+/** Error kinds that are expected under faults and guarantee that the call had no effect. */
 const REFUSALS: readonly ErrorKind[] = ['unavailable', 'conflict', 'overloaded', 'no-space', 'expired'];
 
-/** Returns what an error says about the effect of its call. Throws the error if no fault explains it. */
+/** Classifies a call's error: `no` if the call had no effect, `unknown` if it may have had one. Rethrows errors that no fault explains. */
 export function answerOf(error: unknown): 'no' | 'unknown' {
   if (error instanceof SynodError && error.kind === 'outcome-unknown') return 'unknown';
   if (error instanceof SynodError && REFUSALS.includes(error.kind)) return 'no';
   throw error;
 }
 
-/** Repeats an action until it succeeds. A busy machine can cause an election even without a fault. The caller limits the time. */
+/**
+ * Retries an action until it succeeds. Retries are needed even without injected faults, because a busy machine can trigger an election. The
+ * caller must enforce a timeout.
+ */
 export async function persist<T>(action: () => Promise<T> | T): Promise<T> {
   for (;;) {
     try {

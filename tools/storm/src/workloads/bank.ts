@@ -3,7 +3,7 @@ import { checkBank, History } from '@synod/simulation';
 import { GRANTED } from '../machines/users';
 import { CALL, type Context, nowUs, type Workload } from './workload';
 
-/** Accounts on different shards. They outlive the rounds, so that the same keys pass through the whole storm. */
+/** Account keys, on different shards. They are kept between rounds, so that the same keys are exposed to all faults of the storm. */
 const ACCOUNTS = Array.from({ length: 8 }, (_, index) => `${GRANTED}bank/${index}`);
 const OPENING_BALANCE = 100;
 

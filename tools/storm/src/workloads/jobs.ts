@@ -5,7 +5,7 @@ import { type Anomaly, History, verdictOf } from '@synod/simulation';
 import { answerOf } from './answers';
 import { CALL, type Context, nowUs, type Workload } from './workload';
 
-/** Source of the job, seen from the bundle in `dist/tools/storm`. The SDK bundles the job as it does for any user. */
+/** Path of the job's source file, resolved from `dist/tools/storm`. The SDK bundles this job like any user's job. */
 const PROGRAM = path.join(__dirname, '../../../tools/storm/src/workloads/slow-count.job.ts');
 const DOCUMENTS = 40;
 const WORDS_PER_DOCUMENT = 25;
@@ -19,7 +19,7 @@ export class Jobs implements Workload {
   readonly beatMs = 5_000;
   private readonly history = new History<{ readonly output: string }, JobProgress & { readonly id: string }>(nowUs);
   private readonly documents: readonly (readonly string[])[];
-  /** Results of the jobs that succeeded or were refused, by output prefix. Each result is a line of a word and its count. */
+  /** Output lines of each job that succeeded or was rejected, by output prefix. Each line holds a word and its count. */
   private readonly results = new Map<string, string[]>();
   private submitted = 0;
 

@@ -62,7 +62,7 @@ export class Load {
     this.loops = this.workloads.flatMap((each) => each.context.connections.map((synod) => this.loop(each, synod)));
   }
 
-  /** Returns the workloads without an acknowledged write that began after a time. */
+  /** Returns the names of the idle workloads. A workload is idle if none of its acknowledged writes began at or after `timeMs`. */
   idleSince(timeMs: number): string[] {
     return this.workloads.filter(({ context }) => context.tally.lastWriteBeganMs < timeMs).map(({ name }) => name);
   }

@@ -7,12 +7,12 @@ import { CALL, type Context, nowUs, type Workload } from './workload';
 /** Time to live of a lock. It is shorter than many faults, so that owners lose their locks. */
 const TTL_MS = 3_000;
 
-/** Claim with the time at which its owner used the resource. */
+/** A client's claim that it owns the lock, with the time at which the client used the protected resource. */
 type Use = Omit<Claim, 'certain'> & { readonly atUs: number; certain: boolean };
 
 /**
- * Competes for one lock, and uses a resource that checks fencing tokens. The resource must accept every owner whose lock does not report
- * its loss. That fails if two clients hold the lock, or if tokens do not grow.
+ * Workload in which clients compete for one lock and use a resource that checks fencing tokens. The resource must accept every owner that
+ * has not been notified of losing the lock. This check fails if two clients hold the lock at once, or if tokens do not increase.
  */
 export class Locks implements Workload {
   readonly beatMs = 2_000;
@@ -65,7 +65,7 @@ export class Locks implements Workload {
   }
 }
 
-/** Turns the end of a waiting client's lease into a plain refusal. */
+/** Rethrows an error from acquiring a lock. If the client's lease ended during the wait, converts the error to `expired`. */
 function leaseEnded(error: unknown): never {
   const ended = error instanceof SynodError && ['failed-precondition', 'not-found'].includes(error.kind);
   throw ended ? new SynodError('expired', error.message) : error;

@@ -2,9 +2,9 @@ import type { Synod } from '@synod/sdk';
 import { checkRegisters, History, type RegisterInput, type RegisterOutput } from '@synod/simulation';
 import { CALL, type Context, nowUs, type Workload } from './workload';
 
-/** Number of keys in use at a time. Few keys make clients meet. */
+/** Number of keys in use at a time. It is small, so that clients contend for the same keys. */
 const LIVE_KEYS = 2;
-/** Number of unknown outcomes after which a new key replaces a key. Each of them doubles the checker's search. */
+/** Number of unknown outcomes after which a key is replaced by a new one. Each unknown outcome doubles the checker's search space. */
 const UNKNOWN_MAX = 4;
 
 /** Value of a register, with a function that replaces exactly this value. */

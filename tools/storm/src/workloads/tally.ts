@@ -4,7 +4,7 @@ import { answerOf } from './answers';
 /** Operation for `Tally.record`. */
 export interface Attempt<I, O> {
   readonly input: I;
-  /** Changes that the operation tries, for checkers that need them without an answer. */
+  /** Writes that the operation attempts. They are recorded for the checkers if the operation fails or its outcome is unknown. */
   readonly tried?: O;
   /** Returns whether an answer proves that the cluster accepts writes. */
   readonly wrote: (output: O) => boolean;
@@ -27,7 +27,10 @@ export class Tally {
     return this.longestGapMs;
   }
 
-  /** Runs an operation, counts its outcome, and adds it to a history. Returns its output, or why there is none. */
+  /**
+   * Runs an operation, counts its outcome, and adds it to a history. Returns the output, `no` if the operation was rejected, or `unknown`
+   * if its outcome is unknown.
+   */
   async record<I, O extends object>(history: History<I, O>, attempt: Attempt<I, O>): Promise<O | 'no' | 'unknown'> {
     const beganMs = this.nowMs();
     const pending = history.invoke(`p${this.started++}`, attempt.input);

@@ -1,6 +1,6 @@
 import { type Anomaly, type Operation, verdictOf } from '@synod/simulation';
 
-/** Write of a value that no other write has. */
+/** Write of a unique value. */
 export interface Put {
   readonly key: string;
   readonly value: string;

@@ -32,7 +32,7 @@ export interface Workload {
   operations(): readonly Operation<unknown, unknown>[];
 }
 
-/** Returns the time of histories: microseconds since the start of the storm. */
+/** Returns the current timestamp for operation histories, in microseconds since the start of the storm. */
 export function nowUs(): number {
   return Math.round(performance.now() * 1_000);
 }

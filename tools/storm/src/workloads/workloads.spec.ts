@@ -28,7 +28,7 @@ function failedChecks(workload: Workload): string[] {
   return Object.entries(workload.check()).flatMap(([name, { verdict }]) => (verdict === 'legal' ? [] : [name]));
 }
 
-/** Runs a workload with a bug in the second half of its steps, and returns the checks that fail. */
+/** Runs a workload, and returns the checks that fail. The bug is active only during the second half of the steps. */
 async function run(name: keyof typeof WORKLOADS, bug?: Bug): Promise<string[]> {
   const memory = new MemorySynod();
   const { synod } = memory;

@@ -22,8 +22,8 @@ export interface JobPlan<P extends Payloads = Payloads> {
   readonly reduceStarts: 'by-size' | readonly number[];
   /**
    * Whether the reduce task may start before the map's result is durable in the journal.
-   * Safe only for a job that has one map task and one partition, and that writes its output to files. After a failover, a new master would
-   * plan the same reduce task for such a job, and a lost attempt leaves no partial results.
+   * Set it only for a job with one map task, one partition and file output. Such a job is safe for two reasons: a new master would plan the
+   * same reduce task after a failover, and a lost attempt leaves no partial results.
    */
   readonly earlyReduce?: boolean;
   /** Whether two attempts of one map must have the same output. Ignored for a job without a reduce phase. */

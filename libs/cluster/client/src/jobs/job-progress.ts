@@ -61,7 +61,7 @@ export type BadRecord = Omit<mapreduceV1.BadRecord__Output, 'offset'> & { readon
 /** Console output of one attempt. */
 export type AttemptLog = Omit<mapreduceV1.AttemptLog__Output, 'droppedBytes'> & { readonly droppedBytes: number };
 
-/** Life of one attempt. The times are in milliseconds since 1970. */
+/** Start, end and outcome of one task attempt. The times are in milliseconds since 1970. */
 export type AttemptSpan = Omit<mapreduceV1.AttemptSpan__Output, 'startedMs' | 'endedMs'> & {
   readonly startedMs: number;
   readonly endedMs: number;

@@ -103,7 +103,7 @@ export class MapReduceClient {
     return (await this.call(this.methods.GetJob, { jobId, withSkipped: true }, READ)).skipped.map(badRecordOf);
   }
 
-  /** Returns a job with its skipped records and the time line of its attempts, all from the same moment. */
+  /** Returns a consistent snapshot of a job's progress, its skipped records and the timeline of its attempts. */
   async details(jobId: string): Promise<{ job: JobProgress; skipped: BadRecord[]; timeline: AttemptSpan[] }> {
     const request = { jobId, withSkipped: true, withTimeline: true };
     const { job, skipped, timeline } = await this.call(this.methods.GetJob, request, READ);

@@ -106,8 +106,8 @@ function runningMove({ report, target }: ShardState, roster: Roster, replicas: n
 }
 
 /**
- * Returns the move without its removal if the removal would leave too few voters (invariant `never-below-wanted-voters`). The wanted number
- * can rise during a move, for example when a third node joins.
+ * Cancels the removal step of a replica move if that step would leave too few voters (invariant `never-below-wanted-voters`). The required
+ * number of voters can rise during a move, for example when a third node joins.
  */
 function keepingVoters(report: ShardReport, move: ShardMove, replicas: number): ShardMove {
   const { version, add, remove } = move;

@@ -43,8 +43,8 @@ export interface ConnectOptions extends CallOptions {
   /** Memory for the cache that serves gets with `maxAgeMs`, in bytes; 16 MiB by default. 0 turns the cache off. */
   readonly cacheBytes?: number;
   /**
-   * Set to false to record no spans. Otherwise each call is a span if the application has registered an OpenTelemetry tracer provider, or
-   * if OTEL_EXPORTER_OTLP_ENDPOINT is set.
+   * Set to false to disable tracing. By default, the client records a span for each call if the application has registered an OpenTelemetry
+   * tracer provider, or if OTEL_EXPORTER_OTLP_ENDPOINT is set.
    */
   readonly tracing?: false;
 }

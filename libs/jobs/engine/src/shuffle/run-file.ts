@@ -1,7 +1,10 @@
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32, SynodError } from '@synod/runtime';
 
-/** A run file is a sequence of the kernel's blocks. Each block has a header with its size and its CRC-32, in four big-endian bytes each. */
+/**
+ * Size of a block's header in a run file, which is a sequence of blocks from the WebAssembly kernel. The header contains the block's size
+ * and its CRC-32, as two 4-byte big-endian integers.
+ */
 const HEADER_BYTES = 8;
 /** Size of the write buffer. Buffering lets a small task write all its partitions with one system call. */
 const BUFFER_BYTES = 32 * 1024;

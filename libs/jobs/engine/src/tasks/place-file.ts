@@ -27,8 +27,8 @@ export class PlaceFile {
 }
 
 /**
- * Returns the record that an attempt in careful mode was processing when it stopped. Returns undefined if the file is missing or names no
- * record.
+ * Returns the record that an attempt was processing when it stopped, as written to its `PlaceFile`. Returns undefined if the file is
+ * missing or names no record.
  */
 export function readPlace(path: string): Place | undefined {
   try {

@@ -1,6 +1,6 @@
 /**
- * Maximum lag that the rate limiter recovers by starting later calls early, in milliseconds. Timers often fire late, so high rates would be
- * unreachable without catching up.
+ * Maximum delay that the rate limiter makes up for, in milliseconds. Timers often fire late, so the limiter starts the next calls sooner.
+ * Otherwise it could not reach high rates.
  */
 const CATCH_UP_MS = 10;
 

@@ -13,8 +13,8 @@ const HALVINGS_MAX = 1_000;
 const PIECES_MAX = 1_000;
 const BOUND_BYTES_MAX = 1_024;
 /**
- * Size below which a piece is not halved. Smaller sizes cannot be estimated, because a table file's index records only the positions of
- * whole blocks.
+ * Size below which a key range is not split further. Smaller sizes cannot be estimated, because a table file's index records only the
+ * positions of whole blocks.
  */
 const RESOLUTION_BYTES = 32 << 10;
 

@@ -30,10 +30,10 @@ interface WireRequest {
   resourceSpans: { resource: { attributes: Attributes }; scopeSpans: { spans: WireSpan[] }[] }[];
 }
 
-/** Server for OTLP over HTTP with protobuf, as a collector has one. It keeps all spans. */
+/** Test stand-in for an OpenTelemetry collector. Accepts OTLP over HTTP with protobuf, and keeps all spans. */
 export class OtlpReceiver {
   readonly spans: SeenSpan[] = [];
-  /** Reaction to exports. `hang` does not answer until `thaw`, as a frozen collector does. */
+  /** Response to export requests. `hang` imitates a frozen collector: requests get no answer until `thaw` is called. */
   behaviour: 'accept' | 'reject' | 'hang' = 'accept';
   /** Number of exports that have arrived. */
   exports = 0;
