@@ -7,7 +7,7 @@ import { EtcdCoordination } from '@synod/metadata';
 import { eventually, whereInstalled } from '@synod/harness';
 import { GrpcChannels, statusOf } from '@synod/rpc';
 import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
-import { ACCESS_RULES, type ServedService } from '../src/services/access-rules';
+import { ACCESS_RULES, type ServedService } from '../src/services/guards/access-rules';
 import { outcomeOf } from './caller';
 import { Etcdctl } from './etcdctl';
 import { openKvStream } from './kv-stream';

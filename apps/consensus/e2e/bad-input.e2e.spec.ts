@@ -3,7 +3,7 @@ import { connect as connectSocket } from 'node:net';
 import { type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
 import fc from 'fast-check';
-import { ACCESS_RULES, type ServedService } from '../src/services/access-rules';
+import { ACCESS_RULES, type ServedService } from '../src/services/guards/access-rules';
 import { TestCluster, type TestMember } from './test-cluster';
 
 /** Seed of the random messages, from the environment variable `SYNOD_FUZZ_SEED`. */

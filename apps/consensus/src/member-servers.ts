@@ -14,10 +14,10 @@ import type { ConsensusConfig } from './config/config';
 import type { Listener } from './config/listeners';
 import type { MemberHashes } from './health/initial-check';
 import type { ConsensusNode } from './node';
-import { etcdPages } from './services/etcd-pages';
+import { etcdPages } from './services/http/etcd-pages';
 import { Passwords } from './auth/passwords';
 import { addEtcdServices } from './services/etcd-services';
-import { addJsonRoutes } from './services/json-routes';
+import { addJsonRoutes } from './services/http/json-routes';
 import { memberHashes, serveHashes } from './services/member-hashes';
 
 /** Maximum time that the service waits for unfinished calls before it stops. */

@@ -1,7 +1,7 @@
 import { GrpcChannels } from '@synod/rpc';
 import type { StoreReader } from '@synod/runtime';
 import type { CoordinationHost } from '../coordination-host';
-import { Authenticator } from '../services/authenticator';
+import { Authenticator } from '../services/guards/authenticator';
 import type { Authorities } from '../state/auth/authority';
 import { Gatekeeper } from './gatekeeper';
 import { Passwords } from './passwords';

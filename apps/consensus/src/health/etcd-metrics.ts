@@ -5,7 +5,7 @@ import type { Traffic } from '@synod/runtime';
 import type { Metrics } from '@synod/service-kit';
 import { memberNumber } from '../membership/member-ids';
 import type { ConsensusNode } from '../node';
-import { ETCD_API_VERSION } from '../services/api-version';
+import { ETCD_API_VERSION } from '../services/wire/api-version';
 import { codeName } from '../services/member';
 import type { LeaderChanges } from './leader-changes';
 

@@ -1,13 +1,13 @@
 import type { etcdserverpb } from '@synod/messages';
 import type { CallContext, ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { Authenticator } from './authenticator';
+import { Authenticator } from './guards/authenticator';
 import type { AccessCheck } from '../auth/gatekeeper';
 import type { Passwords } from '../auth/passwords';
 import { ROOT, type AuthCommand } from '../state/auth/auth-commands';
 import { type Access, encodePermission, type Permission } from '../state/auth/auth-space';
 import { EtcdError } from '../state/errors';
-import { callerOf } from './caller-of';
+import { callerOf } from './guards/caller-of';
 import type { ServedMember } from './member';
 
 const ACCESSES: Readonly<Record<string, Access>> = { READ: 'read', WRITE: 'write', READWRITE: 'readwrite' };

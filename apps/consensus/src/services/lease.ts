@@ -1,5 +1,5 @@
 import type { ServiceHandlers } from '@synod/rpc';
-import { callerOf } from './caller-of';
+import { callerOf } from './guards/caller-of';
 import { whileLed } from './leader-watch';
 import { wantsLeader, type ServedMember } from './member';
 

@@ -4,9 +4,9 @@ import { SynodError } from '@synod/runtime';
 import { EtcdError } from '../state/errors';
 import { hashHistory, hashState } from '../snapshot/snapshot-hash';
 import type { Alarm } from '../state/requests';
-import { ETCD_API_VERSION } from './api-version';
-import { callerOf } from './caller-of';
-import { ALARM_NAMES } from './encode';
+import { ETCD_API_VERSION } from './wire/api-version';
+import { callerOf } from './guards/caller-of';
+import { ALARM_NAMES } from './wire/encode';
 import type { ServedMember } from './member';
 import { streamSnapshot } from './snapshot-stream';
 

@@ -6,7 +6,7 @@ import { clusterNumber, memberNumber } from '../membership/member-ids';
 import type { ConsensusNode } from '../node';
 import { EtcdError } from '../state/errors';
 import type { Revision } from '../state/requests';
-import type { MakeHeader } from './encode';
+import type { MakeHeader } from './wire/encode';
 
 /** Wrapper around the local member for the gRPC services. Provides the helpers that the services share. */
 export class ServedMember {

@@ -2,7 +2,7 @@ import type { etcdserverpb } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import { snapshotFile } from '../snapshot/snapshot-file';
 import type { StateSnapshot } from '../snapshot/state-snapshot';
-import { ETCD_API_VERSION } from './api-version';
+import { ETCD_API_VERSION } from './wire/api-version';
 import { asStatus, type ServedMember } from './member';
 
 /** Maximum size of a snapshot chunk, in bytes. etcd uses 32 KiB. */

@@ -6,12 +6,12 @@ import type { Gatekeeper, AccessCheck } from '../auth/gatekeeper';
 import { NOBODY, type Authority } from '../state/auth/authority';
 import { EtcdError } from '../state/errors';
 import { watchedKey, WatchStream, type WatchStreamRequest } from '../watch/watch-stream';
-import { callerOf } from './caller-of';
-import { decodeWatch } from './decode';
-import { encodeWatch } from './encode';
+import { callerOf } from './guards/caller-of';
+import { decodeWatch } from './wire/decode';
+import { encodeWatch } from './wire/encode';
 import { whileLed } from './leader-watch';
 import { statusText, wantsLeader, type ServedMember } from './member';
-import { endWithCredential, refuseExcess } from './secure-watch';
+import { endWithCredential, refuseExcess } from './guards/secure-watch';
 
 type Create = Extract<WatchStreamRequest, { readonly kind: 'create' }>;
 

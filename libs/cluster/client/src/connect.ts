@@ -2,7 +2,7 @@ import { clusterKey, EtcdCoordination, type EtcdCredentials } from '@synod/metad
 import { channelTls, GrpcChannels, grpcTransport, type TlsFiles, TlsMaterial } from '@synod/rpc';
 import { type Log, silentLog, SynodError, systemClock, systemRandom, systemTimers, type Tracer } from '@synod/runtime';
 import { checkOption } from './limits';
-import type { CacheOptions } from './recent-reader';
+import type { CacheOptions } from './key-value/recent-reader';
 import { SynodClient } from './synod-client';
 import { tlsMismatch } from './tls-mismatch';
 

@@ -2,32 +2,32 @@
 export { connect, type ConnectOptions } from './connect';
 export { tlsMismatch } from './tls-mismatch';
 export { SynodClient, type ClusterStatus, type ShardStatus } from './synod-client';
-export type { Transaction } from './transaction';
-export { type Condition, oneShot, type OneShot, type Operation } from './one-shot';
-export type { Committed, TransactionOptions } from './transaction-client';
-export type { ScanOptions, ScanPage } from './key-value-client';
-export type { AttemptOutcome } from './committer';
-export { formatHandle, OutcomeUnknownError, parseHandle } from './outcome-unknown-error';
+export type { Transaction } from './transactions/transaction';
+export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
+export type { Committed, TransactionOptions } from './transactions/transaction-client';
+export type { ScanOptions, ScanPage } from './key-value/key-value-client';
+export type { AttemptOutcome } from './transactions/committer';
+export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
 export { NodeClient, type LogLine, type NodeAddress } from './node-client';
 export type { Bytes } from './limits';
 export { KEY_BYTES_MAX, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 
 // Parts of the client. Synod's services use them to call one another.
 export type { ClientPorts } from './ports';
-export { Routing } from './routing';
-export { FailoverClient, type Target } from './failover-client';
+export { Routing } from './routing/routing';
+export { FailoverClient, type Target } from './routing/failover-client';
 export { noSpace } from './no-space';
-export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './shard-router';
+export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './routing/shard-router';
 export { TimestampClient } from './timestamp-client';
-export { DirectClient, type Mutated } from './direct-client';
-export { RecentReader } from './recent-reader';
+export { DirectClient, type Mutated } from './key-value/direct-client';
+export { RecentReader } from './key-value/recent-reader';
 export { type SnapshotHold, SnapshotHolds } from './snapshot-holds';
-export { SnapshotReader, type VersionedValue } from './snapshot-reader';
-export { BufferedTransaction } from './transaction';
-export { KeyValueClient } from './key-value-client';
-export { TransactionClient } from './transaction-client';
-export { scanShards } from './scan';
-export { checkRangeTags, checkScanBounds, rangeOf, type ScanRange } from './scan-range';
+export { SnapshotReader, type VersionedValue } from './transactions/snapshot-reader';
+export { BufferedTransaction } from './transactions/transaction';
+export { KeyValueClient } from './key-value/key-value-client';
+export { TransactionClient } from './transactions/transaction-client';
+export { scanShards } from './key-value/scan';
+export { checkRangeTags, checkScanBounds, rangeOf, type ScanRange } from './key-value/scan-range';
 export { readTimestamp } from './read-timestamp';
 
 // Client for MapReduce jobs.

@@ -8,18 +8,18 @@ import {
 } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp, TxnHandle } from '@synod/two-phase-commit';
-import { Committer, type AttemptOutcome } from './committer';
-import { DirectClient } from './direct-client';
-import { KeyValueClient } from './key-value-client';
+import { Committer, type AttemptOutcome } from './transactions/committer';
+import { DirectClient } from './key-value/direct-client';
+import { KeyValueClient } from './key-value/key-value-client';
 import type { ClientPorts } from './ports';
-import { type CacheOptions, RecentReader } from './recent-reader';
-import { Routing } from './routing';
-import { ShardRouter } from './shard-router';
+import { type CacheOptions, RecentReader } from './key-value/recent-reader';
+import { Routing } from './routing/routing';
+import { ShardRouter } from './routing/shard-router';
 import { SnapshotHolds } from './snapshot-holds';
-import { SnapshotReader } from './snapshot-reader';
+import { SnapshotReader } from './transactions/snapshot-reader';
 import { TimestampClient } from './timestamp-client';
-import type { Transaction } from './transaction';
-import { TransactionClient, type Committed, type TransactionOptions } from './transaction-client';
+import type { Transaction } from './transactions/transaction';
+import { TransactionClient, type Committed, type TransactionOptions } from './transactions/transaction-client';
 
 /** Replicas and leader of one shard. */
 export interface ShardStatus {

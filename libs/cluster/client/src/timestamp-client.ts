@@ -2,7 +2,7 @@ import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@
 import { type Cancel, SynodError, type Traced } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
-import { FailoverClient, type Target } from './failover-client';
+import { FailoverClient, type Target } from './routing/failover-client';
 
 /** Maximum number of timestamps in one request to the oracle. */
 const BATCH_MAX = 1 << 18;

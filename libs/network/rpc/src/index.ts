@@ -1,20 +1,20 @@
 // Servers.
-export { GrpcServer, type GrpcServerOptions, type ServiceOptions } from './grpc-server';
-export type { Undecodable } from './served-method';
-export type { Handler, ResponseWriter, ServiceHandlers } from './handlers';
-export type { CallContext } from './call-context';
-export type { Health } from './health';
-export { Http1Exchange } from './http-exchange';
-export type { HttpAccess } from './http-access';
-export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './pages';
+export { GrpcServer, type GrpcServerOptions, type ServiceOptions } from './server/grpc-server';
+export type { Undecodable } from './server/served-method';
+export type { Handler, ResponseWriter, ServiceHandlers } from './server/handlers';
+export type { CallContext } from './server/call-context';
+export type { Health } from './server/health';
+export { Http1Exchange } from './http/http-exchange';
+export type { HttpAccess } from './http/http-access';
+export { Pages, type PageAnswer, type PageHandler, type PageRequest } from './http/pages';
 // Clients.
-export { GrpcChannels } from './channels';
+export { GrpcChannels } from './client/channels';
 export { channelTls, type ChannelTls } from './tls/channel-tls';
-export { listening } from './listening';
+export { listening } from './client/listening';
 // Network transport between nodes.
-export { grpcTransport, type GrpcTransportOptions } from './grpc-transport';
+export { grpcTransport, type GrpcTransportOptions } from './transport/grpc-transport';
 // Common parts of both ends.
-export { GRPC_ENGINES, type GrpcEngine } from './server-engine';
+export { GRPC_ENGINES, type GrpcEngine } from './server/server-engine';
 export { TlsMaterial } from './tls/tls-material';
 export type { NamedFile, TlsFiles } from './tls/tls-files';
 export { clientTlsFiles, nodeTlsFiles } from './tls/certs-folder';

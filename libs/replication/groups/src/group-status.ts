@@ -1,6 +1,6 @@
 import type { Replica, ReplicaId } from '@synod/paxos';
 import type { GroupConfiguration, GroupMember, GroupOptions, GroupStatus, Member, NodeId } from './api';
-import type { GroupState } from './group-states';
+import type { GroupState } from './disk/group-states';
 
 /** Inputs from which a group's status is computed. */
 export interface StatusSource {

@@ -16,9 +16,9 @@ import type {
   TransferResult,
 } from './api';
 import { HostedGroupStatus } from './group-status';
-import { otherSlot, slotPrefix, type GroupState } from './group-states';
+import { otherSlot, slotPrefix, type GroupState } from './disk/group-states';
 import type { ReplicationSpans } from './replication-spans';
-import { SuspendDetector } from './suspend-detector';
+import { SuspendDetector } from './peers/suspend-detector';
 
 /** Size limit for the proposal queue, in bytes. Further proposals fail with `overloaded`, so that a slow leader does not run out of memory. */
 const WAITING_BYTES_MAX = 16 << 20;

@@ -31,8 +31,8 @@ export {
 } from './options';
 export { LostData, lostLogError } from './startup-errors';
 export { ReplicaHost } from './replica-host';
-export { groupKeyOf, slotPrefix, stateDigest, stateRange, writeGroupState, type GroupState } from './group-states';
-export { writeBootstrapLog } from './bootstrap-log';
-export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './offline-group';
-export type { Identity } from './peer-link';
-export { peerProtocol } from './peer-codec';
+export { groupKeyOf, slotPrefix, stateDigest, stateRange, writeGroupState, type GroupState } from './disk/group-states';
+export { writeBootstrapLog } from './disk/bootstrap-log';
+export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './disk/offline-group';
+export type { Identity } from './peers/peer-link';
+export { peerProtocol } from './peers/peer-codec';

@@ -9,8 +9,8 @@ import {
 } from '@synod/paxos';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
 import type { GroupId, Member } from './api';
-import type { Identity, PeerProtocol } from './peer-link';
-import type { PeerRelease } from './peer-messages';
+import type { Identity, PeerProtocol } from './peers/peer-link';
+import type { PeerRelease } from './peers/peer-messages';
 
 export interface ReplicaHostPorts {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 import { type Message, voters } from '@synod/paxos';
 import { SimFile } from '@synod/simulation';
-import { peerProtocol } from './peer-codec';
-import type { PeerMessage } from './peer-messages';
+import { peerProtocol } from './peers/peer-codec';
+import type { PeerMessage } from './peers/peer-messages';
 import { OneGroup } from './testing/one-group';
 
 const FOUNDERS = ['n1', 'n2', 'n3'];

@@ -22,12 +22,12 @@ import type {
   NodeId,
   ReconfigurableGroup,
 } from './api';
-import { Backlog } from './backlog';
-import { readGroupState, slotPrefix, writeGroupState } from './group-states';
+import { Backlog } from './disk/backlog';
+import { readGroupState, slotPrefix, writeGroupState } from './disk/group-states';
 import { HostedGroup } from './hosted-group';
 import { Erasures } from './moves/erasures';
 import { LogArchives } from './moves/log-archives';
-import { NodeLog, type LoggedRecord } from './node-log';
+import { NodeLog, type LoggedRecord } from './disk/node-log';
 import {
   DEFAULT_BACKLOG_BYTES,
   DEFAULT_LOG_LIMITS,
@@ -37,13 +37,13 @@ import {
   type ReplicaHostOptions,
   type ReplicationTimes,
 } from './options';
-import { Peers } from './peers';
-import { RecoveredGroups } from './recovered-groups';
+import { Peers } from './peers/peers';
+import { RecoveredGroups } from './disk/recovered-groups';
 import { ReplicationSpans } from './replication-spans';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
-import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshot-installs';
-import { SnapshotServer } from './snapshot-server';
-import { readConfiguration, writeConfiguration } from './stored-configurations';
+import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshots/snapshot-installs';
+import { SnapshotServer } from './snapshots/snapshot-server';
+import { readConfiguration, writeConfiguration } from './disk/stored-configurations';
 
 /**
  * Host for one node's replicas of many Paxos groups. The groups share a write-ahead log, a store and one connection per peer.

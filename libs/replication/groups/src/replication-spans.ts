@@ -1,6 +1,6 @@
 import type { Span, Traced, Tracer } from '@synod/runtime';
 import type { BarrierResult, GroupId, ProposeResult } from './api';
-import type { LoggedRecord } from './node-log';
+import type { LoggedRecord } from './disk/node-log';
 
 /**
  * Records tracing spans for the Paxos groups on one node. Each proposal gets a `paxos.propose` span, which ends when its command is

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import type { Flight, NodeView, Scene } from '../../src/model/scene';
 import { type Command, linkName, type Verb } from '../../src/model/script';
-import { fill } from '../../src/text/words';
+import { fill } from '../../src/text/types';
 import { Sentence, useWords } from './context';
 import type { Selection } from './diagram';
 import type { Playback } from './playback';

@@ -8,7 +8,7 @@ import type {
   RequestsBoard,
   TasksBoard,
 } from '../../src/model/scene';
-import { fill } from '../../src/text/words';
+import { fill } from '../../src/text/types';
 import { classes, useWords } from './context';
 import { RingShares } from './ring';
 

@@ -2,7 +2,7 @@ import { createContext, type JSX } from 'preact';
 import { useContext, useLayoutEffect, useReducer } from 'preact/hooks';
 import type { Fact } from '../../src/model/scene';
 import { EN, type Label } from '../../src/text/en';
-import { fill, type Words } from '../../src/text/words';
+import { fill, type Words } from '../../src/text/types';
 import type { Playback } from './playback';
 
 export const Language = createContext<Words<Label>>(EN);

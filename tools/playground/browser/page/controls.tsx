@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { parseSeed } from '../../src/model/link';
 import { emptyScript, TICK_MS } from '../../src/model/script';
-import { fill } from '../../src/text/words';
+import { fill } from '../../src/text/types';
 import { useWords } from './context';
 import type { Playback } from './playback';
 

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { type Flight, type NodeView, type Point, type Scene, shareAt } from '../../src/model/scene';
 import { linkName } from '../../src/model/script';
 import type { Topic } from '../../src/model/topics';
-import { fill } from '../../src/text/words';
+import { fill } from '../../src/text/types';
 import { classes, useUpdates, useWords } from './context';
 import type { Playback } from './playback';
 

@@ -12,7 +12,7 @@ import {
   type Verb,
   withCommand,
 } from '../../src/model/script';
-import type { Notice } from '../../src/text/words';
+import type { Notice } from '../../src/text/types';
 
 /** Real time that a message needs for one hop, at normal speed. */
 const HOP_REAL_MS = 800;

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { RingBoard } from '../../src/model/scene';
-import { fill } from '../../src/text/words';
+import { fill } from '../../src/text/types';
 import { useWords } from './context';
 
 const ARC_RADIUS = 76;

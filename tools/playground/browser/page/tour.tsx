@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { CHAPTER_IDS } from '../../src/model/script';
-import { fill } from '../../src/text/words';
+import { fill } from '../../src/text/types';
 import { classes, Prose, useWords } from './context';
 import type { Playback } from './playback';
 

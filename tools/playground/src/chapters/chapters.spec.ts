@@ -1,7 +1,7 @@
 import { CHAPTER_IDS } from '../model/script';
 import { Reader } from '../testing/reader';
 import { EN } from '../text/en';
-import { fill } from '../text/words';
+import { fill } from '../text/types';
 import { board, marked } from './tour';
 
 const outcomes = ({ frame }: Reader) => board(frame.scene, 'requests')?.requests.map(({ outcome }) => outcome);

@@ -1,5 +1,5 @@
 import { LESSONS_EN } from './lessons-en';
-import type { Words } from './words';
+import type { Words } from './types';
 
 const LABELS = {
   title: 'Synod playground',

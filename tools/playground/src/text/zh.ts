@@ -1,6 +1,6 @@
 import type { Label } from './en';
 import { LESSONS_ZH } from './lessons-zh';
-import type { Words } from './words';
+import type { Words } from './types';
 
 export const ZH: Words<Label> = {
   labels: {

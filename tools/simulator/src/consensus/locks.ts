@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/runtime';
 import { verdictOf, type World } from '@synod/simulation';
 import { EtcdError } from '../../../../apps/consensus/src/state/errors';
-import { PlaceLost, LockQueue, type Place } from '../../../../apps/consensus/src/services/lock-queue';
+import { PlaceLost, LockQueue, type Place } from '../../../../apps/consensus/src/services/locks/lock-queue';
 import type { Tally, Workload } from '../workload/workload';
 import { FencedResource, type Claim } from './fenced-resource';
 import { certainUntil } from './leases';

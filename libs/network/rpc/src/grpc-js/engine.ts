@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import type { RpcLimits } from '../limits';
 import { quietGrpc } from '../quiet-grpc';
-import type { Route, ServerEngine } from '../server-engine';
+import type { Route, ServerEngine } from '../server/server-engine';
 import { GrpcJsIncomingCall } from './incoming-call';
 
 /** Pass-through serializer for grpc-js. Messages are encoded and decoded elsewhere. */

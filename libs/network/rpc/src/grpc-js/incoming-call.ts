@@ -1,6 +1,6 @@
 import { Metadata, type ServerDuplexStream, status } from '@grpc/grpc-js';
 import { asBuffer } from '../as-buffer';
-import type { FinalStatus, IncomingCall, MessageSink } from '../incoming-call';
+import type { FinalStatus, IncomingCall, MessageSink } from '../server/incoming-call';
 import { type CertifiedIdentity, identityIn } from '../tls/certified-identity';
 
 /** Incoming gRPC call, implemented with @grpc/grpc-js. */

@@ -1,6 +1,6 @@
 import type { ClientDuplexStream, StatusObject } from '@grpc/grpc-js';
 import { asBuffer } from '../as-buffer';
-import type { CallEvents, OutgoingCall } from '../outgoing-call';
+import type { CallEvents, OutgoingCall } from '../client/outgoing-call';
 
 /** gRPC call that is backed by a @grpc/grpc-js stream. */
 export class GrpcJsOutgoingCall implements OutgoingCall {

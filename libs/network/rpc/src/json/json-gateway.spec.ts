@@ -3,8 +3,8 @@ import { connect } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { silentLog } from '@synod/runtime';
 import { StatusError } from '../error-table';
-import { GrpcServer } from '../grpc-server';
-import type { ServiceHandlers } from '../handlers';
+import { GrpcServer } from '../server/grpc-server';
+import type { ServiceHandlers } from '../server/handlers';
 import { status } from '@grpc/grpc-js';
 import { gate } from '../testing/test-server';
 

@@ -5,9 +5,9 @@ import {
   type MessageShape,
   type ServiceName,
 } from '@synod/messages';
-import { answerText, type HttpExchange } from '../http-exchange';
-import { timeoutMs } from '../incoming-call';
-import type { Route } from '../server-engine';
+import { answerText, type HttpExchange } from '../http/http-exchange';
+import { timeoutMs } from '../server/incoming-call';
+import type { Route } from '../server/server-engine';
 import { JsonIncomingCall, type JsonMethod } from './json-incoming-call';
 
 export type JsonOptions = Partial<Pick<JsonMethod, 'outlivesRequest'>>;

@@ -1,8 +1,8 @@
 import { STATUS_CODES } from 'node:http';
 import { status } from '@grpc/grpc-js';
 import { type JsonCodec, JsonError } from '@synod/messages';
-import type { HttpExchange } from '../http-exchange';
-import { type FinalStatus, type IncomingCall, type MessageSink, messagesOf } from '../incoming-call';
+import type { HttpExchange } from '../http/http-exchange';
+import { type FinalStatus, type IncomingCall, type MessageSink, messagesOf } from '../server/incoming-call';
 import { JsonSplitter } from './json-splitter';
 import type { CertifiedIdentity } from '../tls/certified-identity';
 

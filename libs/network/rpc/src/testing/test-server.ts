@@ -1,9 +1,9 @@
 import type { InvariantViolation } from '@synod/invariant';
 import type { Log, LogFields } from '@synod/runtime';
-import { GrpcChannels } from '../channels';
-import { GrpcServer } from '../grpc-server';
+import { GrpcChannels } from '../client/channels';
+import { GrpcServer } from '../server/grpc-server';
 import type { RpcLimits } from '../limits';
-import type { GrpcEngine } from '../server-engine';
+import type { GrpcEngine } from '../server/server-engine';
 
 /** Test gRPC server with client channels. Collects log messages in `logged` and invariant violations in `faults`. */
 export interface TestServer {

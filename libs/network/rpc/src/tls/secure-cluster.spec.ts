@@ -10,10 +10,10 @@ import { type CertificateFiles, CertsFolder, DAY_MS, type Holder, validFor } fro
 import { serviceDefinition } from '@synod/messages';
 import { type CertifiedNode, type LogFields, silentLog } from '@synod/runtime';
 import { parseAddress } from '../address';
-import { GrpcChannels } from '../channels';
-import { GrpcServer } from '../grpc-server';
+import { GrpcChannels } from '../client/channels';
+import { GrpcServer } from '../server/grpc-server';
 import { framed } from '../message-reader';
-import { GRPC_ENGINES, type GrpcEngine } from '../server-engine';
+import { GRPC_ENGINES, type GrpcEngine } from '../server/server-engine';
 import { clientTlsFiles, nodeTlsFiles } from './certs-folder';
 import { channelTls } from './channel-tls';
 import type { TlsFiles } from './tls-files';

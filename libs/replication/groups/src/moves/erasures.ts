@@ -1,8 +1,8 @@
 import type { PointStore, Timers } from '@synod/runtime';
 import type { GroupId } from '../api';
-import { clearPrefix } from '../clear-range';
-import { removeGroupState, slotPrefix } from '../group-states';
-import { removeConfiguration } from '../stored-configurations';
+import { clearPrefix } from '../disk/clear-range';
+import { removeGroupState, slotPrefix } from '../disk/group-states';
+import { removeConfiguration } from '../disk/stored-configurations';
 
 /** Pause between two batches of deletions, so that erasing a replica does not slow down client requests. */
 const PAUSE_US = 200_000;

@@ -1,8 +1,8 @@
 import type { ChosenEntry, Instance } from '@synod/paxos';
 import type { Cancel, PointStore, PointTransaction, Timers } from '@synod/runtime';
 import type { GroupId } from '../api';
-import { clearPrefix } from '../clear-range';
-import { decodeGroupRecord, encodeGroupRecord, RECORD_KIND } from '../log-records';
+import { clearPrefix } from '../disk/clear-range';
+import { decodeGroupRecord, encodeGroupRecord, RECORD_KIND } from '../disk/log-records';
 
 /** Key prefix of all log archives in the store. A full key consists of this prefix, the archive number and the log instance. */
 const ARCHIVES = Buffer.of(0x00, 0x01);

@@ -1,0 +1,72 @@
+import type { etcdserverpb } from '@synod/messages';
+import type { CallContext } from '@synod/rpc';
+import type { RemoteCaller } from '../../auth/caller';
+import type { Waiter } from '../../requests/leader-access';
+import { resultOf } from '../../requests/result-of';
+import type { ApplyResult } from '../../state/results';
+import { callerOf } from '../guards/caller-of';
+import { decodePut } from '../wire/decode';
+import { encodePut } from '../wire/encode';
+import { asStatus, type ServedMember, wantsLeader } from '../member';
+
+/** Callbacks that receive the result of each put on a stream. Each put causes exactly one callback. */
+export interface PutOutcomes {
+  succeeded(id: number, response: etcdserverpb.PutResponse): void;
+  failed(id: number, error: unknown): void;
+}
+
+/**
+ * Passes the puts of one stream directly to the `CoordinationHost`, which makes the same checks as for a `Put` call. Uses callbacks instead
+ * of promises, so that a pending put needs only one small object.
+ */
+export class DirectPuts {
+  private readonly caller: RemoteCaller;
+  private readonly needsLeader: boolean;
+
+  constructor(
+    private readonly member: ServedMember,
+    context: CallContext,
+    private readonly outcomes: PutOutcomes,
+  ) {
+    this.caller = callerOf(context);
+    this.needsLeader = wantsLeader(context);
+  }
+
+  /**
+   * Whether puts may currently take the fast path that skips the `Put` handler. The fast path is off in a secure cluster and on a learner.
+   * For a client that set etcd's require-leader option, it is also off while the cluster has no leader.
+   */
+  get areAllowed(): boolean {
+    const { host, isLearner } = this.member;
+    return host.security === undefined && !isLearner && (!this.needsLeader || host.hasLeader);
+  }
+
+  start(id: number, request: etcdserverpb.PutRequest__Output): void {
+    const waiter = new WaitingPut(id, this.member, this.outcomes);
+    try {
+      this.member.host.submitPut(decodePut(request), this.caller, waiter);
+    } catch (error) {
+      waiter.reject(error);
+    }
+  }
+}
+
+class WaitingPut implements Waiter {
+  constructor(
+    private readonly id: number,
+    private readonly member: ServedMember,
+    private readonly outcomes: PutOutcomes,
+  ) {}
+
+  resolve(result: ApplyResult): void {
+    try {
+      this.outcomes.succeeded(this.id, encodePut(resultOf('put', result), this.member.header));
+    } catch (error) {
+      this.reject(error);
+    }
+  }
+
+  reject(error: unknown): void {
+    this.outcomes.failed(this.id, asStatus(error));
+  }
+}

@@ -1,0 +1,131 @@
+import {
+  addsData,
+  type Mutation,
+  mutationBytes,
+  type MutationResult,
+  type NewestValue,
+  VALUE_BYTES_MAX,
+} from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import type { ClientPorts } from '../ports';
+import type { Routing } from '../routing/routing';
+import { type Batch, ShardBatcher } from '../routing/shard-batcher';
+import type { ShardRouter } from '../routing/shard-router';
+import type { VersionedValue } from '../transactions/snapshot-reader';
+import type { TimestampClient } from '../timestamp-client';
+
+/** Result of a mutation, with the timestamp at which the shard ran it. */
+export interface Mutated extends MutationResult {
+  readonly ts: Timestamp;
+}
+
+interface Session {
+  readonly id: Timestamp;
+  /** Sequence number of the last batch sent. */
+  sequence: number;
+}
+
+const SEQUENCE_MAX = 0xffff_ffff;
+
+/** Sends single-key operations straight to the leaders of their shards, without a transaction coordinator. */
+export class DirectClient {
+  private readonly gets: ShardBatcher<Buffer, VersionedValue>;
+  private readonly mutations: ShardBatcher<Mutation, Mutated>;
+  /** Sessions that have no batch in flight, by shard. */
+  private readonly idleSessions = new Map<ShardId, Session[]>();
+
+  constructor(
+    private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'tracer'>,
+    private readonly routing: Routing,
+    private readonly router: ShardRouter,
+    private readonly timestamps: TimestampClient,
+  ) {
+    this.gets = new ShardBatcher(ports, routing, (batch) => this.sendGets(batch));
+    this.mutations = new ShardBatcher<Mutation, Mutated>(
+      ports,
+      routing,
+      (batch) => this.sendMutations(batch),
+      addsData,
+    );
+  }
+
+  /** Returns the newest value of a key. The caller must have validated the key. */
+  get(key: Buffer, timeoutUs: number): Promise<VersionedValue> {
+    return this.gets.run(key, key, key.length, timeoutUs);
+  }
+
+  /**
+   * Runs a mutation at most once, even if the request must be repeated. The caller must have validated the mutation.
+   * @returns a result whose outcome is `written` or `mismatch`
+   * @throws {SynodError} `outcome-unknown` if the mutation may have taken effect; any other error kind means that it had no effect
+   */
+  async mutate(mutation: Mutation, timeoutUs: number): Promise<Mutated> {
+    if (mutation.ttlMs !== undefined && !this.routing.store.upgraded) await this.checkUpgraded();
+    const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), timeoutUs);
+    if (result.outcome === 'written' || result.outcome === 'mismatch') return result;
+    const name = JSON.stringify(mutation.key.toString());
+    throw new SynodError('failed-precondition', `the value of ${name} ${reasonOf(mutation, result)}; it is unchanged`);
+  }
+
+  /**
+   * Throws unless the cluster upgrade is finalized. Writes with a TTL need this check, because a node of the previous release would ignore
+   * the TTL and keep the key forever.
+   */
+  private async checkUpgraded(): Promise<void> {
+    await this.routing.ready();
+    if (await this.routing.store.readUpgraded()) return;
+    throw new SynodError(
+      'failed-precondition',
+      'a time to live needs a finished upgrade; run "synod upgrade finalize"',
+    );
+  }
+
+  private async sendGets({ shard, operations: keys, wait, timeoutUs }: Batch<Buffer>): Promise<readonly NewestValue[]> {
+    const answer = await this.router.request(shard, { kind: 'get', shard, keys, wait }, { timeoutUs });
+    if (answer.kind === 'got') return answer.values;
+    throw new SynodError('corrupt', `shard ${shard} answered a get with ${answer.kind}`);
+  }
+
+  private async sendMutations(batch: Batch<Mutation>): Promise<(Mutated | 'locked')[]> {
+    const { shard, operations: mutations, wait } = batch;
+    const deadlineUs = this.ports.clock.monotonicUs() + batch.timeoutUs;
+    const idle = this.idleSessionsOf(shard);
+    const session = idle.pop() ?? { id: await this.timestamps.next(), sequence: 0 };
+    const request = {
+      kind: 'mutate',
+      shard,
+      session: session.id,
+      sequence: ++session.sequence,
+      mutations,
+      wait,
+    } as const;
+    try {
+      const timeoutUs = deadlineUs - this.ports.clock.monotonicUs();
+      const answer = await this.router.request(shard, request, { timeoutUs });
+      if (answer.kind !== 'mutated')
+        throw new SynodError('outcome-unknown', `shard ${shard} answered with ${answer.kind}`);
+      if (session.sequence < SEQUENCE_MAX) idle.push(session);
+      return answer.results.map(({ outcome, number }, index) =>
+        outcome === 'locked' ? outcome : { outcome, number, ts: answer.firstTs + BigInt(index) },
+      );
+    } catch (error) {
+      if (!(error instanceof SynodError) || error.kind !== 'failed-precondition') throw error;
+      // The session has expired. No copy of the batch ran, or the router would have reported an unknown outcome. So the batcher may send
+      // the mutations again, in a new session.
+      idle.length = 0;
+      return [];
+    }
+  }
+
+  private idleSessionsOf(shard: ShardId): Session[] {
+    const idle = this.idleSessions.get(shard) ?? [];
+    this.idleSessions.set(shard, idle);
+    return idle;
+  }
+}
+
+function reasonOf({ kind }: Mutation, { outcome }: MutationResult): string {
+  if (outcome === 'not-an-integer') return 'is not a decimal integer';
+  return kind === 'append' ? `would exceed ${VALUE_BYTES_MAX} bytes` : `would exceed ±${Number.MAX_SAFE_INTEGER}`;
+}

@@ -1,0 +1,92 @@
+import { hashTag } from '@synod/consistent-hashing';
+import { KEY_BYTES_MAX, SCAN_ROWS_MAX } from '@synod/messages';
+import { prefixEnd, successor, SynodError } from '@synod/runtime';
+import type { Bytes } from '../limits';
+
+/** Options that select the rows for one page of a scan. */
+export interface RangeOptions {
+  /** Prefix of the keys to return; by default all keys. Cannot be combined with `start` and `end`. */
+  readonly prefix?: Bytes;
+  /** First key of the range, included. */
+  readonly start?: Bytes;
+  /** End of the range, excluded. */
+  readonly end?: Bytes;
+  /** Last key of the previous page. The scan continues after this key. */
+  readonly after?: Bytes;
+  /** Maximum number of rows in this page; 1,000 by default, at most 10,000. A page also ends at 8 MiB. */
+  readonly limit?: number;
+}
+
+/** Range of keys in byte order. */
+export interface ScanRange {
+  readonly start: Buffer;
+  /** End of the range, excluded. An empty buffer means no upper limit. */
+  readonly end: Buffer;
+}
+
+const LIMIT_DEFAULT = 1_000;
+
+/**
+ * Converts the options of a scan into a key range.
+ * @throws {SynodError} `invalid-argument` if there is a prefix together with a start or an end, or if a bound is too long
+ */
+export function rangeOf({ prefix, start, end, after }: RangeOptions): ScanRange {
+  if (prefix !== undefined && (start !== undefined || end !== undefined)) {
+    throw new SynodError('invalid-argument', 'a scan takes a prefix, or a start and an end, not both');
+  }
+  const from = Buffer.from(prefix ?? start ?? '');
+  const behind = after === undefined ? from : successor(Buffer.from(after));
+  const stop = prefix === undefined ? Buffer.from(end ?? '') : (prefixEnd(Buffer.from(prefix)) ?? Buffer.alloc(0));
+  const range = { start: Buffer.compare(behind, from) > 0 ? behind : from, end: stop };
+  checkScanBounds(range);
+  return range;
+}
+
+/**
+ * Checks the length of a scan's bounds. A bound may be one byte longer than the longest key, so that it can point just after that key.
+ * @throws {SynodError} `invalid-argument`
+ */
+export function checkScanBounds({ start, end }: ScanRange): void {
+  const bytes = Math.max(start.length, end.length);
+  if (bytes <= KEY_BYTES_MAX + 1) return;
+  throw new SynodError(
+    'invalid-argument',
+    `a bound of the scan has ${bytes} bytes: keys have at most ${KEY_BYTES_MAX}`,
+  );
+}
+
+/**
+ * Returns the maximum number of rows in a page.
+ * @throws {SynodError} `invalid-argument` if the limit is out of range
+ */
+export function limitOf({ limit = LIMIT_DEFAULT }: RangeOptions): number {
+  if (Number.isInteger(limit) && limit >= 1 && limit <= SCAN_ROWS_MAX) return limit;
+  throw new SynodError('invalid-argument', `the limit is ${limit}: 1 to ${SCAN_ROWS_MAX}`);
+}
+
+export function contains({ start, end }: ScanRange, key: Buffer): boolean {
+  return key.compare(start) >= 0 && (end.length === 0 || key.compare(end) < 0);
+}
+
+/**
+ * Reports whether a range lies within one hash tag: all its keys share a prefix with a complete tag, such as `cart/{ada}`. Such a range is
+ * stored in a single shard.
+ */
+export function isWithinOneTag({ start, end }: ScanRange): boolean {
+  if (hashTag(start).length === start.length || end.length === 0) return false;
+  const tagEnd = prefixEnd(start.subarray(0, start.indexOf('}', start.indexOf('{')) + 1));
+  return tagEnd !== undefined && end.compare(tagEnd) <= 0;
+}
+
+/**
+ * Checks the ranges that a read-write transaction has scanned. Each range must lie within one hash tag, so that a single shard can lock it.
+ * @throws {SynodError} `invalid-argument` if a range spans several hash tags
+ */
+export function checkRangeTags(ranges: readonly ScanRange[]): void {
+  const index = ranges.findIndex((range) => !isWithinOneTag(range));
+  if (index < 0) return;
+  throw new SynodError(
+    'invalid-argument',
+    `ranges[${index}] spans several hash tags: a transaction that writes can scan only within one tag, such as the prefix "{cart}/"`,
+  );
+}

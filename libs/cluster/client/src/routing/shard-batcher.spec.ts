@@ -1,0 +1,90 @@
+import { type Batch, type SendBatch, ShardBatcher } from './shard-batcher';
+import { MemoryCluster } from '../testing/memory-cluster';
+
+const TIMEOUT_US = 1_000_000;
+
+/** Returns a batcher for a single shard, and a log of the batches that it sends. Each operation is a string, which is also its key. */
+async function batcherWith(send: SendBatch<string, string>) {
+  const cluster = new MemoryCluster(1);
+  const { time } = cluster;
+  const { routing } = cluster.client();
+  await time.until(routing.ready());
+  const sent: Batch<string>[] = [];
+  const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, async (batch) => {
+    sent.push(batch);
+    await new Promise<void>((resolve) => time.after(100_000, resolve));
+    return send(batch);
+  });
+  const run = (key: string, size = 1) => batcher.run(Buffer.from(key), key, size, TIMEOUT_US);
+  return { time, sent, run, lists: () => sent.map(({ operations }) => operations.join('')) };
+}
+
+const echo: SendBatch<string, string> = ({ operations }) => Promise.resolve(operations);
+
+it('the calls of one turn share a batch, and later calls share the next', async () => {
+  const { time, run, lists } = await batcherWith(echo);
+  const calls = [run('a'), run('b')];
+  for (const key of ['c', 'd']) {
+    await time.advance(1_000);
+    calls.push(run(key));
+  }
+  expect(await time.until(Promise.all(calls))).toEqual(['a', 'b', 'c', 'd']);
+  expect(lists()).toEqual(['ab', 'cd']);
+});
+
+it('operations that the shard did not run are sent again', async () => {
+  const { time, run, lists } = await batcherWith(({ operations }) => Promise.resolve(operations.slice(0, 2)));
+  expect(await time.until(Promise.all([run('a'), run('b'), run('c')]))).toEqual(['a', 'b', 'c']);
+  expect(lists()).toEqual(['abc', 'c']);
+});
+
+it('a locked key waits alone, until its time limit', async () => {
+  const { time, run, sent } = await batcherWith(({ operations }) =>
+    Promise.resolve(operations.map((key) => (key === 'x' ? 'locked' : key))),
+  );
+  const locked = run('x');
+  expect([await time.until(run('a')), await time.until(run('b'))]).toEqual(['a', 'b']);
+  await expect(time.until(locked)).rejects.toThrow('a transaction kept "x" locked');
+  expect(new Set(sent.filter(({ wait }) => wait).flatMap(({ operations }) => operations))).toEqual(new Set('x'));
+});
+
+describe('a call to an idle shard while another shard has a batch in flight', () => {
+  it.each([
+    { rule: 'leaves at once if the client has few calls', calls: 2, answerUs: 10_000, sentUs: 1_000 },
+    { rule: 'waits for that batch if the client is busy', calls: 40, answerUs: 10_000, sentUs: 10_000 },
+    { rule: 'waits only briefly for a shard that hangs', calls: 40, answerUs: 900_000, sentUs: 50_000 },
+  ])('$rule', async ({ calls, answerUs, sentUs }) => {
+    const cluster = new MemoryCluster(2);
+    const { time } = cluster;
+    const { routing } = cluster.client();
+    await time.until(routing.ready());
+    const startUs = time.monotonicUs();
+    const sent: number[] = [];
+    const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, ({ operations }) => {
+      sent.push(time.monotonicUs() - startUs);
+      return new Promise((resolve) => time.after(answerUs, () => resolve(operations)));
+    });
+    const keys = Array.from({ length: 20 }, (_, byte) => Buffer.of(byte));
+    const run = (shard: number) =>
+      batcher.run(
+        keys.find((key) => routing.shardOf(key) === shard)!,
+        '',
+        1,
+        TIMEOUT_US,
+      );
+    const first = Array.from({ length: calls }, () => run(0));
+    await time.advance(1_000);
+    await time.until(Promise.all([...first, run(1)]));
+    expect(sent).toEqual([0, sentUs]);
+  });
+});
+
+it('batches are bounded in length and bytes, and so are the waiting calls', async () => {
+  const { time, run, sent } = await batcherWith(echo);
+  await time.until(Promise.all(Array.from({ length: 1_025 }, () => run('a'))));
+  const large = [run('a', 100 << 20), run('b', 100 << 20)];
+  await expect(run('c', 100 << 20)).rejects.toMatchObject({ kind: 'overloaded' });
+  await time.until(Promise.all(large));
+  await time.until(run('c', 100 << 20));
+  expect(sent.map(({ operations }) => operations.length)).toEqual([1_024, 1, 1, 1, 1]);
+});

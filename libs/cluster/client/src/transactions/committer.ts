@@ -1,0 +1,69 @@
+import {
+  coordinatorProtocol,
+  type CoordinatorRequest,
+  type CoordinatorResponse,
+  type Footprint,
+} from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { Decision, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import type { ClientPorts } from '../ports';
+import type { Routing } from '../routing/routing';
+import { type AskOptions, FailoverClient, type Target } from '../routing/failover-client';
+
+/** Final outcome of a transaction attempt, as reported by a coordinator. */
+export interface AttemptOutcome {
+  readonly outcome: Decision;
+  /** Whether the attempt was aborted because of another transaction. */
+  readonly conflict: boolean;
+  readonly reason: string;
+}
+
+/** Time limit for the answer of one coordinator. Coordinators answer a commit within 5 s. */
+const COMMIT_TRY_US = 6_000_000;
+const OUTCOME_TRY_US = 3_000_000;
+
+/**
+ * Sends commits to any transaction coordinator that answers. If the answer to a commit is lost, the commit is not sent again. The caller
+ * must then ask for the result with `outcome`.
+ */
+export class Committer {
+  private readonly failover: FailoverClient<CoordinatorRequest, CoordinatorResponse>;
+  private readonly coordinators: Target;
+
+  constructor(ports: ClientPorts, routing: Routing) {
+    this.failover = new FailoverClient<CoordinatorRequest, CoordinatorResponse>(
+      ports,
+      coordinatorProtocol(),
+      () => routing.cluster?.clusterId,
+    );
+    this.coordinators = routing.service('txn-coordinator', ports.random.below(1 << 16));
+  }
+
+  /**
+   * Commits a transaction attempt.
+   * @throws {SynodError} `outcome-unknown` if the attempt may have committed; the caller must then ask for the result with `outcome`. Any
+   * other error means that the commit did not start.
+   */
+  commit(attempt: TxnAttempt, footprint: Footprint, timeoutUs: number): Promise<AttemptOutcome> {
+    const options = { timeoutUs, tryTimeoutUs: COMMIT_TRY_US, idempotent: false };
+    return this.ask({ kind: 'commit', attempt, ...footprint }, options);
+  }
+
+  /**
+   * Returns the final outcome of a transaction attempt. Aborts the attempt if it has no decision yet. Asks one coordinator after another.
+   * @throws {SynodError} `outcome-unknown`, `unavailable` or `overloaded` if no coordinator returned the outcome in time
+   */
+  outcome(txn: TxnHandle, attempt: number, timeoutUs: number): Promise<AttemptOutcome> {
+    return this.ask({ kind: 'outcome', txn, attempt }, { timeoutUs, tryTimeoutUs: OUTCOME_TRY_US, idempotent: true });
+  }
+
+  close(): void {
+    this.failover.close();
+  }
+
+  private async ask(request: CoordinatorRequest, options: AskOptions): Promise<AttemptOutcome> {
+    const answer = await this.failover.ask(this.coordinators, request, options);
+    if (answer.kind === 'outcome') return answer;
+    throw new SynodError('outcome-unknown', `a coordinator answered ${request.kind} with ${answer.kind}`);
+  }
+}

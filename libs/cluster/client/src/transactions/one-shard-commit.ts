@@ -1,0 +1,40 @@
+import type { Footprint } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { Decision, TxnAttempt } from '@synod/two-phase-commit';
+import type { AttemptOutcome } from './committer';
+import type { ShardRouter, StorageAnswer } from '../routing/shard-router';
+
+/**
+ * Commits an attempt without a coordinator. All keys of the attempt must belong to its anchor shard, which stores the decision record.
+ * @throws {SynodError} `outcome-unknown` if the attempt may commit; any other error kind means that it had no effect
+ */
+export async function commitAtAnchor(
+  router: ShardRouter,
+  attempt: TxnAttempt,
+  footprint: Footprint,
+  timeoutUs: number,
+): Promise<AttemptOutcome> {
+  const shard = attempt.txn.anchor;
+  const request = { kind: 'commit-one-phase', shard, attempt, alone: true, afterTs: 0n, ...footprint } as const;
+  const answer = await router.request(shard, request, { timeoutUs });
+  if (answer.kind !== 'conflict') return outcomeOf(decisionIn(answer), 'recovery aborted the transaction');
+  const proposal = { state: 'aborted', attempt: attempt.attempt } as const;
+  if (answer.final) return outcomeOf(proposal, answer.reason);
+  // Invariant `unlogged-refusal-is-final`: a delayed copy of the request could still commit, so the abort needs a record.
+  try {
+    const decided = await router.request(shard, { kind: 'decide', shard, txn: attempt.txn, proposal });
+    return outcomeOf(decisionIn(decided), answer.reason);
+  } catch (error) {
+    throw error instanceof SynodError ? new SynodError('outcome-unknown', error.message, { cause: error }) : error;
+  }
+}
+
+function decisionIn(answer: StorageAnswer): Decision {
+  if (answer.kind === 'record' && answer.record.state !== 'none') return answer.record;
+  throw new SynodError('outcome-unknown', `the anchor shard answered a commit with ${answer.kind}`);
+}
+
+function outcomeOf(outcome: Decision, abortReason: string): AttemptOutcome {
+  const conflict = outcome.state === 'aborted';
+  return { outcome, conflict, reason: conflict ? abortReason : '' };
+}

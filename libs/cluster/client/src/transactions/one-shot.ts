@@ -1,0 +1,84 @@
+import { checkKey, checkValue, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { Bytes } from '../limits';
+import type { Transaction } from './transaction';
+
+export type Condition =
+  { readonly key: Bytes; readonly equals: Bytes } | { readonly key: Bytes; readonly exists: boolean };
+
+export type Operation =
+  { readonly get: Bytes } | { readonly put: Bytes; readonly value: Bytes } | { readonly delete: Bytes };
+
+/**
+ * Transaction that is described as data, not as a function. It runs the operations in `then` if all conditions are true, and those in
+ * `else` otherwise.
+ */
+export interface OneShot {
+  readonly conditions?: readonly Condition[];
+  readonly then?: readonly Operation[];
+  readonly else?: readonly Operation[];
+}
+
+export interface OneShotResult {
+  /** Whether all conditions were true. */
+  readonly succeeded: boolean;
+  /** One result for each `get` that ran, in order. */
+  readonly gets: readonly { readonly key: Bytes; readonly value: Buffer | undefined }[];
+}
+
+/**
+ * Converts a one-shot transaction into a transaction function.
+ * @throws {SynodError} `invalid-argument` with the name of the invalid field. Both branches are validated, whichever one runs.
+ */
+export function oneShot({
+  conditions = [],
+  then = [],
+  else: otherwise = [],
+}: OneShot): (transaction: Transaction) => Promise<OneShotResult> {
+  const count = conditions.length + Math.max(then.length, otherwise.length);
+  if (count > TRANSACTION_KEYS_MAX)
+    throw invalid(`conditions and operations are ${count}: at most ${TRANSACTION_KEYS_MAX}`);
+  conditions.forEach((condition, index) => checkCondition(condition, `conditions[${index}]`));
+  then.forEach((operation, index) => checkOperation(operation, `then[${index}]`));
+  otherwise.forEach((operation, index) => checkOperation(operation, `else[${index}]`));
+  return async (transaction) => {
+    const values = await transaction.getMany(conditions.map(({ key }) => key));
+    const succeeded = conditions.every((condition, index) => holds(condition, values[index]));
+    const results = await Promise.all((succeeded ? then : otherwise).map((operation) => run(transaction, operation)));
+    const gets = results.flat();
+    const bytes = gets.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+    if (bytes > TRANSACTION_BYTES_MAX)
+      throw invalid(`the gets return ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX}`);
+    return { succeeded, gets };
+  };
+}
+
+function holds(condition: Condition, value: Buffer | undefined): boolean {
+  if ('exists' in condition) return condition.exists === (value !== undefined);
+  return value?.equals(Buffer.from(condition.equals)) === true;
+}
+
+async function run(transaction: Transaction, operation: Operation): Promise<OneShotResult['gets']> {
+  if ('get' in operation) return [{ key: operation.get, value: await transaction.get(operation.get) }];
+  if ('put' in operation) transaction.put(operation.put, operation.value);
+  else transaction.delete(operation.delete);
+  return [];
+}
+
+function checkCondition(condition: Condition, field: string): void {
+  checkKey(Buffer.from(condition.key), `${field}.key`);
+  if ('equals' in condition) checkValue(Buffer.from(condition.equals), `${field}.equals`);
+  else if (!('exists' in condition)) throw invalid(`${field} needs one of equals and exists`);
+}
+
+function checkOperation(operation: Operation, field: string): void {
+  if ('get' in operation) return checkKey(Buffer.from(operation.get), `${field}.get`);
+  if ('delete' in operation) return checkKey(Buffer.from(operation.delete), `${field}.delete`);
+  if (!('put' in operation)) throw invalid(`${field} needs one of get, put and delete`);
+  checkKey(Buffer.from(operation.put), `${field}.put`);
+  checkValue(Buffer.from(operation.value), `${field}.value`);
+}
+
+function invalid(message: string): SynodError {
+  return new SynodError('invalid-argument', message);
+}

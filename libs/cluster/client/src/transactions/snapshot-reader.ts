@@ -1,0 +1,70 @@
+import type { Row } from '@synod/messages';
+import { SynodError } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import type { Routing } from '../routing/routing';
+import { scanShards } from '../key-value/scan';
+import type { ScanRange } from '../key-value/scan-range';
+import type { ShardRouter } from '../routing/shard-router';
+
+/** Value of a key at a timestamp, with the timestamp of its last change. */
+export interface VersionedValue {
+  /** Value of the key; undefined if the key did not exist. */
+  readonly value: Buffer | undefined;
+  /** Commit timestamp of the value, or of the deletion; 0 if the key was never written. */
+  readonly version: Timestamp;
+}
+
+/** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */
+export class SnapshotReader {
+  constructor(
+    private readonly routing: Routing,
+    private readonly router: ShardRouter,
+  ) {}
+
+  /**
+   * Reads several keys.
+   * @returns the values in the order of `keys`
+   * @throws {SynodError} `unavailable`, `overloaded`
+   */
+  async read(keys: readonly Buffer[], readTs: Timestamp, timeoutUs: number): Promise<VersionedValue[]> {
+    await this.routing.ready();
+    const byShard = new Map<ShardId, number[]>();
+    keys.forEach((key, index) => {
+      const shard = this.routing.shardOf(key);
+      const indexes = byShard.get(shard);
+      if (indexes === undefined) byShard.set(shard, [index]);
+      else indexes.push(index);
+    });
+    const found = new Array<VersionedValue>(keys.length);
+    await Promise.all(
+      [...byShard].map(async ([shard, indexes]) => {
+        const asked = indexes.map((index) => keys[index] as Buffer);
+        const values = await this.readShard(shard, asked, readTs, timeoutUs);
+        indexes.forEach((index, position) => (found[index] = values[position] as VersionedValue));
+      }),
+    );
+    return found;
+  }
+
+  /** Reads the first `limit` rows of a range, or fewer if the rows are large. */
+  async scan(
+    range: ScanRange,
+    limit: number,
+    readTs: Timestamp,
+    timeoutUs: number,
+  ): Promise<{ rows: Row[]; more: boolean }> {
+    const { shardCount } = await this.routing.ready();
+    return scanShards(this.router, shardCount, range, { limit, readTs, timeoutUs });
+  }
+
+  private async readShard(
+    shard: ShardId,
+    keys: Buffer[],
+    readTs: Timestamp,
+    timeoutUs: number,
+  ): Promise<readonly VersionedValue[]> {
+    const answer = await this.router.request(shard, { kind: 'read', shard, keys, readTs }, { timeoutUs });
+    if (answer.kind === 'read' && answer.values.length === keys.length) return answer.values;
+    throw new SynodError('corrupt', `shard ${shard} answered a read of ${keys.length} keys with ${answer.kind}`);
+  }
+}

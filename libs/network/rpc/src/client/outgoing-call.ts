@@ -1,0 +1,146 @@
+import { status } from '@grpc/grpc-js';
+import { StatusError } from '../error-table';
+import { ErrorCode } from '../http2/frames';
+import type { Headers } from '../http2/hpack-decoder';
+import type { Http2Stream } from '../http2/stream';
+import { framed, MessageReader } from '../message-reader';
+
+/** Result of a call. */
+export interface CallEnd {
+  readonly code: status;
+  readonly details: string;
+  /** Whether the call failed because nothing listens at the address. */
+  readonly refused: boolean;
+}
+
+/** Event callbacks for an outgoing call. */
+export interface CallEvents {
+  /** Called when the server has accepted the call. */
+  answered(): void;
+  message(bytes: Buffer): void;
+  /** Called once when the call has ended. Not called after `cancel`. */
+  ended(end: CallEnd): void;
+}
+
+/** Client side of a bidirectional call. Each gRPC engine has its own implementation. */
+export interface OutgoingCall {
+  /**
+   * Sends a message.
+   * @param left callback that runs when the write has completed or failed
+   */
+  write(message: Uint8Array, left: () => void): void;
+  /** Ends the call after all written messages have been sent. */
+  close(): void;
+  /** Cancels the call immediately. The `ended` callback is not called. */
+  cancel(): void;
+}
+
+/** Client side of a gRPC call over Synod's built-in HTTP/2 implementation. Source: "gRPC over HTTP2" (doc/PROTOCOL-HTTP2.md). */
+export class Http2OutgoingCall implements OutgoingCall {
+  private over = false;
+
+  constructor(
+    private readonly stream: Http2Stream,
+    /** Returns the error that broke the connection, if there was one. */
+    private readonly failure: () => Error | undefined,
+    messageBytesMax: number,
+    private readonly events: CallEvents,
+  ) {
+    let reader: MessageReader | undefined;
+    const take = (message: Buffer): void => {
+      if (!this.over) events.message(message);
+    };
+    stream.receive({
+      headers: (headers) => {
+        if (headers.get('grpc-status') !== undefined) return this.endBy(headers);
+        if (reader !== undefined) return; // Trailers without a status.
+        if (headers.get(':status') !== '200') return this.fail(status.UNKNOWN, `HTTP status ${headers.get(':status')}`);
+        const budget = { bytesLeft: Infinity, trusting: true };
+        reader = new MessageReader(messageBytesMax, headers.get('grpc-encoding') ?? 'identity', budget);
+        events.answered();
+      },
+      data: (chunk) => {
+        try {
+          reader?.push(chunk, take);
+        } catch (error) {
+          if (!(error instanceof StatusError)) throw error;
+          this.fail(error.code, error.details);
+        }
+      },
+      ended: () => {
+        this.brokeOff();
+        stream.end(NOTHING);
+      },
+    });
+    stream.onClosed(() => this.brokeOff());
+  }
+
+  write(message: Uint8Array, left: () => void): void {
+    if (!this.over) this.stream.write(framed(message), left);
+  }
+
+  close(): void {
+    this.stream.end(NOTHING);
+  }
+
+  cancel(): void {
+    this.over = true;
+    this.stream.reset(ErrorCode.cancel);
+  }
+
+  private endBy(headers: Headers): void {
+    const code = Number(headers.get('grpc-status'));
+    this.end(code in status ? code : status.UNKNOWN, decoded(headers.get('grpc-message') ?? ''));
+    this.stream.end(NOTHING); // Nothing more is said to a server that has ended the call, or the stream would stay half open.
+  }
+
+  private fail(code: status, details: string): void {
+    this.end(code, details);
+    this.stream.reset(ErrorCode.cancel);
+  }
+
+  /** Ends the call with UNAVAILABLE if it is still open. */
+  private brokeOff(): void {
+    const cause = this.failure() as NodeJS.ErrnoException | undefined;
+    const { errorCode } = this.stream;
+    const reset =
+      errorCode === undefined ? 'the connection was lost' : `the server broke the stream off (error ${errorCode})`;
+    this.end(
+      status.UNAVAILABLE,
+      cause === undefined ? reset : messageOf(cause),
+      cause !== undefined && isRefusal(cause),
+    );
+  }
+
+  private end(code: status, details: string, refused = false): void {
+    if (this.over) return;
+    this.over = true;
+    this.events.ended({ code, details, refused });
+  }
+}
+
+const NOTHING = Buffer.alloc(0);
+
+/** Returns the errors of all connection attempts, one for each address of the host. */
+function attemptsOf(error: Error): readonly NodeJS.ErrnoException[] {
+  return error instanceof AggregateError ? (error.errors as NodeJS.ErrnoException[]) : [error];
+}
+
+function messageOf(error: Error): string {
+  return attemptsOf(error)
+    .map(({ message }) => message)
+    .join(', ');
+}
+
+/** Reports whether the connection failed because nothing listens at any of the addresses. */
+function isRefusal(error: Error): boolean {
+  return attemptsOf(error).every(({ syscall, code }) => syscall === 'connect' && code === 'ECONNREFUSED');
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text; // As the protocol wants: what is not decodable is shown as it came.
+  }
+}

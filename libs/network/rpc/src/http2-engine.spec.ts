@@ -1,3 +1,0 @@
-import { describeEngine } from './testing/engine-conformance';
-
-describeEngine('built-in');

@@ -1,0 +1,214 @@
+import { performance } from 'node:perf_hooks';
+import { status } from '@grpc/grpc-js';
+import { InvariantViolation } from '@synod/invariant';
+import { type Log, type Span, SynodError, type Tracer } from '@synod/runtime';
+import { CallContext } from './call-context';
+import { failedStatus, StatusError, type FailedStatus } from '../error-table';
+import type { IncomingCall } from './incoming-call';
+import type { RpcLimits } from '../limits';
+import type { RpcObserver } from '../observer';
+import { TRACE_ID_KEY, traceIdFrom, TRACEPARENT_KEY, withTraceId } from '../trace';
+
+/** Admission policy for calls to one gRPC method. */
+export interface CallPolicy {
+  /** Full name of the method, `/package.Service/Method`. */
+  readonly method: string;
+  /** Whether the method is a long-lived stream. Such streams have separate limits, and shutdown ends them without waiting. */
+  readonly stream: boolean;
+  /**
+   * Whether the method is a health check or a reflection call. Such calls are exempt from the general limits, and are accepted even during
+   * shutdown.
+   */
+  readonly exempt: boolean;
+  /** Maximum duration of a call; Infinity for methods that may wait for a long time. */
+  readonly deadlineMsMax: number;
+}
+
+export type Outcome<T> =
+  | { readonly kind: 'done'; readonly value: T; readonly trailers: FailedStatus['metadata'] }
+  | { readonly kind: 'failed'; readonly status: FailedStatus };
+
+/** Mechanism that passes a call's trace id to the handler; see `GrpcServerOptions`. */
+export type Tracing = 'ambient' | 'explicit';
+
+/** Maximum delay of a Node timer, about 24 days. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Applies the same rules to all calls of a server: admission, trace ids, deadlines, error statuses and metrics. */
+export class CallGate {
+  private inflight = 0;
+  private readonly streams = new Set<CallContext>();
+  /** Health-check and reflection streams that are currently open. They do not count towards the limit for other streams. */
+  private readonly probeStreams = new Set<CallContext>();
+  private stopping = false;
+  private whenIdle: (() => void) | undefined;
+
+  constructor(
+    private readonly limits: RpcLimits,
+    private readonly log: Log,
+    private readonly observer: RpcObserver,
+    /** Called when a handler has broken an invariant. The process must stop. */
+    private readonly fault: (error: InvariantViolation) => void,
+    private readonly tracing: Tracing,
+    private readonly tracer?: Tracer,
+  ) {}
+
+  /** Runs one call. The promise never rejects, because a failure is part of the result. */
+  async run<T>(
+    call: IncomingCall,
+    policy: CallPolicy,
+    work: (context: CallContext) => Promise<T>,
+  ): Promise<Outcome<T>> {
+    const startedMs = performance.now();
+    const span = this.startSpan(call, policy);
+    const traceId = span?.traceId ?? traceIdFrom(call.metadata(TRACE_ID_KEY));
+    if (span !== undefined) work = this.inSpan(span, work);
+    const context = new CallContext(call, policy.method, traceId, policy.deadlineMsMax);
+    const outcome = await (this.tracing === 'ambient'
+      ? withTraceId(traceId, () => this.admitted(context, policy, work))
+      : this.admitted(context, policy, work));
+    const code = outcome.kind === 'failed' ? outcome.status.code : status.OK;
+    const seconds = (performance.now() - startedMs) / 1_000;
+    const codeName = call.cancelled ? 'CANCELLED' : (status[code] ?? String(code));
+    this.observer.callEnded(policy.method, codeName, seconds);
+    span?.end(codeName === 'OK' ? undefined : codeName);
+    return outcome;
+  }
+
+  /** Rejects new calls, and waits until all calls in progress have ended. Does not wait for long-lived streams. */
+  async drain(): Promise<void> {
+    this.stopping = true;
+    if (this.inflight === 0) return;
+    await new Promise<void>((resolve) => {
+      this.whenIdle = resolve;
+    });
+  }
+
+  /** Ends every stream with UNAVAILABLE. */
+  endStreams(): void {
+    for (const context of [...this.streams, ...this.probeStreams]) context.abort(stopping());
+  }
+
+  /** Starts the span of a call that continues a sampled trace. Streams have no span, because they may stay open for days. */
+  private startSpan(call: IncomingCall, { method, stream, exempt }: CallPolicy): Span | undefined {
+    if (this.tracer === undefined || stream || exempt) return undefined;
+    const traceparent = call.metadata(TRACEPARENT_KEY);
+    if (traceparent === undefined) return undefined;
+    return this.tracer.resume(traceparent, method.slice(1), { 'rpc.system': 'grpc' }, 'server');
+  }
+
+  private inSpan<T>(span: Span, work: (context: CallContext) => T): typeof work {
+    return (context) => (this.tracer as Tracer).within(span, () => work(context));
+  }
+
+  private async admitted<T>(
+    context: CallContext,
+    policy: CallPolicy,
+    work: (context: CallContext) => Promise<T>,
+  ): Promise<Outcome<T>> {
+    try {
+      this.admit(policy);
+    } catch (error) {
+      return this.failed(error, context);
+    }
+    const running = policy.stream
+      ? this.runStream(context, this.streamsLike(policy), work)
+      : this.runUnary(context, work);
+    try {
+      return { kind: 'done', value: await running, trailers: { [TRACE_ID_KEY]: context.traceId } };
+    } catch (error) {
+      return this.failed(error, context);
+    }
+  }
+
+  private admit(policy: CallPolicy): void {
+    const { exempt, stream } = policy;
+    if (exempt && !stream) return;
+    if (this.stopping && !exempt) throw stopping();
+    const { inflightMax, streamsMax, probeStreamsMax } = this.limits;
+    const count = stream ? this.streamsLike(policy).size : this.inflight;
+    const bound = !stream ? inflightMax : exempt ? probeStreamsMax : streamsMax;
+    if (count < bound) return;
+    const what = !stream ? 'calls are being served' : exempt ? 'streams of its kind are open' : 'streams are open';
+    throw new SynodError('overloaded', `${bound} ${what}, which is this server's bound; back off`);
+  }
+
+  private streamsLike({ exempt }: CallPolicy): Set<CallContext> {
+    return exempt ? this.probeStreams : this.streams;
+  }
+
+  /** Runs a unary call. The call counts towards the concurrency limit until its handler finishes, even after the deadline has passed. */
+  private runUnary<T>(context: CallContext, work: (context: CallContext) => Promise<T>): Promise<T> {
+    this.inflight++;
+    return new Promise<T>((resolve, reject) => {
+      const timer = atDeadline(context, reject);
+      const over = (): void => {
+        clearTimeout(timer);
+        this.inflight--;
+        if (this.inflight === 0) this.whenIdle?.();
+      };
+      work(context).then(
+        (value) => {
+          over();
+          resolve(value);
+        },
+        (error: Error) => {
+          over();
+          reject(error);
+        },
+      );
+    });
+  }
+
+  private async runStream<T>(
+    context: CallContext,
+    streams: Set<CallContext>,
+    work: (context: CallContext) => Promise<T>,
+  ): Promise<T> {
+    // Check this first, because an aborted signal does not notify new listeners.
+    if (context.aborted) throw context.signal.reason as Error;
+    streams.add(context);
+    this.observer.streamOpened(context.method);
+    const timer = atDeadline(context, () => undefined);
+    const aborted = new Promise<never>((_, reject) => {
+      context.signal.addEventListener('abort', () => reject(context.signal.reason as Error), { once: true });
+    });
+    try {
+      // The async wrapper delays an error of `work`. If an abort has caused the error, the abort then wins the race.
+      return await Promise.race([(async () => work(context))(), aborted]);
+    } finally {
+      clearTimeout(timer);
+      streams.delete(context);
+      this.observer.streamClosed(context.method);
+    }
+  }
+
+  private failed<T>(error: unknown, context: CallContext): Outcome<T> {
+    const { method, aborted, traceId } = context;
+    const failure = failedStatus(error, traceId);
+    if (error instanceof InvariantViolation) this.fault(error);
+    if (failure.bug && !aborted) {
+      const stack = error instanceof Error ? error.stack : String(error);
+      this.log.error('a call failed for a reason that nobody foresaw', { method, traceId, stack });
+    } else {
+      this.log.debug('a call failed', { method, traceId, code: status[failure.code], details: failure.details });
+    }
+    return { kind: 'failed', status: { ...failure, metadata: { ...failure.metadata, [TRACE_ID_KEY]: traceId } } };
+  }
+}
+
+/** Aborts a call when the client's or the server's deadline expires, whichever comes first. */
+function atDeadline(context: CallContext, abandon: (error: StatusError) => void): NodeJS.Timeout | undefined {
+  const ms = context.remainingMs;
+  if (ms > TIMER_MS_MAX) return undefined;
+  return setTimeout(() => {
+    const details = `not done within ${ms} ms; whether it took effect is not known`;
+    const error = new StatusError(status.DEADLINE_EXCEEDED, details);
+    context.abort(error);
+    abandon(error);
+  }, ms).unref();
+}
+
+function stopping(): SynodError {
+  return new SynodError('unavailable', 'the server is stopping; use another one');
+}

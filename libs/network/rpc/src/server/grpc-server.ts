@@ -1,0 +1,241 @@
+import {
+  fileDescriptors,
+  type MessageShape,
+  type MethodDefinition,
+  serviceDefinition,
+  type ServiceName,
+} from '@synod/messages';
+import type { InvariantViolation } from '@synod/invariant';
+import type { Identify, Log, Tracer, Traffic } from '@synod/runtime';
+import type { Address } from '../address';
+import type { CallContext } from './call-context';
+import { CallGate, type CallPolicy, type Tracing } from './call-gate';
+import type {
+  AnyBidiHandler,
+  AnyClientStreamHandler,
+  AnyServerStreamHandler,
+  AnyUnaryHandler,
+  ServiceHandlers,
+} from './handlers';
+import { Health } from './health';
+import { GrpcJsEngine } from '../grpc-js/engine';
+import { Http2Engine } from './http2-engine';
+import { Http2Listener } from './http2-listener';
+import type { IncomingCall } from './incoming-call';
+import { JsonGateway, type JsonOptions } from '../json/json-gateway';
+import { DEFAULT_RPC_LIMITS, type RpcLimits } from '../limits';
+import { noObserver, type RpcObserver } from '../observer';
+import { type HttpAccess, restricted } from '../http/http-access';
+import { Pages, type PageHandler } from '../http/pages';
+import { Reflection, REFLECTION_SERVICES } from './reflection';
+import { finish, refuseUndecodable, ServedMethod, type ServeCall, type Undecodable } from './served-method';
+import type { GrpcEngine, Route, ServerEngine } from './server-engine';
+import type { TlsMaterial } from '../tls/tls-material';
+
+export interface GrpcServerOptions {
+  readonly log: Log;
+  /** Called when a handler has broken an invariant, after the client has received INTERNAL. The process must stop. */
+  readonly fault: (error: InvariantViolation) => void;
+  readonly observer?: RpcObserver;
+  readonly limits?: Partial<RpcLimits>;
+  /**
+   * Source of the trace id for handlers:
+   * - `ambient` (default): `currentTraceId()`. This mode slows down every promise in the process.
+   * - `explicit`: the call context.
+   */
+  readonly tracing?: Tracing;
+  /** Tracer that records a span for each unary call with a sampled `traceparent`. */
+  readonly tracer?: Tracer | undefined;
+  /** Answers HTTP requests that are not gRPC calls, on the same ports. If this function is missing, the server rejects such requests. */
+  readonly pages?: PageHandler;
+  /** Access restrictions for non-gRPC HTTP requests. Unrestricted by default. */
+  readonly access?: HttpAccess;
+  /** HTTP/2 implementation; defaults to the built-in one. With `grpc-js`, non-gRPC endpoints support only HTTP/1.1. */
+  readonly engine?: GrpcEngine;
+}
+
+export interface ServiceOptions {
+  /**
+   * Maximum duration of a unary call, even if the client sets a longer deadline. Use Infinity if calls may wait for a long time, for
+   * example for a lock.
+   */
+  readonly deadlineMsMax?: number;
+  /** Maximum size of a request message. Defaults to the server-wide limit. */
+  readonly messageBytesMax?: number;
+  /** Custom error factory for malformed requests. Used by APIs that prescribe the error, such as etcd's. */
+  readonly undecodable?: Undecodable;
+  /** Function that authenticates the caller before the server decodes a large request. Not used for client-streaming methods. */
+  readonly identify?: Identify;
+}
+
+/** Default maximum duration of a unary call. A call that takes longer is probably stuck. */
+const DEADLINE_MS_MAX = 60_000;
+/** Maximum time to wait for clients to disconnect during server shutdown. */
+const FAREWELL_MS = 250;
+/**
+ * Options for the health and reflection services. The message size limit is low, because these services need no authentication and their
+ * requests are small.
+ */
+const PROBES: ServiceOptions = { messageBytesMax: 64 * 1024 };
+
+type AnyDefinition = Readonly<Record<string, MethodDefinition<MessageShape, MessageShape>>>;
+type AnyHandler = AnyUnaryHandler & AnyClientStreamHandler & AnyServerStreamHandler & AnyBidiHandler;
+
+/** gRPC server. Also answers health checks and reflection requests. */
+export class GrpcServer {
+  /** Health of each service. By default, a service is healthy. */
+  readonly health = new Health();
+  private readonly listener: Http2Listener;
+  private readonly gate: CallGate;
+  private readonly engine: ServerEngine;
+  private readonly limits: RpcLimits;
+  private readonly services = new Set<string>();
+  private readonly routes = new Map<string, Route>();
+  private readonly gateway = new JsonGateway();
+
+  constructor(options: GrpcServerOptions) {
+    this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
+    const { log, observer = noObserver, fault, tracing = 'ambient' } = options;
+    this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer);
+    const pages = options.pages && new Pages(options.pages);
+    const serveHttp =
+      pages &&
+      restricted((exchange) => void (this.gateway.serve(exchange) || pages.serve(exchange)), options.access ?? {});
+    this.engine =
+      options.engine === 'grpc-js'
+        ? new GrpcJsEngine(this.limits)
+        : new Http2Engine(this.limits, this.services, serveHttp);
+    this.listener = new Http2Listener(this.engine, serveHttp);
+    this.addService('grpc.health.v1.Health', this.health.handlers(), PROBES);
+    // Create the reflection service at the first request, because it is rarely used and would make the start slower.
+    let reflection: Reflection | undefined;
+    for (const name of REFLECTION_SERVICES) {
+      this.addService(
+        name,
+        {
+          ServerReflectionInfo: (questions, answers) => {
+            reflection ??= new Reflection(fileDescriptors(), () => [...this.services]);
+            return reflection.serve(questions, answers);
+          },
+        },
+        PROBES,
+      );
+    }
+  }
+
+  /**
+   * Serves a gRPC service that is defined in protos/. Methods without a handler return UNIMPLEMENTED, unless `addStream` serves them.
+   * @throws {Error} if one of the methods is already served
+   */
+  addService<Name extends ServiceName>(
+    name: Name,
+    handlers: ServiceHandlers<Name>,
+    options: ServiceOptions = {},
+  ): void {
+    this.announce(name);
+    const definition: AnyDefinition = serviceDefinition(name);
+    for (const [method, handler] of Object.entries(handlers)) {
+      const found = definition[method];
+      if (found === undefined) throw new Error(`${name} has no method ${method}`);
+      this.addMethod(found, handler as AnyHandler, options);
+    }
+  }
+
+  /**
+   * Serves one bidirectional method as a stream of bytes. The call ends when the promise of `serve` settles.
+   * @param path `/package.Service/Method`
+   */
+  addStream(
+    path: string,
+    serve: (call: IncomingCall, context: CallContext) => Promise<void>,
+    messageBytesMax = this.limits.messageBytesMax,
+  ): void {
+    this.announce(path.slice(1, path.lastIndexOf('/')));
+    const policy: CallPolicy = { method: path, stream: true, exempt: false, deadlineMsMax: Infinity };
+    const serveCall: ServeCall = (call) => {
+      void this.gate.run(call, policy, (context) => serve(call, context)).then((outcome) => finish(outcome, call));
+    };
+    this.register(path, { serve: serveCall, messageBytesMax });
+  }
+
+  /**
+   * Exposes a registered gRPC method through the JSON gateway. Requires the server option `pages`.
+   * @param url path for HTTP requests
+   * @param method `/package.Service/Method`
+   * @throws {Error} if the method is not registered
+   */
+  addJson(url: string, method: string, options: JsonOptions = {}): void {
+    const route = this.routes.get(method);
+    if (route === undefined) throw new Error(`${method} is not served`);
+    this.gateway.add(url, method, route, options);
+  }
+
+  /**
+   * Starts to listen. May be called for several addresses.
+   * @param address `host:port`; port 0 chooses a free port
+   * @param tls certificate of the server; without it, connections are not encrypted
+   * @returns the address with the chosen port
+   * @throws {SynodError} `unavailable` if the server cannot listen at the address
+   */
+  listen(address: string, tls?: TlsMaterial): Promise<Address> {
+    return this.listener.listen(address, tls);
+  }
+
+  /** Number of bytes sent to and received from all clients since the server started. */
+  get traffic(): Traffic {
+    return this.listener.traffic;
+  }
+
+  /**
+   * Stops the server. Rejects new calls, and waits up to `drainMs` milliseconds for calls in progress. Then ends all streams with
+   * UNAVAILABLE, and closes the connections.
+   */
+  async stop({ drainMs }: { readonly drainMs: number }): Promise<void> {
+    this.health.end();
+    await within(drainMs, this.gate.drain());
+    this.gate.endStreams();
+    await within(FAREWELL_MS, this.listener.close());
+    this.listener.destroy();
+  }
+
+  private addMethod(definition: AnyDefinition[string], handler: AnyHandler, options: ServiceOptions): void {
+    const { deadlineMsMax, messageBytesMax = this.limits.messageBytesMax, undecodable = refuseUndecodable } = options;
+    const { path, requestStream, responseStream } = definition;
+    const stream = requestStream || responseStream;
+    const policy: CallPolicy = {
+      method: path,
+      stream,
+      exempt: path.startsWith('/grpc.'),
+      // Streams have no time limit, because a watch or a large snapshot may take a long time.
+      deadlineMsMax: stream ? Infinity : (deadlineMsMax ?? DEADLINE_MS_MAX),
+    };
+    const served = new ServedMethod(this.gate, policy, definition, this.limits, undecodable, options.identify);
+    const register = (serve: ServeCall): void => this.register(path, { serve, messageBytesMax });
+    if (requestStream && responseStream) register(served.bidi(handler));
+    else if (requestStream) register(served.clientStream(handler));
+    else if (responseStream) register(served.serverStream(handler));
+    else register(served.unary(handler));
+  }
+
+  private register(path: string, route: Route): void {
+    if (this.routes.has(path)) throw new Error(`${path} is served twice`);
+    this.routes.set(path, route);
+    this.engine.addRoute(path, route);
+  }
+
+  private announce(service: string): void {
+    if (this.services.has(service)) return;
+    this.services.add(service);
+    this.health.set(true, service);
+  }
+}
+
+/** Waits until a promise settles, at most `ms` milliseconds. */
+async function within(ms: number, promise: Promise<void>): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const time = new Promise<void>((resolve) => {
+    timer = setTimeout(resolve, ms);
+  });
+  await Promise.race([promise, time]);
+  clearTimeout(timer);
+}

@@ -1,0 +1,3 @@
+import { describeEngine } from '../testing/engine-conformance';
+
+describeEngine('built-in');

@@ -1,0 +1,153 @@
+import { lookup } from 'node:dns/promises';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
+import { SynodError, type Traffic } from '@synod/runtime';
+import { formatAddress, parseAddress, type Address } from '../address';
+import type { ServeHttp } from '../http/http-exchange';
+import { Http1Connections } from '../http/http1-connections';
+import type { ServerEngine } from './server-engine';
+import type { TlsMaterial } from '../tls/tls-material';
+import { guardServer } from '../tls/tls-server';
+
+/** The listening sockets of a server, with all connections that they have accepted. */
+export class Http2Listener {
+  private readonly servers = new Set<Server>();
+  /** All open connections, including those still in the TLS handshake. */
+  private readonly sockets = new Set<Socket>();
+  /** Open connections that the engine serves. */
+  private readonly served = new Set<Socket>();
+  /** Total bytes sent and received on connections that have already closed. */
+  private closedTraffic: Traffic = { receivedBytes: 0, sentBytes: 0 };
+  /** Open HTTP/1.1 connections; undefined if the server supports only HTTP/2. */
+  private readonly http1: Http1Connections | undefined;
+
+  constructor(
+    private readonly engine: ServerEngine,
+    /** Handler for HTTP/1.1 requests. If absent, the server supports only HTTP/2. */
+    serveHttp: ServeHttp | undefined,
+  ) {
+    this.http1 = serveHttp && new Http1Connections(serveHttp);
+  }
+
+  /**
+   * Starts to listen at an address. If a host name has several addresses, listens at all of them.
+   * @param address `host:port`; port 0 chooses a free port
+   * @param tls certificate of the server; without it, connections are not encrypted
+   * @throws {SynodError} `unavailable` if the server cannot listen at the address
+   */
+  async listen(address: string, tls: TlsMaterial | undefined): Promise<Address> {
+    const { host, port: wanted } = parseAddress(address);
+    let port: number | undefined;
+    let failure: unknown;
+    try {
+      for (const each of await lookup(host, { all: true })) {
+        try {
+          port = await this.bind(each.address, port ?? wanted, tls);
+        } catch (error) {
+          // Ignore an address that this machine does not support. For `localhost`, this is usually the IPv6 address.
+          if (!isAbsent(error)) throw error;
+          failure = error;
+        }
+      }
+      if (port === undefined) throw failure;
+      return { host, port };
+    } catch (error) {
+      throw listenError({ host, port: wanted }, error as NodeJS.ErrnoException);
+    }
+  }
+
+  /** Total bytes sent and received on all connections since the start. */
+  get traffic(): Traffic {
+    return [...this.sockets].reduce(withSocket, this.closedTraffic);
+  }
+
+  /** Stops accepting connections. Asks clients to disconnect, and waits until all connections are closed. */
+  async close(): Promise<void> {
+    for (const server of this.servers) server.close();
+    this.engine.close();
+    const left = [...this.served].map((socket) => new Promise((resolve) => socket.once('close', resolve)));
+    await Promise.all([...left, this.http1?.close()]);
+  }
+
+  /** Closes all open connections immediately. */
+  destroy(): void {
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private async bind(host: string, port: number, tls: TlsMaterial | undefined): Promise<number> {
+    const server = tls === undefined ? this.inTheClear() : this.secured(tls);
+    await new Promise<void>((resolve, reject) => {
+      server.once('error', reject);
+      server.listen({ host, port }, () => {
+        server.off('error', reject);
+        resolve();
+      });
+    });
+    this.servers.add(server);
+    return (server.address() as AddressInfo).port;
+  }
+
+  private inTheClear(): Server {
+    const server = createServer({ allowHalfOpen: true }, (socket) => this.serveUnlessHttp1(socket, false));
+    return this.tracked(server);
+  }
+
+  /** Creates a TLS server. Each new connection uses the current certificates. */
+  private secured(tls: TlsMaterial): Server {
+    const server = createTlsServer({
+      ...tls.serverOptions,
+      ALPNProtocols: this.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'],
+    });
+    server.on('secureConnection', (socket: TLSSocket) => {
+      if (socket.destroyed) return;
+      // Only now: a client that hangs up during the handshake must not leave a socket behind.
+      socket.allowHalfOpen = true;
+      if (socket.alpnProtocol === 'h2') this.serveHttp2(socket, tls.isCluster);
+      else this.serveUnlessHttp1(socket, tls.isCluster);
+    });
+    return this.tracked(guardServer(server, tls));
+  }
+
+  private tracked(server: Server): Server {
+    return server.on('connection', (socket: Socket) => {
+      this.sockets.add(socket);
+      socket.once('close', () => {
+        this.sockets.delete(socket);
+        this.closedTraffic = withSocket(this.closedTraffic, socket);
+      });
+    });
+  }
+
+  private serveUnlessHttp1(socket: Socket, secure: boolean): void {
+    if (this.http1 === undefined) this.serveHttp2(socket, secure);
+    else this.http1.serveUnlessHttp2(socket, () => this.serveHttp2(socket, secure));
+  }
+
+  private serveHttp2(socket: Socket, secure: boolean): void {
+    this.served.add(socket);
+    socket.once('close', () => this.served.delete(socket));
+    this.engine.serve(socket, secure);
+  }
+}
+
+function withSocket({ receivedBytes, sentBytes }: Traffic, { bytesRead, bytesWritten }: Socket): Traffic {
+  return { receivedBytes: receivedBytes + bytesRead, sentBytes: sentBytes + bytesWritten };
+}
+
+/** Reports whether the error means that the address is not available on this machine. */
+function isAbsent(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT';
+}
+
+function listenError({ host, port }: Address, cause: NodeJS.ErrnoException): SynodError {
+  const reason =
+    cause.code === 'EADDRINUSE'
+      ? `port ${port} is in use; stop what uses it or listen on another`
+      : isAbsent(cause) || cause.code === 'ENOTFOUND'
+        ? `${host} is not an address of this machine`
+        : cause.code === 'EACCES'
+          ? `this user may not use port ${port}`
+          : cause.message;
+  return new SynodError('unavailable', `cannot listen on ${formatAddress({ host, port })}: ${reason}`, { cause });
+}

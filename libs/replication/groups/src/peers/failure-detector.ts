@@ -1,0 +1,137 @@
+import { type Ballot, compareBallots } from '@synod/paxos';
+import type { Clock, Random } from '@synod/runtime';
+import type { GroupId, NodeId } from '../api';
+import type { HostedGroup } from '../hosted-group';
+import type { LedGroup } from './peer-messages';
+
+/**
+ * Time limit for a new leader to announce itself, as a multiple of the election timeout. A leader that misses this limit counts as failed.
+ */
+const UNLISTED_TIMEOUTS = 5;
+
+/** Maximum time between a leader's exit and the next election, as a fraction of the election timeout. */
+const EXIT_DELAY_SHARE = 1 / 20;
+/** Maximum random delay before starting an election against a silent leader, as a fraction of the election timeout. */
+const SILENT_DELAY_SHARE = 3 / 10;
+
+/** State of the failure detector for the leader of one group. */
+interface LeaderWatch {
+  /** Ballot of the last leader that reported leading this group. */
+  listed: Ballot | undefined;
+  /** Monotonic time at which the leader stopped claiming leadership of this group, in microseconds. */
+  unlistedSinceUs: number | undefined;
+  /** Time at which to start an election, in monotonic microseconds. Each message from the leader's node postpones it. */
+  suspectAtUs: number;
+}
+
+/** Groups that a peer leads, according to its latest report. */
+interface LedList {
+  readonly version: number;
+  readonly groups: ReadonlyMap<GroupId, Ballot>;
+}
+
+/**
+ * Detects failed leaders. Each node sends heartbeats and a list of the groups that it leads (decision 0005).
+ * - If a node exits or is silent for an election timeout, all groups on its list suspect their leader.
+ * - If a node drops a group from its list, only that group suspects its leader.
+ */
+export class FailureDetector {
+  private readonly lastMessageUs = new Map<NodeId, number>();
+  private readonly ledGroups = new Map<NodeId, LedList>();
+  private readonly watches = new WeakMap<HostedGroup<unknown>, LeaderWatch>();
+
+  constructor(
+    private readonly self: NodeId,
+    private readonly electionTimeoutUs: number,
+    private readonly ports: { readonly clock: Clock; readonly random: Random },
+  ) {}
+
+  /**
+   * Starts monitoring the leader of a group.
+   * @param impatient true to start an election immediately; false to wait for a random delay first
+   */
+  watch(group: HostedGroup<unknown>, impatient: boolean): void {
+    const now = this.ports.clock.monotonicUs();
+    const suspectAtUs = impatient ? now : now + this.delayUs();
+    this.watches.set(group, { listed: undefined, unlistedSinceUs: undefined, suspectAtUs });
+  }
+
+  recordMessage(nodeId: NodeId): void {
+    this.lastMessageUs.set(nodeId, this.ports.clock.monotonicUs());
+  }
+
+  /** Records that a peer's process has exited, so that the failure detector treats the peer as unresponsive. */
+  recordExit(nodeId: NodeId): void {
+    this.lastMessageUs.delete(nodeId);
+  }
+
+  /**
+   * Schedules an early election because the leader's process has exited.
+   * @returns delay until the election, in microseconds
+   */
+  suspectSoon(group: HostedGroup<unknown>): number {
+    const delayUs = this.ports.random.below(this.electionTimeoutUs * EXIT_DELAY_SHARE);
+    const watch = this.watches.get(group);
+    if (watch !== undefined) watch.suspectAtUs = this.ports.clock.monotonicUs() + delayUs;
+    return delayUs;
+  }
+
+  /** Reports whether a message from a peer arrived within the last election timeout. */
+  isResponsive(nodeId: NodeId): boolean {
+    const lastUs = this.lastMessageUs.get(nodeId) ?? -Infinity;
+    return this.ports.clock.monotonicUs() - lastUs < this.electionTimeoutUs;
+  }
+
+  /** Forgets which groups a peer leads. Called for each new connection, because the peer may have restarted. */
+  forgetLedGroups(nodeId: NodeId): void {
+    this.ledGroups.delete(nodeId);
+  }
+
+  /** Reports whether this node's copy of a peer's list of led groups has the given version. */
+  hasLedGroups(nodeId: NodeId, version: number): boolean {
+    return this.ledGroups.get(nodeId)?.version === version;
+  }
+
+  setLedGroups(nodeId: NodeId, version: number, led: readonly LedGroup[]): void {
+    this.ledGroups.set(nodeId, { version, groups: new Map(led.map(({ group, ballot }) => [group, ballot])) });
+  }
+
+  /** Reports whether the replica should start an election now. After returning true, it returns false for a random backoff period. */
+  suspects(group: HostedGroup<unknown>, now: number): boolean {
+    const watch = this.watches.get(group);
+    if (watch === undefined || group.replica.role === 'leader') return false;
+    const leader = group.leaderNode();
+    if (leader !== undefined && leader !== this.self) {
+      const hasStopped = this.hasStoppedLeading(group, watch, leader, now);
+      if (!hasStopped && now - (this.lastMessageUs.get(leader) ?? -Infinity) < this.electionTimeoutUs) {
+        watch.suspectAtUs = now + this.delayUs() - this.electionTimeoutUs;
+        return false;
+      }
+    }
+    if (now < watch.suspectAtUs) return false;
+    watch.suspectAtUs = now + this.delayUs();
+    watch.unlistedSinceUs = undefined;
+    return true;
+  }
+
+  /** Reports whether the presumed leader has stepped down. Decides from the list of led groups that the leader's node last reported. */
+  private hasStoppedLeading(group: HostedGroup<unknown>, watch: LeaderWatch, leader: NodeId, now: number): boolean {
+    const believed = group.replica.leaderBallot;
+    if (believed === undefined) return false;
+    const listed = this.ledGroups.get(leader)?.groups.get(group.bootstrap.group);
+    if (listed !== undefined) watch.unlistedSinceUs = undefined;
+    else if (now - (watch.unlistedSinceUs ??= now) > UNLISTED_TIMEOUTS * this.electionTimeoutUs) return true;
+    if (listed !== undefined && compareBallots(listed, believed) === 0) {
+      watch.listed = believed;
+      return false;
+    }
+    // A new leader reports the group only after phase 1, so a missing entry alone proves nothing. If the entry was in the list and has
+    // disappeared, the node no longer leads the group.
+    return watch.listed !== undefined && compareBallots(watch.listed, believed) === 0;
+  }
+
+  /** Returns a random delay before a campaign, so that two candidates rarely compete. */
+  private delayUs(): number {
+    return this.electionTimeoutUs + this.ports.random.below(this.electionTimeoutUs * SILENT_DELAY_SHARE);
+  }
+}

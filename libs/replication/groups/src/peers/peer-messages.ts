@@ -1,0 +1,44 @@
+import type { Ballot, Instance, Message, ReplicaId } from '@synod/paxos';
+import type { GroupId, NodeId } from '../api';
+
+/** Paxos group led by the sender of this message. */
+export interface LedGroup {
+  readonly group: GroupId;
+  readonly ballot: Ballot;
+  readonly chosenThrough: Instance;
+}
+
+/** Versions of the peer protocol that a release supports. */
+export interface PeerRelease {
+  /** Peer protocol version that a release sends; 0 for releases that predate versioning. */
+  readonly speaks: number;
+  /** Lowest version of the peer protocol that the release can read. */
+  readonly understands: number;
+}
+
+/** Message between two nodes that share groups. See protos/synod/peer/v1/peer.proto. */
+export type PeerMessage =
+  /** First message that each node sends on a connection. */
+  | ({
+      readonly kind: 'hello';
+      readonly clusterId: string;
+      readonly nodeId: NodeId;
+      readonly incarnation: string;
+      /** Address at which the sender serves its peers. Absent if the sender does not report it. */
+      readonly address?: string;
+    } & PeerRelease)
+  /** Heartbeat, which shows that the sender is running. `ledVersion` changes whenever the sender starts or stops leading a group. */
+  | { readonly kind: 'heartbeat'; readonly ledVersion: number }
+  | { readonly kind: 'led-groups'; readonly version: number; readonly groups: readonly LedGroup[] }
+  /** Request for the list of groups that a peer leads. Sent when the cached list is missing or stale. */
+  | { readonly kind: 'led-groups-request' }
+  /** Notice that the group has removed the receiver's replica. The receiver must stop the replica. */
+  | { readonly kind: 'removed'; readonly group: GroupId; readonly replicaId: ReplicaId }
+  /** Paxos message between two replicas of a group. */
+  | {
+      readonly kind: 'group';
+      readonly group: GroupId;
+      readonly from: ReplicaId;
+      readonly to: ReplicaId;
+      readonly message: Message;
+    };

@@ -1,0 +1,234 @@
+import type { Traffic } from '@synod/runtime';
+import type { Envelope, Message, ReplicaId } from '@synod/paxos';
+import type { GroupId, NodeId } from '../api';
+import { FailureDetector } from './failure-detector';
+import type { HostedGroup } from '../hosted-group';
+import type { LogArchives } from '../moves/log-archives';
+import type { ReplicaHostOptions, ReplicaHostPorts } from '../options';
+import { PeerLinks, type Peer, type PeerEvents } from './peer-link';
+import type { LedGroup, PeerMessage } from './peer-messages';
+
+/** Parts of a node that `Peers` uses. */
+interface Node {
+  readonly groups: ReadonlyMap<GroupId, HostedGroup<unknown>>;
+  readonly archives: Pick<LogArchives, 'page'>;
+  /** Reports whether the backlog of disk writes is small enough to accept more log entries. */
+  hasRoom(): boolean;
+  /** Permanently stops a replica that was removed from its group. */
+  destroy(group: HostedGroup<unknown>): void;
+}
+
+/**
+ * Handles a node's communication with its peers, and starts an election when a group's leader fails. All groups on the node share one
+ * `Peers` object.
+ */
+export class Peers {
+  private readonly ports: ReplicaHostPorts;
+  private readonly links: PeerLinks;
+  private readonly failures: FailureDetector;
+  /** Version of the list of groups that this node leads. Increases whenever the list changes. */
+  private ledVersion = 1;
+  private readonly sentLedVersion = new Map<NodeId, number>();
+  private stopped = false;
+
+  constructor(
+    { identity, peerProtocol, ports, release }: ReplicaHostOptions,
+    electionTimeoutUs: number,
+    private readonly node: Node,
+  ) {
+    this.ports = ports;
+    const events: PeerEvents = {
+      connected: (peer) => this.connected(peer),
+      received: (peer, message) => this.received(peer, message),
+      processEnded: (nodeId) => this.peerEnded(nodeId),
+    };
+    this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
+    this.failures = new FailureDetector(identity.nodeId, electionTimeoutUs, ports);
+  }
+
+  setAddress(nodeId: NodeId, address: string): void {
+    this.links.setAddress(nodeId, address);
+  }
+
+  forget(nodeId: NodeId): void {
+    this.links.forget(nodeId);
+  }
+
+  address(nodeId: NodeId): string | undefined {
+    return this.links.address(nodeId);
+  }
+
+  traffic(nodeId: NodeId): Traffic {
+    return this.links.traffic(nodeId);
+  }
+
+  /**
+   * Starts failure detection for a group's leader.
+   * @param impatient whether to skip the random delay before starting an election
+   */
+  watch(group: HostedGroup<unknown>, impatient: boolean): void {
+    this.failures.watch(group, impatient);
+  }
+
+  /**
+   * Reports whether a node is connected and has sent a message within the last election timeout. An open connection alone proves nothing,
+   * because it may stay open long after the other machine has failed.
+   */
+  isResponsive(nodeId: NodeId, incarnation?: string): boolean {
+    const peer = this.links.peer(nodeId);
+    if (peer === undefined || !this.failures.isResponsive(nodeId)) return false;
+    return incarnation === undefined || incarnation === peer.incarnation;
+  }
+
+  /** Returns the version of the peer protocol that a node speaks; undefined if the node is not connected. */
+  versionOf(nodeId: NodeId): number | undefined {
+    return this.links.versionOf(nodeId);
+  }
+
+  /**
+   * Sends a message to another replica. If the peer is not connected or its queue is full, the message is lost. Paxos resends all messages
+   * that it still needs.
+   */
+  send(group: HostedGroup<unknown>, { to, message }: Envelope): void {
+    const nodeId = group.nodeOf(to);
+    if (nodeId === undefined) return; // No node has joined as this member yet, or the member was removed.
+    this.links.send(nodeId, { kind: 'group', group: group.bootstrap.group, from: group.self.replicaId, to, message });
+  }
+
+  /** Records that this node gained or lost leadership of a group. The next heartbeat sends peers the updated list of groups. */
+  ledGroupsChanged(): void {
+    this.ledVersion++;
+  }
+
+  /**
+   * Sends heartbeats, and tells out-of-date peers which groups this node leads. Also starts an election in each group whose leader is
+   * suspected.
+   */
+  heartbeat(): void {
+    for (const nodeId of this.links.connectedNodes()) {
+      if (this.sentLedVersion.get(nodeId) !== this.ledVersion) this.sendLedGroups(nodeId);
+      this.links.send(nodeId, { kind: 'heartbeat', ledVersion: this.ledVersion });
+    }
+    for (const group of this.node.groups.values()) this.suspect(group);
+  }
+
+  stop(): void {
+    this.stopped = true;
+    this.links.stop();
+  }
+
+  private connected(peer: Peer): void {
+    this.failures.recordMessage(peer.nodeId);
+    this.failures.forgetLedGroups(peer.nodeId);
+    this.sentLedVersion.delete(peer.nodeId);
+  }
+
+  /**
+   * Starts elections in the groups that a peer leads, because the peer's process seems to have exited. A false alarm is harmless: members
+   * reject an election as long as they receive the leader's heartbeats.
+   */
+  private peerEnded(nodeId: NodeId): void {
+    this.failures.recordExit(nodeId);
+    for (const group of this.node.groups.values()) {
+      if (group.leaderNode() !== nodeId) continue;
+      this.ports.timers.after(this.failures.suspectSoon(group), () => this.suspect(group));
+    }
+  }
+
+  private received(peer: Peer, message: PeerMessage): void {
+    if (this.stopped) return;
+    this.failures.recordMessage(peer.nodeId);
+    switch (message.kind) {
+      case 'hello':
+        return;
+      case 'heartbeat':
+        if (!this.failures.hasLedGroups(peer.nodeId, message.ledVersion)) {
+          this.links.send(peer.nodeId, { kind: 'led-groups-request' });
+        }
+        return;
+      case 'led-groups-request':
+        return this.sendLedGroups(peer.nodeId);
+      case 'led-groups':
+        return this.receiveLedGroups(peer, message.version, message.groups);
+      case 'group': {
+        const group = this.node.groups.get(message.group);
+        if (group === undefined || group.self.replicaId !== message.to) return; // A late message to a replica that is no longer on this node.
+        if (this.isFromMember(group, peer, message.from)) this.deliver(group, message.from, message.message);
+        return;
+      }
+      case 'removed': {
+        const group = this.node.groups.get(message.group);
+        if (group?.self.replicaId === message.replicaId) this.node.destroy(group);
+      }
+    }
+  }
+
+  private deliver(group: HostedGroup<unknown>, from: ReplicaId, message: Message): void {
+    const hasEntries = message.kind === 'accept' || message.kind === 'catch-up-reply';
+    if (hasEntries && !this.node.hasRoom()) return this.ports.probes.sometimes('backlog-full');
+    // Votes above a gap would fill the memory, and would block the truncation of the node's log.
+    if (message.kind === 'accept' && group.awaitsArchive) return;
+    if (message.kind === 'catch-up' && message.firstInstance <= group.replica.truncatedThrough) {
+      const entries = this.node.archives.page(group.bootstrap.group, message.firstInstance);
+      const { chosenThrough } = group.replica;
+      if (entries.length > 0)
+        return this.send(group, { to: from, message: { kind: 'catch-up-reply', entries, chosenThrough } });
+    }
+    group.push({ kind: 'receive', from, message });
+  }
+
+  /** Reports whether the given peer may send messages on behalf of the replica `replicaId`. */
+  private isFromMember(group: HostedGroup<unknown>, peer: Peer, replicaId: number): boolean {
+    if (group.hasRemoved(replicaId)) {
+      this.links.send(peer.nodeId, { kind: 'removed', group: group.bootstrap.group, replicaId });
+      return false;
+    }
+    const member = group.memberOf(replicaId);
+    if (member?.nodeId === undefined) {
+      // This replica has not yet received the log entry that adds the member. It must accept the member's messages, or it might never
+      // receive that entry.
+      group.rememberNode(replicaId, peer.nodeId);
+      return true;
+    }
+    if (member.nodeId !== peer.nodeId) return false;
+    if (member.incarnation === peer.incarnation) return true;
+    this.ports.log.warn(
+      'ignoring a replica with another data folder than the one that joined the group; restore its folder or replace the member',
+      {
+        group: group.bootstrap.group,
+        node: peer.nodeId,
+        expected: member.incarnation,
+        found: peer.incarnation,
+      },
+    );
+    return false;
+  }
+
+  private receiveLedGroups(peer: Peer, version: number, led: readonly LedGroup[]): void {
+    this.failures.setLedGroups(peer.nodeId, version, led);
+    for (const { group: id, ballot, chosenThrough } of led) {
+      const group = this.node.groups.get(id);
+      if (group === undefined || !this.isFromMember(group, peer, ballot.replica)) continue;
+      group.push({ kind: 'leader-reported', ballot, chosenThrough });
+    }
+  }
+
+  private sendLedGroups(nodeId: NodeId): void {
+    const groups: LedGroup[] = [];
+    for (const { bootstrap, configuration, replica, leads } of this.node.groups.values()) {
+      if (!leads || !configuration.members.some((member) => member.nodeId === nodeId)) continue;
+      groups.push({
+        group: bootstrap.group,
+        ballot: replica.leaderBallot ?? replica.promised,
+        chosenThrough: replica.chosenThrough,
+      });
+    }
+    const sent = this.links.send(nodeId, { kind: 'led-groups', version: this.ledVersion, groups });
+    if (sent) this.sentLedVersion.set(nodeId, this.ledVersion);
+  }
+
+  private suspect(group: HostedGroup<unknown>): void {
+    if (this.stopped) return;
+    if (this.failures.suspects(group, this.ports.clock.monotonicUs())) group.push({ kind: 'leader-lost' });
+  }
+}
