@@ -125,7 +125,7 @@ export default {
   overrides: [
     ...projects.flatMap((project) => [
       {
-        files: [`${project.root}/**/*.ts`],
+        files: [`${project.root}/**/*.{ts,tsx}`],
         rules: {
           'no-restricted-imports': [
             'error',

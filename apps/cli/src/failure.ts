@@ -1,5 +1,4 @@
-/** Error for invalid command-line arguments. The command exits with code 2. */
-export class UsageError extends Error {}
+import { UsageError } from '@synod/service-kit';
 
 /**
  * Error for a conditional write whose condition was false. The command exits with code 3, so a script can tell that nothing was written.

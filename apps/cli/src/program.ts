@@ -1,6 +1,7 @@
 import { RELEASE } from '@synod/runtime';
+import { UsageError } from '@synod/service-kit';
 import { Command, CommanderError, Help, type Option } from 'commander';
-import { exitCodeOf, lineOf, UsageError } from './failure';
+import { exitCodeOf, lineOf } from './failure';
 import { CONNECTION_OPTIONS } from './session';
 import { colorsOf, SYNOD, type TextStream } from './terminal';
 import { backupCommand } from './commands/backup';

@@ -1,11 +1,11 @@
 import { isatty } from 'node:tty';
+import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
 import { connect, type SynodClient } from '@synod/client';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import type { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, listening, parseAddress, TlsMaterial } from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
-import { UsageError } from './failure';
 import { DEFAULT_FOLDER } from './foreground';
 import { localPlan } from './store/local-nodes';
 import { type Identity, identityOf, type IdentityOptions } from './security/identity';

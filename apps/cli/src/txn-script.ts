@@ -1,4 +1,4 @@
-import { UsageError } from './failure';
+import { UsageError } from '@synod/service-kit';
 
 /** One line of a transaction script. */
 export type Step =

@@ -17,7 +17,10 @@ export interface BackgroundTask {
   stop?(): void;
 }
 
-/** Background tasks of one member. Every task receives every event. */
+/**
+ * Background tasks of one member. Every task receives every event. A task is added where its dependencies are created: most in
+ * `coordination-host.ts`, those that use the cluster's metadata in `node.ts` and `start.ts`.
+ */
 export class BackgroundTasks implements Required<BackgroundTask> {
   private readonly tasks: BackgroundTask[] = [];
   private isLeading = false;

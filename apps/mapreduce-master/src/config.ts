@@ -1,6 +1,5 @@
 import { homedir, tmpdir } from 'node:os';
 import * as z from 'zod';
-import { formatAddress, parseAddress } from '@synod/rpc';
 import { credentialsSetting } from '@synod/metadata';
 import {
   addressesSetting,
@@ -8,6 +7,7 @@ import {
   type ConfigSources,
   consensusTlsSettings,
   countSetting,
+  defaultHttpAddress,
   grpcEngineSetting,
   loadConfig,
   readSecurity,
@@ -36,9 +36,6 @@ const SETTINGS = {
   }),
 };
 
-/** Offset added to the client port to get the default HTTP port. */
-const HTTP_PORT_OFFSET = 1_000;
-
 export type Config = ReturnType<typeof readConfig>;
 
 /**
@@ -56,11 +53,6 @@ export function readConfig(sources: ConfigSources) {
     jobFolders:
       config.jobFolders ??
       (config.certsDir === undefined ? [...new Set([process.cwd(), homedir(), tmpdir(), '/tmp'])] : []),
-    httpListen: config.httpListen ?? httpBeside(config.listen),
+    httpListen: config.httpListen ?? defaultHttpAddress(config.listen),
   };
-}
-
-function httpBeside(listen: string): string {
-  const { host, port } = parseAddress(listen);
-  return formatAddress({ host, port: port === 0 ? 0 : port + HTTP_PORT_OFFSET });
 }

@@ -1,5 +1,4 @@
 import { availableParallelism } from 'node:os';
-import { formatAddress, parseAddress } from '@synod/rpc';
 import { credentialsSetting } from '@synod/metadata';
 import {
   addressesSetting,
@@ -7,6 +6,7 @@ import {
   type ConfigSources,
   consensusTlsSettings,
   countSetting,
+  defaultHttpAddress,
   grpcEngineSetting,
   loadConfig,
   readSecurity,
@@ -33,9 +33,6 @@ const SETTINGS = {
   }),
 };
 
-/** Difference between the default HTTP port and the client port. */
-const HTTP_PORT_OFFSET = 1_000;
-
 export type Config = ReturnType<typeof readConfig>;
 
 /**
@@ -55,11 +52,6 @@ export function readConfig(sources: ConfigSources) {
   return {
     ...config,
     ...readSecurity('mapreduce-worker', config),
-    httpListen: config.httpListen ?? httpBeside(config.listen),
+    httpListen: config.httpListen ?? defaultHttpAddress(config.listen),
   };
-}
-
-function httpBeside(listen: string): string {
-  const { host, port } = parseAddress(listen);
-  return formatAddress({ host, port: port === 0 ? 0 : port + HTTP_PORT_OFFSET });
 }

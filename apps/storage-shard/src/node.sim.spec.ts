@@ -6,7 +6,7 @@ import { BACKLOG_BYTES, StorageCluster } from './testing/storage-cluster';
 
 const SHARDS = 8;
 
-async function founded(seed: number): Promise<StorageCluster> {
+async function bootstrapped(seed: number): Promise<StorageCluster> {
   const cluster = new StorageCluster(new World({ seed }), SHARDS);
   await cluster.ready();
   return cluster;
@@ -19,7 +19,7 @@ async function valueOf(cluster: StorageCluster, shard: number, key: string): Pro
 
 describe('storage nodes', () => {
   it('found the shards that are placed on them, led by the preferred members, and serve them', async () => {
-    const cluster = await founded(1);
+    const cluster = await bootstrapped(1);
     expect([...cluster.joined.values()]).toEqual(['c1', 'c1', 'c1']);
     for (const node of cluster.nodes) expect(node.host?.statuses()).toHaveLength(SHARDS);
     const leaders = Array.from({ length: SHARDS }, (_, shard) => cluster.leaderOf(shard)?.name);
@@ -35,7 +35,7 @@ describe('storage nodes', () => {
   it.each([2, 3, 4])(
     'keep what was acknowledged when a leader loses power, and take it back afterwards (seed %i)',
     async (seed) => {
-      const cluster = await founded(seed);
+      const cluster = await bootstrapped(seed);
       const key = cluster.keyOf(0);
       await cluster.ask(onePhaseOf(0, { txn: 't', writes: { [key]: 'before' } }));
       const leader = cluster.leaderOf(0);
@@ -51,7 +51,7 @@ describe('storage nodes', () => {
   );
 
   it('refuse a time to live while an upgrade is unfinished', async () => {
-    const cluster = await founded(1);
+    const cluster = await bootstrapped(1);
     cluster.coordination.put(settingsKey(), settingsCodec.encode(DEFAULT_SETTINGS));
     const mutations = [{ kind: 'increment', key: Buffer.from(cluster.keyOf(0)), by: 1, ttlMs: 1 }] as const;
     const request = {
@@ -66,7 +66,7 @@ describe('storage nodes', () => {
   });
 
   it('resume from their logs when all lose power at once', async () => {
-    const cluster = await founded(5);
+    const cluster = await bootstrapped(5);
     const key = cluster.keyOf(2);
     await cluster.ask(onePhaseOf(2, { txn: 't', writes: { [key]: 'kept' } }));
     for (const node of cluster.nodes) node.kill('power');
@@ -78,7 +78,7 @@ describe('storage nodes', () => {
   });
 
   it('leave nothing in doubt within 10 s after their coordinator and a leader died', async () => {
-    const cluster = await founded(6);
+    const cluster = await bootstrapped(6);
     const [a, b] = [cluster.keyOf(1), cluster.keyOf(2)];
     const orphan = { txn: 'orphan', anchor: 1 };
     await cluster.ask(prepareOf(1, { ...orphan, writes: { [a]: 'lost' } }));
@@ -109,7 +109,7 @@ describe('storage nodes', () => {
   });
 
   it('send whoever asks the wrong node on', async () => {
-    const cluster = await founded(9);
+    const cluster = await bootstrapped(9);
     const leader = cluster.leaderOf(0);
     const other = cluster.nodes.find((node) => node !== leader);
     let refusal: unknown;
@@ -126,7 +126,7 @@ describe('stalled stores', () => {
   const statuses = ({ nodes }: StorageCluster) => nodes.map(({ host }) => host?.groups.get(0)?.status());
 
   it('make writers wait, while reads continue and the leader stays', async () => {
-    const cluster = await founded(11);
+    const cluster = await bootstrapped(11);
     for (const { name } of cluster.nodes) cluster.stalled.add(name);
     for (let index = 0; index < 4; index++) await write(cluster, index);
     const ballots = statuses(cluster).map((status) => status?.promised);
@@ -139,7 +139,7 @@ describe('stalled stores', () => {
   });
 
   it('make a follower drop entries at its limit, and catch up later', async () => {
-    const cluster = await founded(12);
+    const cluster = await bootstrapped(12);
     const follower = cluster.nodes.find((node) => node !== cluster.leaderOf(0)) as SimNode<StorageNode>;
     cluster.stalled.add(follower.name);
     for (let index = 0; index < 48; index++) await write(cluster, index);

@@ -1,6 +1,6 @@
 import { identifyWith, Permit } from '@synod/access';
 import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/client';
-import { type FoundedCluster, Registration, type ShardPlacement } from '@synod/metadata';
+import { type BootstrappedCluster, Registration, type ShardPlacement } from '@synod/metadata';
 import { type Caller, serveRequests, SynodError } from '@synod/runtime';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
@@ -109,9 +109,9 @@ export class StorageNode {
     if (clusterId !== undefined) await this.replicas.open(clusterId);
     this.registration.update({ heldShards: this.replicas.logged().size });
     this.registration.start();
-    const founded = await this.meetCluster();
-    if (clusterId === undefined) await this.replicas.open(founded.cluster.clusterId);
-    await this.replicas.start(founded);
+    const bootstrapped = await this.meetCluster();
+    if (clusterId === undefined) await this.replicas.open(bootstrapped.cluster.clusterId);
+    await this.replicas.start(bootstrapped);
     if (this.stopped) return;
     this.hosting = true;
     this.registration.update({ heldShards: this.replicas.hosts.size });
@@ -149,7 +149,7 @@ export class StorageNode {
     }));
   }
 
-  /** Prepares a planned stop: removes the node's registration and hands over its leaderships. The node still redirects clients. */
+  /** Prepares a planned stop: removes the node's registration and transfers its leaderships. The node still redirects clients. */
   async resign(): Promise<void> {
     await Promise.all([this.registration.stop(), this.mover.resign()]);
   }
@@ -198,7 +198,7 @@ export class StorageNode {
   }
 
   /** Waits until the cluster is created, and checks that this data folder belongs to the cluster. */
-  private async meetCluster(): Promise<FoundedCluster> {
+  private async meetCluster(): Promise<BootstrappedCluster> {
     const cluster = await this.routing.ready();
     const { clusterId, nodeId } = this.options;
     if (clusterId !== undefined && clusterId !== cluster.clusterId)

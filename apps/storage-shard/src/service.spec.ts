@@ -11,7 +11,7 @@ const context = { remainingMs: 5_000, token: 'ada' } as CallContext;
 async function served(guard = openGuard) {
   const cluster = new MemoryCluster();
   const { routing, router, timestamps, direct, recent } = cluster.client();
-  const desk = { nodeId: 's1', routing, router, direct, recent, timestamps };
+  const parts = { nodeId: 's1', routing, router, direct, recent, timestamps };
   const statuses = () => [
     {
       shard: 3,
@@ -29,7 +29,7 @@ async function served(guard = openGuard) {
       } as const,
     },
   ];
-  const { Get, Mutate, Scan, Status } = storageService({ ...desk, statuses }, guard);
+  const { Get, Mutate, Scan, Status } = storageService({ ...parts, statuses }, guard);
   if (Get === undefined || Mutate === undefined || Scan === undefined || Status === undefined)
     throw new Error('a call is not served');
   await cluster.time.until(routing.ready());

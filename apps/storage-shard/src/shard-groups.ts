@@ -24,7 +24,7 @@ export function prefixOf(shard: ShardId): Buffer {
 }
 
 /** Returns the initial configuration of a shard's Paxos group, with the members that the planner chose. */
-export function foundingOf({ shard, members }: ShardPlacement): GroupBootstrap {
+export function bootstrapOf({ shard, members }: ShardPlacement): GroupBootstrap {
   return {
     group: groupOf(shard),
     members: members.map(({ replicaId, nodeId, incarnation }) => ({ replicaId, nodeId, incarnation })),

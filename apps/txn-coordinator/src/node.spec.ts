@@ -349,10 +349,10 @@ describe('outcome', () => {
 });
 
 describe('a coordinator', () => {
-  it('registers once the cluster is founded, and takes itself off the list when it drains', async () => {
+  it('registers once the cluster is bootstrapped, and takes itself off the list when it drains', async () => {
     const { cluster, nodes } = bench(1);
     const [node] = nodes as [CoordinatorNode];
-    expect(node.obstacle()).toBe('the cluster is not founded yet');
+    expect(node.obstacle()).toBe('the cluster is not bootstrapped yet');
     await cluster.time.settle();
     expect(node.obstacle()).toBeUndefined();
     const key = nodeKey('txn-coordinator', 'txn-coordinator-1');

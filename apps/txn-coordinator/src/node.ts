@@ -97,7 +97,7 @@ export class CoordinatorNode {
   /** Starts serving requests. Registers this node once the cluster has been bootstrapped. */
   start(): void {
     this.serve();
-    this.founded().then(
+    this.bootstrapped().then(
       () => this.register(),
       (error: unknown) => this.parts.fault(error),
     );
@@ -141,7 +141,7 @@ export class CoordinatorNode {
 
   /** Returns the reason why the coordinator is not ready; undefined if the coordinator is ready. */
   obstacle(): string | undefined {
-    if (this.routing.cluster === undefined) return 'the cluster is not founded yet';
+    if (this.routing.cluster === undefined) return 'the cluster is not bootstrapped yet';
     return this.registration.registered ? undefined : 'not registered yet';
   }
 
@@ -149,7 +149,7 @@ export class CoordinatorNode {
    * Waits until the cluster is created, and returns its id.
    * @throws {SynodError} if this version of Synod does not support the cluster
    */
-  async founded(): Promise<string> {
+  async bootstrapped(): Promise<string> {
     return (await this.routing.ready()).clusterId;
   }
 

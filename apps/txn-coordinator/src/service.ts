@@ -1,9 +1,8 @@
 import { type Guard, guardedService } from '@synod/access';
 import { type Condition, formatHandle, oneShot, type Operation } from '@synod/client';
-import type { storageV1, txnV1 } from '@synod/messages';
+import { recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import type { Decision } from '@synod/two-phase-commit';
 import type { CoordinatorNode } from './node';
 import { AUDIENCES, authorizeOneShot } from './request-access';
 
@@ -101,10 +100,4 @@ function operationsFromWire(operations: readonly txnV1.Operation__Output[], fiel
     if (operation.put) return { put: operation.put.key, value: operation.put.value };
     throw new SynodError('invalid-argument', `${field}[${index}] needs one of get, put and delete`);
   });
-}
-
-function recordToWire(outcome: Decision): storageV1.TxnRecord {
-  const { attempt } = outcome;
-  if (outcome.state === 'aborted') return { state: 'STATE_ABORTED', attempt };
-  return { state: 'STATE_COMMITTED', attempt, commitTs: outcome.commitTs.toString() };
 }

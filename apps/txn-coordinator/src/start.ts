@@ -111,7 +111,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
  */
 async function join(node: CoordinatorNode, data: DataFolder, end: (error: unknown) => void): Promise<void> {
   try {
-    await data.join(await node.founded());
+    await data.join(await node.bootstrapped());
     node.register();
   } catch (error) {
     end(error);

@@ -1,7 +1,8 @@
 import { openGuard } from '@synod/access';
 import { SynodClient } from '@synod/client';
 import { EtcdCoordination, type EtcdOptions, StoreAdmin } from '@synod/metadata';
-import { type LogLimits, stateDigest } from '@synod/groups';
+import { type LogLimits } from '@synod/groups';
+import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import type { StoreReader } from '@synod/runtime';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
@@ -186,7 +187,7 @@ export class SimulatedCluster {
       nodeId: name,
       incarnation: `${name}-disk`,
       joined: this.joined.has(name),
-      initialMembers: this.consensus.map((founder) => ({ nodeId: founder.name, address: addressOf(founder.name) })),
+      initialMembers: this.consensus.map((member) => ({ nodeId: member.name, address: addressOf(member.name) })),
       advertised: { address: addressOf(name) },
       ports,
       store: ports.store,

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
+import { UsageError } from '@synod/service-kit';
 import { Command, InvalidArgumentError } from 'commander';
 import { consoleIdentity, startConsole } from '@synod/console';
 import { DEFAULT_CONSOLE_PORT } from '@synod/launcher';
 import { type Address, clientTlsFiles, parseAddress, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
-import { UsageError } from '../failure';
 import { DEFAULT_FOLDER, PROGRAMS, stopRequested } from '../foreground';
 import { CONNECTION_OPTIONS, namedEndpoints } from '../session';
 import { localPlan } from '../store/local-nodes';

@@ -1,7 +1,8 @@
 import { buffer } from 'node:stream/consumers';
+import { UsageError } from '@synod/service-kit';
 import { Command, InvalidArgumentError } from 'commander';
 import { SynodError } from '@synod/runtime';
-import { ConditionError, UsageError } from '../failure';
+import { ConditionError } from '../failure';
 import { escapeBytes } from '../format';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
 import { SYNOD } from '../terminal';

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { UsageError } from '@synod/service-kit';
 import { Command } from 'commander';
 import { startLocalConsole } from '@synod/console';
 import {
@@ -14,7 +15,6 @@ import {
 } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 import { lockFolder } from '@synod/runtime';
-import { UsageError } from '../failure';
 import { followPlan } from '../store/local-nodes';
 import { rebuildOnChange } from '../rebuild';
 import { DEFAULT_FOLDER, PROGRAMS, reportEvent, runInForeground, serviceLock, stopRequested } from '../foreground';

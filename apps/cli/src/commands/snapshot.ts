@@ -7,8 +7,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { serviceDefinition } from '@synod/messages';
 import { type GrpcChannels, statusOf } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
-import { NODE_ID } from '@synod/service-kit';
-import { UsageError } from '../failure';
+import { NODE_ID, UsageError } from '@synod/service-kit';
 import { PROGRAMS } from '../foreground';
 import { table } from '../format';
 import { targetOf, type Target, withChannels, withEndpoints, type EndpointOptions } from '../session';
@@ -29,7 +28,7 @@ interface SavedFolder {
   readonly fromLog: number;
   readonly unconfirmed: number;
   readonly removed: boolean;
-  readonly harm?: string;
+  readonly corruption?: string;
   readonly sizeBytes: number;
 }
 
@@ -150,9 +149,10 @@ async function download(handle: FileHandle, channels: GrpcChannels, target: Targ
 
 async function saveFolder(file: string, folder: string, withoutLog: boolean): Promise<string> {
   const saved = await runTool({ kind: 'save-folder', folder, file, withoutLog });
-  const { member, revision, round, instance, fromLog, unconfirmed, removed, harm, sizeBytes } =
+  const { member, revision, round, instance, fromLog, unconfirmed, removed, corruption, sizeBytes } =
     saved as unknown as SavedFolder;
-  if (harm !== undefined) process.stderr.write(`warning: ${member} found corruption before it stopped: ${harm}\n`);
+  if (corruption !== undefined)
+    process.stderr.write(`warning: ${member} found corruption before it stopped: ${corruption}\n`);
   if (removed) process.stderr.write(`warning: the cluster removed ${member}; later writes are missing here\n`);
   const log = fromLog === 0 ? '' : `; instances from its log: ${fromLog}, by its vote alone: ${unconfirmed}`;
   return `${sizeBytes} bytes from ${folder}: ${member} at revision ${revision}, round ${round}, instance ${instance}${log}`;

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
+import { UsageError } from '@synod/service-kit';
 import type { Command } from 'commander';
 import { addressesOf, loadPlan } from '@synod/launcher';
 import { RELEASE } from '@synod/runtime';
-import { UsageError } from '../failure';
 import { DEFAULT_FOLDER } from '../foreground';
 import { namedTarget, type Target } from '../session';
 import { show, viewCommand, type ViewOptions } from '../store/admin-api';

@@ -1,6 +1,6 @@
+import { UsageError } from '@synod/service-kit';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type JobRequest, loadProgram } from '@synod/client';
-import { UsageError } from '../failure';
 import { parseSize } from '../units';
 
 /** Flags that describe a job. */

@@ -13,8 +13,7 @@ import {
 import { certsDirOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, holdersOf, planCluster } from '@synod/launcher';
 import { SERVICES } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
-import { NODE_ID } from '@synod/service-kit';
-import { UsageError } from '../failure';
+import { NODE_ID, UsageError } from '@synod/service-kit';
 import { DEFAULT_FOLDER } from '../foreground';
 import { table } from '../format';
 import { colorsOf, SYNOD } from '../terminal';

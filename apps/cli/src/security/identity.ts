@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { CertsFolder } from '@synod/certificates';
 import { type EtcdCredentials, readCredentials } from '@synod/metadata';
 import { clientTlsFiles, type TlsFiles } from '@synod/rpc';
-import { UsageError } from '../failure';
+import { UsageError } from '@synod/service-kit';
 
 /**
  * Command-line options that select the certificates and the user. No option accepts a secret, because arguments are visible in process

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { UsageError } from '../failure';
+import { UsageError } from '@synod/service-kit';
 
 /** Asks for a password on the terminal, without showing the typed characters. */
 export async function askPassword(prompt: string): Promise<string> {

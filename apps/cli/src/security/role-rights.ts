@@ -1,6 +1,6 @@
 import { type EtcdPermission, type KeyUse, permissionOf, rightOf } from '@synod/access';
 import { prefixEnd, SynodError } from '@synod/runtime';
-import { UsageError } from '../failure';
+import { UsageError } from '@synod/service-kit';
 import { escapeBytes } from '../format';
 import { SYNOD } from '../terminal';
 

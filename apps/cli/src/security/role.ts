@@ -1,6 +1,6 @@
+import { UsageError } from '@synod/service-kit';
 import { Command } from 'commander';
 import type { EtcdCoordination } from '@synod/metadata';
-import { UsageError } from '../failure';
 import { table } from '../format';
 import { type EndpointOptions, withEndpoints } from '../session';
 import { colorsOf } from '../terminal';

@@ -1,5 +1,5 @@
+import { UsageError } from '@synod/service-kit';
 import { Command } from 'commander';
-import { UsageError } from '../failure';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 
 export function tokenCommand(): Command {

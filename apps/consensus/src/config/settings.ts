@@ -373,7 +373,7 @@ export const SETTINGS = {
   foundingStorageNodes: countSetting('number of storage nodes to wait for before placing the shards', {
     min: 1,
     max: 1_000,
-    default: PLANNER_DEFAULTS.foundingNodes,
+    default: PLANNER_DEFAULTS.bootstrapNodes,
   }),
   logLevel: etcd('logLevel', logLevel),
   debug: etcd('debug', switchSetting('the same as --log-level debug')),

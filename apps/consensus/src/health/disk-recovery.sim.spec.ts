@@ -7,7 +7,7 @@ import { findCorruption, recoverDisk } from './disk-recovery';
 import { put, under } from '../testing/state-bench';
 
 const NAMES = ['n1', 'n2', 'n3'];
-const FOUNDERS = NAMES.map((nodeId) => ({ nodeId, address: `${nodeId}:2380` }));
+const INITIAL = NAMES.map((nodeId) => ({ nodeId, address: `${nodeId}:2380` }));
 const SECOND_US = 1_000_000;
 
 /** Simulated machine that runs a consensus node. It keeps in memory the metadata that a real node stores in its VERSION file. */
@@ -74,7 +74,7 @@ class Member {
   }
 
   private async start(ports: NodePorts): Promise<void> {
-    const common = { nodeId: this.name, initialMembers: FOUNDERS, peerTransport: ports.transport, ports };
+    const common = { nodeId: this.name, initialMembers: INITIAL, peerTransport: ports.transport, ports };
     const corruption = await findCorruption({
       disk: ports.disk,
       ...(this.noted === undefined ? {} : { recorded: this.noted }),
@@ -215,7 +215,7 @@ describe('members with corrupt logs', () => {
     expect(cluster.doings).toEqual(['waits', 'waits', 'waits']);
   });
 
-  // Invariant `founding-names-every-disk`: a member that rejoins has an empty folder, but must not count as an initial member.
+  // Invariant `bootstrap-names-every-disk`: a member that rejoins has an empty folder, but must not count as an initial member.
   it('a member that rejoins after its quarantine is not counted as an initial member when all other disks are lost', async () => {
     const cluster = new Cluster(4);
     const [n1, n2, n3] = cluster.members as [Member, Member, Member];

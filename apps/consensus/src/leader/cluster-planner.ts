@@ -33,12 +33,12 @@ export class ClusterPlanner implements BackgroundTask {
 
   lead(): void {
     this.resign();
-    const { clusterId, shards: shardCount, foundingStorageNodes: foundingNodes } = this.shape;
+    const { clusterId, shards: shardCount, foundingStorageNodes: bootstrapNodes } = this.shape;
     const cluster = { clusterId, shardCount, hash: SLOT_HASH };
     const placed = ({ shard, members }: ShardPlacement): void =>
       this.ports.audit?.recordOwn('ShardPlace', { shard, nodes: members.map(({ nodeId }) => nodeId).join() });
     const ordered = (move: LogFields): void => this.ports.audit?.recordOwn('ShardMove', move);
-    this.planner = new Planner(this.ports, { ...PLANNER_DEFAULTS, cluster, foundingNodes, placed, ordered });
+    this.planner = new Planner(this.ports, { ...PLANNER_DEFAULTS, cluster, bootstrapNodes, placed, ordered });
     this.planner.start();
   }
 

@@ -38,11 +38,11 @@ export class BootstrapStore {
   }
 
   /** Writes the bootstrap record. Resolves once the record is durable. A crash leaves no partial record. */
-  async write(founding: BootstrapRecord): Promise<void> {
+  async write(record: BootstrapRecord): Promise<void> {
     await this.disk.makeFolder(FOLDER);
     const file = await this.disk.open(`${FOLDER}/${NAME}.new`, { create: true });
     await file.truncate(0);
-    await file.write(0, Buffer.from(`${JSON.stringify({ format: FORMAT, ...founding }, undefined, 2)}\n`));
+    await file.write(0, Buffer.from(`${JSON.stringify({ format: FORMAT, ...record }, undefined, 2)}\n`));
     await file.sync();
     await file.close();
     await this.disk.rename(`${FOLDER}/${NAME}.new`, `${FOLDER}/${NAME}`);

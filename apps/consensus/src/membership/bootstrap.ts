@@ -48,7 +48,7 @@ const CLUSTER_ID_BYTES = 8;
  * Bootstraps a new cluster. Each data folder has a random id, called its incarnation. The initial members exchange their incarnations. The
  * member with the lowest node id then writes all members and their incarnations to the bootstrap record.
  *
- * Invariant `founding-names-every-disk`: an initial member votes only if the record contains its incarnation. A member that loses its disk
+ * Invariant `bootstrap-names-every-disk`: an initial member votes only if the record contains its incarnation. A member that loses its disk
  * gets a new incarnation, so it must join as a new replica.
  */
 export class Bootstrap {
@@ -174,7 +174,7 @@ export class Bootstrap {
     if (this.joins && this.record === undefined) return this.receivePlace(report);
     if (this.stopped || !this.names().includes(report.nodeId)) return;
     if (report.record !== undefined) return this.receiveRecord(report.record, report);
-    // The sender wants to join a running cluster, so it must not count as an initial member. Invariant `founding-names-every-disk`.
+    // The sender wants to join a running cluster, so it must not count as an initial member. Invariant `bootstrap-names-every-disk`.
     if (report.joinsAt !== undefined) return;
     if (this.record === undefined && report.token !== this.token) return this.logOtherToken(report.nodeId);
     this.incarnations.set(report.nodeId, report.incarnation);
@@ -265,7 +265,7 @@ export class Bootstrap {
     const named = [...decided.members, ...(decided.joined?.members ?? [])].some(
       (member) => member.nodeId === self && member.incarnation === incarnation,
     );
-    invariant(named, 'founding-names-every-disk', () => `${self} with ${incarnation}`);
+    invariant(named, 'bootstrap-names-every-disk', () => `${self} with ${incarnation}`);
     const record = this.token === '' ? decided : { ...decided, token: this.token };
     // Write the record to disk before any other node receives it. After a crash, this node must find its own decision again.
     this.options.store.write(record).then(

@@ -38,7 +38,7 @@ export interface FolderSnapshot {
   /** Whether this member was removed from the cluster before it stopped. */
   readonly removed: boolean;
   /** Corruption that the member detected while running, if any. Undetected corruption is still possible. */
-  readonly harm?: string;
+  readonly corruption?: string;
   readonly sizeBytes: number;
 }
 
@@ -69,9 +69,9 @@ export async function snapshotOfFolder({ folder, file, withoutLog }: FolderSnaps
       const store = await openStore({ folder: scratch });
       try {
         const group = await readGroup(store, withoutLog ? undefined : disk);
-        const { nodeId: member, harm } = data.version;
+        const { nodeId: member, harm: corruption } = data.version;
         const saved = await write(file, store, { group, bootstrap, member });
-        return { ...saved, ...(harm === undefined ? {} : { harm }) };
+        return { ...saved, ...(corruption === undefined ? {} : { corruption }) };
       } finally {
         await store.close();
       }

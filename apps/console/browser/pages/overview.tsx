@@ -109,7 +109,7 @@ function sentencesOf(events: readonly ClusterEvent[], words: Words) {
 function sentenceOf(event: ClusterEvent, { events: words }: Words): string {
   switch (event.kind) {
     case 'leads': {
-      const cause = event.previous === '' ? 'leads' : event.previousSilent ? 'leadsAfterSilence' : 'leadsAfterHandover';
+      const cause = event.previous === '' ? 'leads' : event.previousSilent ? 'leadsAfterSilence' : 'leadsAfterTransfer';
       return words[cause](event.node, timeText(event.timeMs).slice(0, 'HH:MM'.length), event.previous);
     }
     case 'stalled':

@@ -94,7 +94,7 @@ export const EN = {
     leads: (node: string, time: string, _previous: string) => `${node} leads since ${time}`,
     leadsAfterSilence: (node: string, time: string, previous: string) =>
       `${node} leads since ${time}, after ${previous} fell silent`,
-    leadsAfterHandover: (node: string, time: string, previous: string) =>
+    leadsAfterTransfer: (node: string, time: string, previous: string) =>
       `${node} leads since ${time}, in place of ${previous}`,
     tookShards: (node: string, count: number, previous: string) =>
       `${node} took the lead of ${counted(count, 'shard', 'shards')} from ${previous}`,

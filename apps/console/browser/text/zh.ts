@@ -91,7 +91,7 @@ export const ZH: Words = {
     stalled: (node, time) => `${node} 停顿了 ${time}`,
     leads: (node, time) => `${node} 自 ${time} 起担任领导者`,
     leadsAfterSilence: (node, time, previous) => `${previous} 失联后，${node} 自 ${time} 起担任领导者`,
-    leadsAfterHandover: (node, time, previous) => `${node} 自 ${time} 起接替 ${previous} 担任领导者`,
+    leadsAfterTransfer: (node, time, previous) => `${node} 自 ${time} 起接替 ${previous} 担任领导者`,
     tookShards: (node, count, previous) => `${node} 接替 ${previous} 领导 ${count} 个分片`,
   },
   coordination: {

@@ -65,7 +65,7 @@ export class Mover implements BackgroundTask {
    */
   async resign(): Promise<void> {
     this.stop();
-    await Promise.all(this.replicas.led().flatMap(([shard, group]) => this.handOver(shard, group) ?? []));
+    await Promise.all(this.replicas.led().flatMap(([shard, group]) => this.transferLeadership(shard, group) ?? []));
   }
 
   stop(): void {
@@ -87,8 +87,8 @@ export class Mover implements BackgroundTask {
     switch (action.kind) {
       case 'wait':
         return undefined;
-      case 'hand-over':
-        return this.mayYield(shard) ? this.handOver(shard, group) : undefined;
+      case 'transfer-leadership':
+        return this.mayYield(shard) ? this.transferLeadership(shard, group) : undefined;
       case 'change':
         return this.change(group, action.next);
       case 'change-if-equal':
@@ -138,7 +138,7 @@ export class Mover implements BackgroundTask {
   private yieldToWanted(shard: ShardId, group: Group): Promise<unknown> | undefined {
     const wanted = this.routing.store.targetOf(shard)?.leader;
     if (wanted === undefined || wanted === group.status().leader || !this.mayYield(shard)) return undefined;
-    return this.successors(group).includes(wanted) ? this.handOver(shard, group) : undefined;
+    return this.successors(group).includes(wanted) ? this.transferLeadership(shard, group) : undefined;
   }
 
   private mayYield(shard: ShardId): boolean {
@@ -149,7 +149,7 @@ export class Mover implements BackgroundTask {
    * Transfers a shard's leadership to the planned leader if that node is ready, and otherwise to any ready voter. Returns undefined if no
    * voter is ready.
    */
-  private handOver(shard: ShardId, group: Group): Promise<unknown> | undefined {
+  private transferLeadership(shard: ShardId, group: Group): Promise<unknown> | undefined {
     const wanted = this.routing.store.targetOf(shard)?.leader;
     const ready = this.successors(group);
     const to = ready.find((nodeId) => nodeId === wanted) ?? ready[shard % ready.length];

@@ -11,7 +11,7 @@ export type MoveAction =
    */
   | { readonly kind: 'change-if-equal'; readonly next: GroupConfiguration; readonly leaving: number }
   /** The leader must transfer leadership, because the move removes the leader's own replica. The new leader then continues the move. */
-  | { readonly kind: 'hand-over' }
+  | { readonly kind: 'transfer-leadership' }
   /** No action is possible yet. The replica move must wait for a member to connect or to catch up. */
   | { readonly kind: 'wait' };
 
@@ -47,7 +47,7 @@ export function nextAction(
     if (raisesQuorum && lost[0] !== undefined) return changeTo(withoutMember(configuration, lost[0].replicaId));
     return changeTo(withChanged(configuration, { ...member, learner: false }));
   }
-  if (member.replicaId === leader.replicaId) return { kind: 'hand-over' };
+  if (member.replicaId === leader.replicaId) return { kind: 'transfer-leadership' };
   if (member.learner) return changeTo(withoutMember(configuration, member.replicaId));
   const demotion = changeTo(withChanged(configuration, { ...member, learner: true }));
   if (demotion.kind !== 'change' || lost.includes(member)) return demotion;

@@ -9,12 +9,12 @@ import {
   type ReconfigurableGroup,
   ReplicaHost,
 } from '@synod/groups';
-import { type FoundedCluster, isSameFolder, type ShardPlacement } from '@synod/metadata';
+import { type BootstrappedCluster, isSameFolder, type ShardPlacement } from '@synod/metadata';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTasks } from '../background-task';
 import type { ShardHost } from '../host/shard-host';
 import type { StorageNodeOptions } from '../node-options';
-import { foundingOf, groupOf, prefixOf, shardOfGroup } from '../shard-groups';
+import { bootstrapOf, groupOf, prefixOf, shardOfGroup } from '../shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
 import type { Throttle } from './throttle';
 import { WAL_FOLDER } from '../health/disk-recovery';
@@ -87,19 +87,19 @@ export class ShardReplicas {
   }
 
   /** Starts this node's replicas: those recorded in the write-ahead log, and those assigned to the node when the cluster was created. */
-  async start(founded: FoundedCluster): Promise<void> {
-    this.placements = founded.placements;
+  async start(bootstrapped: BootstrappedCluster): Promise<void> {
+    this.placements = bootstrapped.placements;
     const shards = await Promise.all(this.shardsToHost().map(([shard, bootstrap]) => this.load(shard, bootstrap)));
     if (this.stopped) return this.replication.stop();
     for (const shard of shards) this.add(shard);
     await this.replication.synced();
-    await this.options.join(founded.cluster.clusterId);
+    await this.options.join(bootstrapped.cluster.clusterId);
     this.replication.start();
   }
 
   /** Starts an empty replica of a running shard. `configuration` must list this node as a learner. */
   async join(shard: ShardId, configuration: GroupConfiguration): Promise<void> {
-    const bootstrap = foundingOf(this.placements[shard] as ShardPlacement);
+    const bootstrap = bootstrapOf(this.placements[shard] as ShardPlacement);
     await this.replication.join(bootstrap, configuration);
     if (this.stopped) return;
     const loaded = await this.load(shard, bootstrap);
@@ -136,9 +136,9 @@ export class ShardReplicas {
   /** Returns the shards in the node's log, with their initial members. */
   logged(): Map<ShardId, GroupBootstrap> {
     const held = new Map<ShardId, GroupBootstrap>();
-    for (const founding of this.opened?.loggedGroups() ?? []) {
-      const shard = shardOfGroup(founding.group);
-      if (shard !== undefined) held.set(shard, founding);
+    for (const bootstrap of this.opened?.loggedGroups() ?? []) {
+      const shard = shardOfGroup(bootstrap.group);
+      if (shard !== undefined) held.set(shard, bootstrap);
     }
     return held;
   }
@@ -153,7 +153,7 @@ export class ShardReplicas {
         continue;
       // A data folder joins its cluster only after its first shards are in the log.
       if (this.options.clusterId !== undefined) throw lostLogError(`${this.options.nodeId} has held shards`);
-      held.set(placement.shard, foundingOf(placement));
+      held.set(placement.shard, bootstrapOf(placement));
     }
     return [...held];
   }

@@ -1,4 +1,5 @@
-import { groupKeyOf, stateDigest } from '@synod/groups';
+import { groupKeyOf } from '@synod/groups';
+import { stateDigest } from '@synod/groups/testing';
 import {
   DEFAULT_SETTINGS,
   nextStep,

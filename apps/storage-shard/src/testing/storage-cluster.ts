@@ -173,7 +173,7 @@ export class StorageCluster {
     const cluster = { clusterId: 'c1', shardCount: this.shardCount, hash: SLOT_HASH };
     const planner = new Planner(
       { ...ports, coordination },
-      { cluster, foundingNodes: 3, replicas: 3, graceUs: 60_000_000 },
+      { cluster, bootstrapNodes: 3, replicas: 3, graceUs: 60_000_000 },
     );
     planner.start();
     return planner;

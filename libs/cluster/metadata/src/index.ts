@@ -39,7 +39,7 @@ export { createJobToken, isJobToken, jobTokenKey } from './job-token';
 export { jobKeys, leaderCodec, type LeaderRecord } from './job-keys';
 export { RangeMirror } from './range-mirror';
 export { NodeDirectory, Registration } from './registry';
-export { PlacementView, type FoundedCluster } from './placement';
+export { PlacementView, type BootstrappedCluster } from './placement';
 export { initialPlacements, Planner, PLANNER_DEFAULTS, type PlannerOptions, type PlannerStatus } from './planner';
 export { LOGICAL_BITS, TimestampOracle, type OracleOptions, type TimestampRange } from './oracle';
 

@@ -29,7 +29,7 @@ export const SERVICES = [
 ] as const;
 export type Service = (typeof SERVICES)[number];
 
-/** Settings of a cluster. They are written when the cluster is created, and never change. Invariant `founding-is-written-once`. */
+/** Settings of a cluster. They are written when the cluster is created, and never change. Invariant `bootstrap-is-written-once`. */
 export interface ClusterRecord {
   readonly clusterId: string;
   /** Number of shards: a power of two, at most 16,384. */

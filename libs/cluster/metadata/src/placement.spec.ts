@@ -19,17 +19,17 @@ const placement = (shard: number) => ({
 });
 
 describe('PlacementView', () => {
-  it('is founded only once the record and every placement are there', async () => {
+  it('is bootstrapped only once the record and every placement are there', async () => {
     const { coordination, time, ports } = bench();
     const view = new PlacementView(ports);
-    const founded = view.whenFounded();
+    const bootstrapped = view.whenBootstrapped();
     await time.settle();
     coordination.put(clusterKey(), clusterCodec.encode(cluster));
     coordination.put(placementKey(1), placementCodec.encode(placement(1)));
     await time.settle();
-    expect(view.founded()).toBeUndefined();
+    expect(view.bootstrapped()).toBeUndefined();
     coordination.put(placementKey(0), placementCodec.encode(placement(0)));
-    expect(await time.until(founded)).toEqual({ cluster, placements: [placement(0), placement(1)] });
+    expect(await time.until(bootstrapped)).toEqual({ cluster, placements: [placement(0), placement(1)] });
   });
 
   it('names the damaged key and field', async () => {

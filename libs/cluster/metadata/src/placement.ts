@@ -13,7 +13,7 @@ import type { Coordination } from './port';
 import { RangeMirror } from './range-mirror';
 
 /** Settings of a created cluster, and the initial members of each shard. */
-export interface FoundedCluster {
+export interface BootstrappedCluster {
   readonly cluster: ClusterRecord;
   readonly placements: readonly ShardPlacement[];
 }
@@ -57,7 +57,7 @@ export class PlacementView {
   }
 
   /** Returns the cluster settings and every shard's initial members, or undefined while any are missing. */
-  founded(): FoundedCluster | undefined {
+  bootstrapped(): BootstrappedCluster | undefined {
     const cluster = this.ready ? this.cluster : undefined;
     if (cluster === undefined) return undefined;
     const placements: ShardPlacement[] = [];
@@ -70,11 +70,11 @@ export class PlacementView {
   }
 
   /** Waits until the cluster is created, and returns its settings. */
-  async whenFounded(): Promise<FoundedCluster> {
+  async whenBootstrapped(): Promise<BootstrappedCluster> {
     // The settings and the initial members may arrive in any order. Wait for both before the final check.
     const cluster = await this.clusterMirror.waitFor(() => this.cluster);
     await this.placementMirror.waitFor(() => this.placementOf(cluster.shardCount - 1));
-    return this.placementMirror.waitFor(() => this.founded());
+    return this.placementMirror.waitFor(() => this.bootstrapped());
   }
 
   onChange(listener: () => void): Cancel {

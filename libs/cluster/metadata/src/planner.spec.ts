@@ -32,7 +32,7 @@ function bench() {
 }
 
 describe('Planner', () => {
-  it('waits for the wanted number of nodes, then founds every shard on three of them with spread leaders', async () => {
+  it('waits for the wanted number of nodes, then places every shard on three of them with spread leaders', async () => {
     const { time, ports, register, plan, warnings } = bench();
     const planner = plan();
     register('s1');
@@ -42,11 +42,11 @@ describe('Planner', () => {
 
     register('s3');
     await time.advance(500_000);
-    expect(planner.status).toEqual({ state: 'founded' });
-    const founded = await time.until(new PlacementView(ports).whenFounded());
-    expect(founded.cluster).toEqual(options.cluster);
+    expect(planner.status).toEqual({ state: 'bootstrapped' });
+    const bootstrapped = await time.until(new PlacementView(ports).whenBootstrapped());
+    expect(bootstrapped.cluster).toEqual(options.cluster);
     const led = new Map<string, number>();
-    for (const { members } of founded.placements) {
+    for (const { members } of bootstrapped.placements) {
       expect(members.map((member) => member.replicaId)).toEqual([1, 2, 3]);
       expect(members.map((member) => member.incarnation).sort()).toEqual(['of-s1', 'of-s2', 'of-s3']);
       const leader = members[0]!.nodeId;
@@ -56,7 +56,7 @@ describe('Planner', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('founds without replication, and warns, when too few nodes came in time', async () => {
+  it('bootstraps without replication, and warns, when too few nodes came in time', async () => {
     const { coordination, time, register, plan, warnings } = bench();
     plan();
     register('s1');
@@ -66,7 +66,7 @@ describe('Planner', () => {
     expect(warnings).toHaveLength(1);
   });
 
-  it('never writes again what is founded, whoever comes later', async () => {
+  it('a later planner does not repeat the bootstrap', async () => {
     const { coordination, time, register, plan } = bench();
     for (const id of ['s1', 's2', 's3']) register(id);
     plan();
@@ -76,7 +76,7 @@ describe('Planner', () => {
     register('s1', 'another-disk');
     const second = plan();
     await time.advance(20_000_000);
-    expect(second.status).toEqual({ state: 'founded' });
+    expect(second.status).toEqual({ state: 'bootstrapped' });
     expect(coordination.get(placementKey(7))!.modRevision).toBe(before);
   });
 
@@ -85,13 +85,13 @@ describe('Planner', () => {
     for (const id of ['s1', 's2', 's3']) register(id);
     const planners = [plan(), plan()];
     await time.advance(2_000_000);
-    expect(planners.map((planner) => planner.status.state)).toEqual(['founded', 'founded']);
+    expect(planners.map((planner) => planner.status.state)).toEqual(['bootstrapped', 'bootstrapped']);
     expect(coordination.get(clusterKey())!.version).toBe(1n);
     expect(coordination.get(placementKey(0))!.version).toBe(1n);
   });
 
   // Rule: no shards are created while a storage node has data. If the placements are missing in this case, an operator must act.
-  it('raises an alarm instead of founding when a node already holds shards', async () => {
+  it('raises an alarm instead of bootstrapping when a node already holds shards', async () => {
     const { coordination, time, register, plan } = bench();
     for (const id of ['s1', 's2']) register(id);
     register('s3', 'of-s3', 16);
@@ -102,7 +102,7 @@ describe('Planner', () => {
     expect(coordination.get(clusterKey())).toBeUndefined();
   });
 
-  it('raises an alarm when a placement of a founded cluster is gone', async () => {
+  it('raises an alarm when a placement of a bootstrapped cluster is gone', async () => {
     const { coordination, time, register, plan } = bench();
     for (const id of ['s1', 's2', 's3']) register(id);
     const planner = plan();
@@ -139,16 +139,19 @@ describe('Planner', () => {
     expect(members.find((member) => member.nodeId === 's2')?.incarnation).toBe('new-disk');
   });
 
-  it.each(['lost-request', 'lost-reply'] as const)('founds in the end although its calls end as %s', async (fate) => {
-    const { coordination, time, register, plan } = bench();
-    for (const id of ['s1', 's2', 's3']) register(id);
-    let calls = 0;
-    coordination.fate = () => (calls++ % 3 === 2 || calls === 4 ? fate : 'answered');
-    const planner = plan();
-    await time.advance(3_000_000);
-    coordination.fate = () => 'answered';
-    await time.advance(3_000_000);
-    expect(planner.status).toEqual({ state: 'founded' });
-    expect(coordination.get(clusterKey())!.version).toBe(1n);
-  });
+  it.each(['lost-request', 'lost-reply'] as const)(
+    'bootstraps in the end although its calls end as %s',
+    async (fate) => {
+      const { coordination, time, register, plan } = bench();
+      for (const id of ['s1', 's2', 's3']) register(id);
+      let calls = 0;
+      coordination.fate = () => (calls++ % 3 === 2 || calls === 4 ? fate : 'answered');
+      const planner = plan();
+      await time.advance(3_000_000);
+      coordination.fate = () => 'answered';
+      await time.advance(3_000_000);
+      expect(planner.status).toEqual({ state: 'bootstrapped' });
+      expect(coordination.get(clusterKey())!.version).toBe(1n);
+    },
+  );
 });

@@ -24,7 +24,7 @@ export interface PlannerOptions extends RebalancerEvents {
   /** Settings for a new cluster. Ignored if the cluster exists already. */
   readonly cluster: ClusterRecord;
   /** Number of storage nodes to wait for before the shards are created. */
-  readonly foundingNodes: number;
+  readonly bootstrapNodes: number;
   /** Desired number of replicas per shard. If there are fewer storage nodes than this number, each shard starts with a single replica. */
   readonly replicas: number;
   /** Time to wait for the remaining storage nodes after the first node has registered. */
@@ -33,11 +33,11 @@ export interface PlannerOptions extends RebalancerEvents {
   readonly placed?: (placement: ShardPlacement) => void;
 }
 
-export const PLANNER_DEFAULTS = { foundingNodes: 3, replicas: 3, graceUs: 15_000_000 } as const;
+export const PLANNER_DEFAULTS = { bootstrapNodes: 3, replicas: 3, graceUs: 15_000_000 } as const;
 
 export type PlannerStatus =
   | { readonly state: 'waiting'; readonly reason: string }
-  | { readonly state: 'founded' }
+  | { readonly state: 'bootstrapped' }
   /** Problem that only an operator can solve. `reason` describes the problem. */
   | { readonly state: 'alarm'; readonly reason: string };
 
@@ -46,9 +46,9 @@ const RETRY_US = 500_000;
 /**
  * Creates the shards of a new cluster, assigns them to storage nodes, and then runs the `Rebalancer`. The planner runs on the leader of the
  * consensus service.
- * Invariant `founding-is-written-once`: one transaction writes the cluster record and all placements. The transaction fails if one of these
+ * Invariant `bootstrap-is-written-once`: one transaction writes the cluster record and all placements. The transaction fails if one of these
  * entries already exists.
- * Invariant `data-is-never-founded-over`: the planner creates no shards if any storage node already stores shards.
+ * Invariant `no-bootstrap-over-data`: the planner creates no shards if any storage node already stores shards.
  */
 export class Planner {
   private readonly view: PlacementView;
@@ -99,7 +99,7 @@ export class Planner {
   /** Tries to create the shards if the cluster has none yet. */
   private look(): void {
     if (this.stopped || this.busy || !this.view.ready || !this.directory.ready) return;
-    if (this.view.founded() !== undefined && this.current.state === 'founded') return;
+    if (this.view.bootstrapped() !== undefined && this.current.state === 'bootstrapped') return;
     const nodes = this.directory.nodes();
     if (nodes.length > 0) this.waitingSinceUs ??= this.ports.clock.monotonicUs();
     this.busy = true;
@@ -123,7 +123,7 @@ export class Planner {
           error: error.message,
         });
     }
-    if (this.current.state !== 'founded') this.lookLater(RETRY_US);
+    if (this.current.state !== 'bootstrapped') this.lookLater(RETRY_US);
     else if (!this.stopped) this.rebalancer ??= new Rebalancer(this.ports, this.view, this.directory, this.options);
   }
 
@@ -145,14 +145,14 @@ export class Planner {
     const nodes = nodeEntries.map((entry) => nodeCodec.decode(entry));
     const holding = nodes.filter((node) => (node.heldShards ?? 0) > 0);
 
-    if (clusterEntry !== undefined) return this.checkFounded(clusterCodec.decode(clusterEntry), placed);
+    if (clusterEntry !== undefined) return this.checkBootstrapped(clusterCodec.decode(clusterEntry), placed);
     if (holding.length > 0 || placed > 0) return missingPlacement(holding, placed);
     const waiting = this.stillWaiting(nodes.length);
     if (waiting !== undefined) return waiting;
     return this.found(nodeEntries, nodes);
   }
 
-  private checkFounded(cluster: ClusterRecord, placed: number): PlannerStatus {
+  private checkBootstrapped(cluster: ClusterRecord, placed: number): PlannerStatus {
     const { clusterId, hash } = this.options.cluster;
     if (cluster.clusterId !== clusterId) {
       return { state: 'alarm', reason: `the store belongs to cluster ${cluster.clusterId}, this node to ${clusterId}` };
@@ -164,15 +164,15 @@ export class Planner {
       const reason = `${cluster.shardCount - placed} of ${cluster.shardCount} placements are missing: restore them from the shards' logs`;
       return { state: 'alarm', reason };
     }
-    return { state: 'founded' };
+    return { state: 'bootstrapped' };
   }
 
   private stillWaiting(nodeCount: number): PlannerStatus | undefined {
-    const { foundingNodes, graceUs } = this.options;
-    if (nodeCount >= foundingNodes) return undefined;
+    const { bootstrapNodes, graceUs } = this.options;
+    if (nodeCount >= bootstrapNodes) return undefined;
     const waitedUs = this.ports.clock.monotonicUs() - (this.waitingSinceUs ?? this.ports.clock.monotonicUs());
     if (nodeCount > 0 && waitedUs >= graceUs) return undefined;
-    return { state: 'waiting', reason: `${nodeCount} of ${foundingNodes} storage nodes have registered` };
+    return { state: 'waiting', reason: `${nodeCount} of ${bootstrapNodes} storage nodes have registered` };
   }
 
   private async found(
@@ -189,7 +189,7 @@ export class Planner {
           wanted,
         },
       );
-      this.ports.probes.sometimes('founded-without-replication');
+      this.ports.probes.sometimes('bootstrap-without-replication');
     }
     const placements = initialPlacements(cluster.shardCount, replicas, nodes);
     const storeVersion = Math.min(STORE_VERSION, ...nodes.map((node) => node.storeVersion ?? 1));
@@ -217,14 +217,14 @@ export class Planner {
       failure: [],
     });
     if (!result.succeeded)
-      return { state: 'waiting', reason: 'nodes or placements changed while founding; looking again' };
+      return { state: 'waiting', reason: 'nodes or placements changed during the bootstrap; looking again' };
     for (const placement of placements) this.options.placed?.(placement);
-    this.ports.log.info('the cluster is founded', {
+    this.ports.log.info('the cluster is bootstrapped', {
       clusterId: cluster.clusterId,
       shards: cluster.shardCount,
       replicas,
     });
-    return { state: 'founded' };
+    return { state: 'bootstrapped' };
   }
 
   private report(status: PlannerStatus): void {
@@ -235,7 +235,7 @@ export class Planner {
       this.ports.probes.sometimes('planner-alarm');
       this.ports.log.error(status.reason);
     } else if (status.state === 'waiting') {
-      this.ports.log.info(`founding waits: ${status.reason}`);
+      this.ports.log.info(`the bootstrap waits: ${status.reason}`);
     }
   }
 }
@@ -270,6 +270,6 @@ function missingPlacement(holding: readonly NodeRegistration[], placed: number):
   const what = holding.map((node) => `${node.nodeId} holds ${node.heldShards ?? 0} shards`).join(', ');
   return {
     state: 'alarm',
-    reason: `the cluster record is missing although ${placed > 0 ? `${placed} placements exist` : what}: the metadata was lost; restore it, nothing is founded anew`,
+    reason: `the cluster record is missing although ${placed > 0 ? `${placed} placements exist` : what}: the metadata was lost; restore it, the planner does not bootstrap the cluster again`,
   };
 }

@@ -14,7 +14,7 @@ export {
 } from './service-definition';
 // Descriptors of the .proto files, for reflection.
 export { fileDescriptors, type FileDescriptor } from './file-descriptors';
-export { withTraceparent } from './wire';
+export { recordToWire, withTraceparent } from './wire';
 export { required } from './required';
 export { wireInt64 } from './wire-int64';
 // Changes of single keys.

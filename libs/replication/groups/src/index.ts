@@ -31,7 +31,7 @@ export {
 } from './options';
 export { LostData, lostLogError } from './startup-errors';
 export { ReplicaHost } from './replica-host';
-export { groupKeyOf, slotPrefix, stateDigest, stateRange, writeGroupState, type GroupState } from './disk/group-states';
+export { groupKeyOf, slotPrefix, stateRange, writeGroupState, type GroupState } from './disk/group-states';
 export { writeBootstrapLog } from './disk/bootstrap-log';
 export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './disk/offline-group';
 export type { Identity } from './peers/peer-link';

@@ -4,14 +4,14 @@ import { peerProtocol } from './peers/peer-codec';
 import type { PeerMessage } from './peers/peer-messages';
 import { OneGroup } from './testing/one-group';
 
-const FOUNDERS = ['n1', 'n2', 'n3'];
+const INITIAL = ['n1', 'n2', 'n3'];
 /** Log limits so small that the log is truncated soon after each flush. */
 const SHORT_LOG = { segmentBytes: 2_000, tailInstances: 0, tailBytes: 0 };
-const NAMES = [...FOUNDERS, 'n4', 'n5', 'n6', 'n7'];
+const NAMES = [...INITIAL, 'n4', 'n5', 'n6', 'n7'];
 
 describe('membership changes', () => {
   it.each([undefined, SHORT_LOG])('a group moves to other machines, one by one, during writes', async (log) => {
-    const cluster = new OneGroup(1, NAMES, FOUNDERS, log);
+    const cluster = new OneGroup(1, NAMES, INITIAL, log);
     const words = [await cluster.write()];
     for (const [incoming, outgoing] of [
       ['n4', 'n1'],
@@ -38,9 +38,9 @@ describe('membership changes', () => {
   });
 
   it('a replica that was removed while it was down is notified, and never starts again', async () => {
-    const cluster = new OneGroup(2, NAMES, FOUNDERS);
+    const cluster = new OneGroup(2, NAMES, INITIAL);
     await cluster.write();
-    const victim = FOUNDERS.find((name) => cluster.leader!.status().leader !== name)!;
+    const victim = INITIAL.find((name) => cluster.leader!.status().leader !== name)!;
     cluster.world.node(victim).kill('power');
     expect(await cluster.remove(victim)).toBe(true);
     await cluster.write();
@@ -53,7 +53,7 @@ describe('membership changes', () => {
   });
 
   it('late messages to a destroyed replica have no effect on its successor on the same node', async () => {
-    const cluster = new OneGroup(4, NAMES, FOUNDERS);
+    const cluster = new OneGroup(4, NAMES, INITIAL);
     await cluster.write();
     const returned = cluster.world.node('n3');
     expect(await cluster.remove('n3')).toBe(true);
@@ -68,7 +68,7 @@ describe('membership changes', () => {
 
     // Messages that a member sent before it learned that replica 3 was removed. The network delivers them only now.
     const sender = ['n1', 'n2'].find((name) => cluster.leader!.status().leader !== name)!;
-    const from = FOUNDERS.indexOf(sender) + 1;
+    const from = INITIAL.indexOf(sender) + 1;
     cluster.world.node(sender).kill('process');
     const received: PeerMessage[] = [];
     const late = cluster.world.addNode('late', (ports) => {
@@ -104,7 +104,7 @@ describe('membership changes', () => {
   });
 
   it('a removed leader transfers leadership, and a change of an old configuration is rejected', async () => {
-    const cluster = new OneGroup(3, NAMES, FOUNDERS);
+    const cluster = new OneGroup(3, NAMES, INITIAL);
     await cluster.write();
     const old = cluster.leader!;
     const { leader } = old.status();
@@ -116,17 +116,17 @@ describe('membership changes', () => {
     expect(cluster.world.now - before).toBeLessThan(300_000); // Shorter than an election timeout.
     await cluster.write();
     const { members } = await cluster.converge();
-    expect(members.map(({ nodeId }) => nodeId)).toEqual(FOUNDERS.filter((name) => name !== leader));
+    expect(members.map(({ nodeId }) => nodeId)).toEqual(INITIAL.filter((name) => name !== leader));
   });
 
   it.each(Array.from({ length: 12 }, (_, index) => index + 10))(
     'a group keeps every acknowledged word and stays available during random changes and faults (seed %i)',
     async (seed) => {
       // With an even seed, the log is truncated early, so that a member that joins late receives a snapshot with the configuration.
-      const cluster = new OneGroup(seed, NAMES, FOUNDERS, seed % 2 === 0 ? SHORT_LOG : undefined);
+      const cluster = new OneGroup(seed, NAMES, INITIAL, seed % 2 === 0 ? SHORT_LOG : undefined);
       const draws = cluster.world.draws('test', 'changes');
       const words = [await cluster.write()];
-      const spares = NAMES.filter((name) => !FOUNDERS.includes(name));
+      const spares = NAMES.filter((name) => !INITIAL.includes(name));
       for (let round = 0; round < 14; round++) {
         const configuration = cluster.leader?.configuration;
         const members = configuration?.members ?? [];

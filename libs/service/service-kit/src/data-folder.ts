@@ -216,8 +216,8 @@ export class DataFolder {
   }
 
   /** Writes a description of the corruption to the VERSION file, so that the node sees it at the next startup. */
-  async recordCorruption(harm: string): Promise<void> {
-    this.current = { ...this.current, harm };
+  async recordCorruption(description: string): Promise<void> {
+    this.current = { ...this.current, harm: description };
     await writeVersion(this.folder, this.current);
   }
 

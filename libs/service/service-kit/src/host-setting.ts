@@ -1,11 +1,17 @@
 import { isIP, isIPv6 } from 'node:net';
-import { formatAddress } from '@synod/rpc';
+import { formatAddress, parseAddress } from '@synod/rpc';
 import * as z from 'zod';
 import type { AliasedSetting } from './setting-names';
 
 /** Difference between the default HTTP port and the client port. */
 const HTTP_PORT_OFFSET = 1_000;
 const HOST_WANTED = 'a name or an IP address without a port is wanted';
+
+/** Returns the default HTTP address of a node that listens for clients at `listen`. Port 0, which means any free port, stays 0. */
+export function defaultHttpAddress(listen: string): string {
+  const { host, port } = parseAddress(listen);
+  return formatAddress({ host, port: port === 0 ? 0 : port + HTTP_PORT_OFFSET });
+}
 
 /**
  * Returns the setting `--host`, which makes a node reachable from other machines. Unless addresses are set explicitly, the node listens on

@@ -1,7 +1,7 @@
 // Settings from flags, environment and file.
 export { givenText, loadConfig, readSettings, type ConfigSources, type ReadSettings } from './config';
 export { readConfigFile } from './config-file';
-export { hostSetting } from './host-setting';
+export { defaultHttpAddress, hostSetting } from './host-setting';
 export { flagsOf, unknownVariables, type Alias, type AliasedSetting, type Settings } from './setting-names';
 export {
   addressesSetting,

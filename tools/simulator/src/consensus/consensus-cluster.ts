@@ -1,4 +1,5 @@
-import { type LeaseOptions, type LogLimits, type ReplicationTimes, stateDigest } from '@synod/groups';
+import { type LeaseOptions, type LogLimits, type ReplicationTimes } from '@synod/groups';
+import { stateDigest } from '@synod/groups/testing';
 import { SynodError } from '@synod/runtime';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
 import type { CorruptFolder } from '@synod/membership';

@@ -7,10 +7,7 @@ import { DirectPuts } from './direct-puts';
 import { bytesOf } from './kv-answer-bytes';
 import { asStatus, type ServedMember } from '../member';
 
-/**
- * Limit on a member's in-flight requests across all streams. Further requests fail with `too-many-requests`. The timestamp oracle has the
- * same limit.
- */
+/** Limit on a member's in-flight requests across all streams. Further requests fail with `too-many-requests`. */
 const INFLIGHT_MAX = 16_384;
 /** Maximum number of outstanding requests per stream. At this limit, the member stops reading the stream. */
 const STREAM_INFLIGHT_MAX = 4_096;

@@ -127,8 +127,8 @@ describe('Routing', () => {
     await expect(cluster.time.until(client.routing.ready())).rejects.toThrow(/crc16.*murmur3/);
   });
 
-  it('knows no shard before the cluster is founded', () => {
+  it('knows no shard before the cluster is bootstrapped', () => {
     const client = new MemoryCluster().client();
-    expect(() => client.routing.shardOf(Buffer.from('k'))).toThrow('not founded yet');
+    expect(() => client.routing.shardOf(Buffer.from('k'))).toThrow('not bootstrapped yet');
   });
 });

@@ -25,7 +25,7 @@ export class Routing {
   private readonly view: PlacementView;
   private readonly shards = new Map<ShardId, Target>();
   private readonly lastAddresses = new Map<string, string>();
-  private readonly founding: Promise<ClusterRecord>;
+  private readonly bootstrap: Promise<ClusterRecord>;
   /** Ids of the running storage nodes with a full disk. Cached, because every write checks this list. */
   private fullNodes: readonly string[] | undefined;
   private known: ClusterRecord | undefined;
@@ -40,9 +40,9 @@ export class Routing {
     this.directory.onChange(() => (this.fullNodes = undefined));
     this.view = new PlacementView(ports);
     this.store = new StoreView(ports);
-    this.founding = this.learnCluster();
+    this.bootstrap = this.learnCluster();
     // Callers of `ready` receive the error from the same promise. This handler only prevents an unhandled rejection.
-    this.founding.catch(() => undefined);
+    this.bootstrap.catch(() => undefined);
   }
 
   /**
@@ -50,7 +50,7 @@ export class Routing {
    * @throws {SynodError} `failed-precondition` if the cluster uses another hash function than this client
    */
   ready(): Promise<ClusterRecord> {
-    return this.founding;
+    return this.bootstrap;
   }
 
   /** Settings of the cluster; undefined until `ready` has resolved. */
@@ -64,7 +64,7 @@ export class Routing {
    */
   get shardCount(): number {
     if (this.known === undefined)
-      throw new SynodError('unavailable', 'the cluster is not founded yet, or not known here');
+      throw new SynodError('unavailable', 'the cluster is not bootstrapped yet, or not known here');
     return this.known.shardCount;
   }
 
@@ -135,8 +135,8 @@ export class Routing {
 
   /** Returns the cached state of the whole store; undefined until the state has been read. */
   storeState(): StoreState | undefined {
-    const founded = this.store.ready && this.directory.ready ? this.view.founded() : undefined;
-    return founded && storeStateOf(this.store, founded.placements, this.nodes('storage-shard'));
+    const bootstrapped = this.store.ready && this.directory.ready ? this.view.bootstrapped() : undefined;
+    return bootstrapped && storeStateOf(this.store, bootstrapped.placements, this.nodes('storage-shard'));
   }
 
   nodes(service?: Service): NodeRegistration[] {
@@ -165,7 +165,7 @@ export class Routing {
   }
 
   private async learnCluster(): Promise<ClusterRecord> {
-    const { cluster } = await this.view.whenFounded();
+    const { cluster } = await this.view.whenBootstrapped();
     if (cluster.hash !== SLOT_HASH) {
       throw new SynodError(
         'failed-precondition',

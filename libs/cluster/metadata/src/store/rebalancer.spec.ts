@@ -7,14 +7,14 @@ const moves = async (bench: PlannerBench) => (await bench.state()).shards.flatMa
 
 describe('Rebalancer', () => {
   it('sends no request while nothing changes', async () => {
-    const bench = await PlannerBench.founded(3);
+    const bench = await PlannerBench.bootstrapped(3);
     bench.coordination.fate = jest.fn(() => 'answered');
     await bench.wait(3_600);
     expect(bench.coordination.fate).not.toHaveBeenCalled();
   });
 
   it('replaces a node only after a whole grace time without a registration', async () => {
-    const bench = await PlannerBench.founded(4);
+    const bench = await PlannerBench.bootstrapped(4);
     bench.stop('s1');
     await bench.wait(599);
     bench.start('s1');
@@ -27,7 +27,7 @@ describe('Rebalancer', () => {
   });
 
   it('continues the moves of an earlier planner without rewriting them', async () => {
-    const bench = await PlannerBench.founded(4);
+    const bench = await PlannerBench.bootstrapped(4);
     bench.stop('s1');
     await bench.wait(601);
     const revision = bench.coordination.currentRevision;
@@ -42,7 +42,7 @@ describe('Rebalancer', () => {
   });
 
   it('counts no grace time while most nodes are down', async () => {
-    const bench = await PlannerBench.founded(7);
+    const bench = await PlannerBench.bootstrapped(7);
     bench.stop('s1', 's2', 's3', 's4');
     await bench.wait(3_600);
     bench.start('s4');
@@ -53,7 +53,7 @@ describe('Rebalancer', () => {
   });
 
   it.each(['lost-request', 'lost-reply'] as const)('orders and logs its moves after a %s', async (fate) => {
-    const bench = await PlannerBench.founded(3);
+    const bench = await PlannerBench.bootstrapped(3);
     let calls = 0;
     bench.coordination.fate = () => (calls++ === 0 ? fate : 'answered');
     bench.start('s4');
@@ -63,7 +63,7 @@ describe('Rebalancer', () => {
   });
 
   it('drops a plan that a pause has overtaken', async () => {
-    const bench = await PlannerBench.founded(3);
+    const bench = await PlannerBench.bootstrapped(3);
     const { coordination } = bench;
     const { settings } = await bench.state();
     coordination.fate = () => {
@@ -80,7 +80,7 @@ describe('Rebalancer', () => {
   });
 
   it('keeps planning although a report is invalid', async () => {
-    const bench = await PlannerBench.founded(3);
+    const bench = await PlannerBench.bootstrapped(3);
     bench.coordination.put(reportKey(0), Buffer.from('{'));
     bench.start('s4');
     await bench.wait(1);

@@ -106,7 +106,7 @@ export class Rebalancer {
   private async plan(): Promise<void> {
     this.writing = true;
     try {
-      this.placements ??= this.bootstrap.founded()?.placements;
+      this.placements ??= this.bootstrap.bootstrapped()?.placements;
       if (this.placements === undefined || !this.store.ready) return;
       const state = storeStateOf(this.store, this.placements, this.directory.nodes());
       const { nodes, nextInUs } = this.absences.observe(state, this.ports.clock.monotonicUs());

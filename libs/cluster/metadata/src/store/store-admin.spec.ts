@@ -17,25 +17,25 @@ describe('drain', () => {
     [3, 's1', /needs 3 nodes, and 2 would remain.*synod settings --replicas 1/],
     [4, 's9', /no storage node "s9".*synod node list/],
   ])('is refused with %i nodes for %s', async (nodeCount, nodeId, message) => {
-    const bench = await PlannerBench.founded(nodeCount);
+    const bench = await PlannerBench.bootstrapped(nodeCount);
     await expectRefusal(bench, bench.admin.drain(nodeId), message);
   });
 
   it('does not count on a node that is gone', async () => {
-    const bench = await PlannerBench.founded(4);
+    const bench = await PlannerBench.bootstrapped(4);
     bench.stop('s4');
     await bench.wait(601);
     await expectRefusal(bench, bench.admin.drain('s1'), /2 would remain/);
   });
 
   it('succeeds for only one of two nodes that count on each other', async () => {
-    const { admin } = await PlannerBench.founded(4);
+    const { admin } = await PlannerBench.bootstrapped(4);
     const results = await Promise.allSettled([admin.drain('s1'), admin.drain('s2')]);
     expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
   });
 
   it('can be repeated, outlasts a lost disk, and can be undone', async () => {
-    const bench = await PlannerBench.founded(4);
+    const bench = await PlannerBench.bootstrapped(4);
     await bench.admin.drain('s1');
     await bench.admin.drain('s1');
     bench.start('s1', { incarnation: 'second' });
@@ -51,13 +51,13 @@ describe('remove', () => {
     [3, ['s1'], /2 would remain/],
     [4, ['s1', 's2'], /4 of its shards have no majority.*start s1 or s2/],
   ])('is refused with %i nodes while %j are down', async (nodeCount, down, message) => {
-    const bench = await PlannerBench.founded(nodeCount);
+    const bench = await PlannerBench.bootstrapped(nodeCount);
     bench.stop(...down);
     await expectRefusal(bench, bench.admin.remove('s1'), message);
   });
 
   it('skips the grace time, and frees the id only for a new data folder', async () => {
-    const bench = await PlannerBench.founded(4);
+    const bench = await PlannerBench.bootstrapped(4);
     bench.stop('s1');
     await bench.admin.remove('s1');
     await bench.wait(1);
@@ -71,7 +71,7 @@ describe('remove', () => {
 
 describe('changeSettings', () => {
   it('keeps the settings that are not named', async () => {
-    const bench = await PlannerBench.founded(3);
+    const bench = await PlannerBench.bootstrapped(3);
     await Promise.all([bench.admin.changeSettings({ paused: true }), bench.admin.changeSettings({ graceMs: 5_000 })]);
     expect((await bench.state()).settings).toEqual({
       ...DEFAULT_SETTINGS,
@@ -84,7 +84,7 @@ describe('changeSettings', () => {
   it.each([{ replicas: 2 }, { graceMs: 0 }, { retentionMs: 2 ** 64 }, { moveBytesPerSecond: NaN }])(
     'refuses %p',
     async (change) => {
-      const bench = await PlannerBench.founded(3);
+      const bench = await PlannerBench.bootstrapped(3);
       await expectRefusal(bench, bench.admin.changeSettings(change), /must be/);
     },
   );
@@ -92,7 +92,7 @@ describe('changeSettings', () => {
 
 it('finalizeUpgrade waits until every node is upgraded or removed', async () => {
   const old = { storeVersion: undefined };
-  const bench = await PlannerBench.founded(4, old);
+  const bench = await PlannerBench.bootstrapped(4, old);
   const { admin } = bench;
   bench.start('t1', { service: 'txn-coordinator', ...old });
   for (const nodeId of ['s2', 's3', 's4']) bench.start(nodeId);

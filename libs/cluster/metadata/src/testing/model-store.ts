@@ -27,9 +27,9 @@ export class ModelStore implements StoreState {
   /** Number of learners added so far. */
   copies = 0;
 
-  constructor(shardCount: number, founders: readonly NodeRegistration[]) {
-    for (const node of founders) this.start(node);
-    const placements = initialPlacements(shardCount, founders.length >= 3 ? 3 : 1, founders);
+  constructor(shardCount: number, initialNodes: readonly NodeRegistration[]) {
+    for (const node of initialNodes) this.start(node);
+    const placements = initialPlacements(shardCount, initialNodes.length >= 3 ? 3 : 1, initialNodes);
     this.shards = placements.map((placement) => ({ report: initialReport(placement), target: undefined }));
   }
 

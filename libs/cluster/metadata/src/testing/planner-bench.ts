@@ -17,7 +17,7 @@ export class PlannerBench {
   private planner: Planner | undefined;
 
   /** Creates a cluster with the storage nodes s1, s2 and so on. */
-  static async founded(nodeCount: number, more: Partial<NodeRegistration> = {}): Promise<PlannerBench> {
+  static async bootstrapped(nodeCount: number, more: Partial<NodeRegistration> = {}): Promise<PlannerBench> {
     const bench = new PlannerBench();
     for (let number = 1; number <= nodeCount; number++) bench.start(`s${number}`, more);
     bench.replacePlanner();
@@ -32,7 +32,7 @@ export class PlannerBench {
     this.planner?.stop();
     this.planner = new Planner(
       { coordination, clock: time, timers: time, random, log: silentLog, probes: noProbes },
-      { ...PLANNER_DEFAULTS, cluster, foundingNodes: 1, ordered: (move) => this.ordered.push(move) },
+      { ...PLANNER_DEFAULTS, cluster, bootstrapNodes: 1, ordered: (move) => this.ordered.push(move) },
     );
     this.planner.start();
   }

@@ -1,6 +1,5 @@
-import { createHash } from 'node:crypto';
 import { type Ballot, type Instance, NO_BALLOT } from '@synod/paxos';
-import { prefixEnd, type PointReader, type StoreReader, type PointTransaction } from '@synod/runtime';
+import { prefixEnd, type PointReader, type PointTransaction } from '@synod/runtime';
 import type { GroupId } from '../api';
 
 /** Key prefix for the groups' progress records. The prefixes for group data must start with a higher byte. */
@@ -88,22 +87,6 @@ export function stateRange(reader: PointReader, group: GroupId, prefix: Buffer):
 
 export function otherSlot(slot: Slot): Slot {
   return slot === 0 ? 1 : 0;
-}
-
-/**
- * Returns a digest of a group's state, read through `reader`. Replicas that applied the same commands have equal digests, which tests and
- * checkers verify.
- */
-export function stateDigest(reader: StoreReader, group: GroupId, prefix: Buffer): string {
-  const { start, end } = stateRange(reader, group, prefix);
-  const hash = createHash('sha256');
-  for (const { key: name, value } of reader.range({ start, end })) {
-    hash
-      .update(`${name.length - start.length},${value.length}:`)
-      .update(name.subarray(start.length))
-      .update(value);
-  }
-  return hash.digest('hex');
 }
 
 function key(group: GroupId): Buffer {
