@@ -150,8 +150,8 @@ async function mutants(options: Options): Promise<{ passed: number; failed: numb
   // run at once.
   const atOnce = recordedOnly ? availableParallelism() : 1;
   await Promise.all(Array.from({ length: atOnce }, hunts));
-  // A sample says nothing about the share among all mutants.
-  const half = sample || byHistory * 2 >= wanted.length;
+  // A selection says nothing about the share among all mutants.
+  const half = wanted.length < MUTANTS.length || byHistory * 2 >= wanted.length;
   process.stdout.write(
     `${passed} of ${wanted.length} mutants caught, ${byHistory} of them from client histories alone${half ? '' : ': FEWER THAN HALF'}\n`,
   );
