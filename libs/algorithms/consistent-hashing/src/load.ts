@@ -44,7 +44,7 @@ export function zonesOf<Node extends RingNode>(nodes: readonly Node[]): Node[][]
   return [...zones.values()];
 }
 
-/** Returns the maximum number of a shard's replicas per zone. This is the lowest limit that still leaves room for all replicas. */
+/** Returns how many replicas of one shard a zone may hold, if the replicas are spread over the zones as evenly as possible. */
 export function replicasPerZone(zones: readonly (readonly unknown[])[], replicas: number): number {
   let limit = 1;
   while (limit < replicas && zones.reduce((room, zone) => room + Math.min(limit, zone.length), 0) < replicas) limit++;

@@ -79,7 +79,7 @@ const LABELS = {
   attempt: '{count} attempts',
 };
 
-/** Name of a short text of the page. */
+/** Key of a translated string in the user interface. */
 export type Label = keyof typeof LABELS;
 
 export const EN: Words<Label> = {

@@ -34,7 +34,7 @@ export class MemberWatcher implements LogListener {
   private hasGrown = false;
   /** Number of learners that have become voters. */
   promotions = 0;
-  /** Proposed configurations of each shard. A majority may have voted for one before any replica knows it. */
+  /** Proposed configurations of each shard. A proposal may already be chosen, although no replica has learned the result yet. */
   private readonly proposals = new Map<GroupId, GroupConfiguration[]>();
   /** Votes for each log position. */
   private readonly votes = new Map<string, { readonly replicaId: number; readonly ballot: string }[]>();

@@ -22,7 +22,7 @@ export interface Scene {
   readonly storm: () => Promise<void>;
 }
 
-/** Time during which a node must keep its corrupt data, because a second node is down. It exceeds the delay of an automatic repair. */
+/** Time for which the second node stays down. Long enough that a premature repair of the corrupt node would begin and be detected. */
 const TEMPTATION_US = 8_000_000;
 
 /**

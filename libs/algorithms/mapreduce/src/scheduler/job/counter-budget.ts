@@ -7,7 +7,7 @@ import type { Job } from './job';
  */
 const COUNTER_BYTES_MAX = 128 * 2 ** 20;
 
-/** Fails the job with the largest counters if the counters of all running jobs together exceed `COUNTER_BYTES_MAX`. */
+/** Enforces `COUNTER_BYTES_MAX` for all running jobs together. If the total is too high, the job whose counters use the most bytes fails. */
 export function limitCounterBytes<P extends Payloads>(jobs: Iterable<Job<P>>): void {
   const running = [...jobs].filter((job) => job.running);
   if (running.reduce((sum, { state }) => sum + state.counterBytes, 0) <= COUNTER_BYTES_MAX) return;
