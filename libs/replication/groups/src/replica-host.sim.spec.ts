@@ -222,15 +222,16 @@ describe('a failing disk', () => {
       };
       victim.disk.failNext(work, code);
       // The member with the failing disk leads two groups and votes in the other groups.
-      let answered = false;
-      void cluster
-        .leaderOf(0)!
-        .propose(Buffer.from('at its end'))
-        .then(() => (answered = true));
+      const ledByVictim = cluster.leaderOf(0)!;
+      const answers: string[] = [];
+      void ledByVictim.propose(Buffer.from('at its end')).then(({ kind }) => answers.push(kind));
       for (const index of [1, 2]) expect(await cluster.write(index, 'during')).toBe(2);
       expect(failures.map(({ name }) => name)).toEqual([victim.name]);
       expect(failures[0]?.error).toMatchObject({ kind: 'outcome-unknown' });
       expect((failures[0]?.error as Error).message).toMatch(new RegExp(`^write-ahead log: cannot write .*${code}`));
+
+      // A node that restarts in its process first tries to transfer its leaderships. That must not wait for ever.
+      void ledByVictim.transferLeadership(NODES[1]!).then(({ kind }) => answers.push(kind));
 
       // The process must end. The other members must continue without it. After the failure, the process must send no message that depends
       // on its disk.
@@ -238,10 +239,10 @@ describe('a failing disk', () => {
       const led = (): boolean => others.some((group) => group?.status().role === 'leader');
       expect(await cluster.world.run(led, 30_000_000)).toBe(true);
       await cluster.world.run(cluster.world.now + 1_000_000);
-      expect({ failures: failures.length, vouchedAfterwards, answered }).toEqual({
+      expect({ failures: failures.length, vouchedAfterwards, answers }).toEqual({
         failures: 1,
         vouchedAfterwards: [],
-        answered: false,
+        answers: ['unknown', 'not-leader'],
       });
 
       victim.kill(seed % 2 === 0 ? 'power' : 'process');

@@ -512,11 +512,16 @@ export class ReplicaHost {
     );
   }
 
-  /** Stops this node after a failure of the log or the store. Invariant `failed-log-ends-the-process`: the callback `failed` must end the process. */
+  /**
+   * Stops this node after a failure of the log or the store. Invariant `failed-log-ends-the-process`: the callback `failed` must end or
+   * restart the service.
+   */
   private fail(error: unknown): void {
     if (this.stopped) return;
     this.stopped = true;
     for (const cancel of this.periodic.values()) cancel();
+    // No further turn runs, so nothing else would answer the waiting requests. A shutdown that waits for one of them would hang.
+    for (const group of this.groups_.values()) group.stop();
     this.peers.stop();
     this.archives.stop();
     this.erasures.stop();
