@@ -25,7 +25,7 @@ export interface PointReader {
 }
 
 /**
- * Running transaction of a store. Its reads include its own writes. `put` copies the key and the value. Every call after the end of the
+ * Open transaction on a store. Its reads include its own writes. `put` copies the key and the value. Every call after the end of the
  * transaction throws.
  */
 export interface PointTransaction extends PointReader {

@@ -39,7 +39,7 @@ export class OutputFolder {
   }
 
   /**
-   * Checks that the output can be created, and leaves nothing behind.
+   * Checks that the output can be created. The check removes its own temporary files.
    * @throws {SynodError} `already-exists` if the output exists; `failed-precondition` if the output cannot be created
    */
   async probe(): Promise<void> {

@@ -41,7 +41,7 @@ export class Vitals {
     this.sampleLater();
   }
 
-  /** Records `count` operations that one request has finished. */
+  /** Records the latency of a finished request. `count` is the number of operations in the request. */
   record(kind: WorkKind, elapsedUs: number, count = 1): void {
     let buckets = this.current.get(kind);
     if (buckets === undefined) this.current.set(kind, (buckets = new Uint32Array(BUCKET_COUNT)));

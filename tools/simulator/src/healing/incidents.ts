@@ -22,7 +22,7 @@ export interface Scene {
   readonly storm: () => Promise<void>;
 }
 
-/** Time for which the second node stays down. Long enough that a premature repair of the corrupt node would begin and be detected. */
+/** Time for which a healthy node stays down while another node is corrupt. The corrupt node must not start its repair in this time. */
 const TEMPTATION_US = 8_000_000;
 
 /**
