@@ -24,7 +24,7 @@ export interface AskOptions {
   readonly tryTimeoutUs: number;
   /** Whether it is safe to send the request twice. If true, the client sends the request again after a lost answer. */
   readonly idempotent: boolean;
-  /** Whether the request is read-only. A read-only request never fails with `outcome-unknown`, even if its response is lost. */
+  /** Whether an idempotent request is also read-only. Such a request never fails with `outcome-unknown`, even if its response is lost. */
   readonly readOnly?: boolean;
 }
 
@@ -105,7 +105,7 @@ export class FailoverClient<Req, Res extends { readonly kind: string }> {
     }
   }
 
-  /** Closes all connections. Requests in progress fail with `outcome-unknown`. */
+  /** Closes all connections. Writes in progress fail with `outcome-unknown`, and reads with `unavailable`. */
   close(): void {
     this.closed = true;
     for (const stream of [...this.streams.values(), ...this.retired]) stream.close();
