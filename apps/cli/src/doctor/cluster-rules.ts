@@ -1,5 +1,6 @@
 import { CONSOLE } from '@synod/certificates';
 import { Roster, type Service, STORE_VERSION, type StoreState, underReplicated, votersOf } from '@synod/metadata';
+import { alarmText } from '../store/alarms';
 import { SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
 import { type Facts, type Finding, problem, warning } from './facts';
@@ -70,19 +71,24 @@ function coordinationService({ coordination, nodes }: Facts): Finding[] {
 }
 
 function alarms({ coordination }: Facts): Finding[] {
-  return (coordination.state === 'available' ? coordination.alarms : []).map(({ member, type }) =>
-    type === 'NOSPACE'
-      ? problem(
+  return (coordination.state === 'available' ? coordination.alarms : []).map((alarm) => {
+    switch (alarm.type) {
+      case 'NOSPACE':
+        return problem(
           'alarm',
-          `The alarm NOSPACE is raised for ${member}, so the coordination store refuses new data.`,
+          `The ${alarmText(alarm)}, so the coordination store refuses new data.`,
           'Free disk space, or delete keys and compact; see "Space" in docs/operations.md.',
-        )
-      : problem(
+        );
+      case 'CORRUPT':
+        return problem(
           'alarm',
-          `The alarm ${type} is raised for ${member}, so the coordination store refuses all changes.`,
+          `The ${alarmText(alarm)}, so the coordination store refuses all changes.`,
           'A member repairs itself within a minute. Otherwise see "Alarms" in docs/operations.md.',
-        ),
-  );
+        );
+      default:
+        return problem('alarm', `The ${alarmText(alarm)}.`, 'Run "etcdctl alarm disarm".');
+    }
+  });
 }
 
 function shards(store: StoreState): Finding[] {

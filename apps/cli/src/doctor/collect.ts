@@ -13,22 +13,15 @@ import {
 } from '@synod/metadata';
 import type { Channels } from '@synod/runtime';
 import { type Target, withChannels } from '../session';
+import { readAlarms } from '../store/alarms';
 import { DEADLINE_MS, Examiner } from './examiner';
 import type { Coordination, Facts, KnownNode } from './facts';
 import { type LocalCluster, logFileOf, plannedNodes } from './local-cluster';
 
 const KV = serviceDefinition('etcdserverpb.KV');
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
-const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
 
 type Client = SynodClient<EtcdCoordination>;
-
-/** Nodes that one consensus member knows. */
-interface MemberView {
-  readonly nodes: readonly KnownNode[];
-  /** Names of the members, by their numbers in etcd's API. */
-  readonly names: ReadonlyMap<string, string>;
-}
 
 /** Collects the facts of a cluster, as far as the cluster still answers. Changes nothing. */
 export function collect(target: Target, local: LocalCluster | undefined): Promise<Facts> {
@@ -42,10 +35,10 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
         member === undefined
           ? undefined
           : await examiner.attempt({ nodeId: member }, 'list of nodes', () => viewOf(member, channels, token));
-      const coordination = client === undefined ? failure : await readState(client, view);
+      const coordination = client === undefined ? failure : await readState(client);
       const known = distinct([
         ...(local === undefined ? [] : plannedNodes(local)),
-        ...(view?.nodes ?? []),
+        ...(view ?? []),
         ...(coordination.state === 'available' ? storageNodesOf(coordination.store) : []),
       ]);
       const inside = new NodeClient({
@@ -98,7 +91,7 @@ async function reach(
 }
 
 /** Asks one member for the members and the registered nodes. The member answers from its own state, so it needs no majority. */
-async function viewOf(member: string, channels: Channels, token: string | undefined): Promise<MemberView> {
+async function viewOf(member: string, channels: Channels, token: string | undefined): Promise<KnownNode[]> {
   const options = { deadlineMs: DEADLINE_MS, idempotent: true, metadata: token === undefined ? {} : { token } };
   const { key, rangeEnd } = prefixRange(nodesPrefix());
   const [{ members }, { kvs }] = await Promise.all([
@@ -114,26 +107,20 @@ async function viewOf(member: string, channels: Channels, token: string | undefi
       return []; // Every node logs a damaged registration, and the doctor reports those lines.
     }
   });
-  const names = new Map(members.map(({ ID, name, peerURLs }) => [ID, name || peerURLs.join(',')]));
-  return {
-    names,
-    nodes: [...registered, ...[...names.values()].map((nodeId) => ({ service: 'consensus', nodeId }) as const)],
-  };
+  const names = members.map(({ name, peerURLs }) => name || peerURLs.join(','));
+  return [...registered, ...names.map((nodeId) => ({ service: 'consensus', nodeId }) as const)];
 }
 
-async function readState({ coordination }: Client, view: MemberView | undefined): Promise<Coordination> {
+async function readState({ coordination }: Client): Promise<Coordination> {
   try {
-    const [{ settings, nodes, running, shards }, { alarms }] = await Promise.all([
+    const [{ settings, nodes, running, shards }, alarms] = await Promise.all([
       readStoreState(coordination),
-      coordination.read(MAINTENANCE.Alarm, { action: 'GET' }),
+      readAlarms(coordination),
     ]);
     return {
       state: 'available',
       store: { settings, nodes, running, shards },
-      alarms: alarms.map(({ memberID, alarm }) => ({
-        member: view?.names.get(memberID) ?? 'the cluster',
-        type: alarm,
-      })),
+      alarms,
     };
   } catch (error) {
     return { state: 'failed', reason: (error as Error).message };

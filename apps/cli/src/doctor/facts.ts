@@ -1,6 +1,7 @@
 import type { ListedCertificate } from '@synod/certificates';
 import type { LogLine } from '@synod/client';
 import type { Service, StoreState } from '@synod/metadata';
+import type { RaisedAlarm } from '../store/alarms';
 import type { Sample } from './samples';
 
 /** Node that should be running. */
@@ -33,7 +34,7 @@ export type Coordination =
   | {
       readonly state: 'available';
       readonly store: StoreState;
-      readonly alarms: readonly { readonly member: string; readonly type: string }[];
+      readonly alarms: readonly RaisedAlarm[];
     }
   /** No member answers. */
   | { readonly state: 'unreachable'; readonly reason: string }

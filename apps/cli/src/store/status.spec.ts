@@ -1,10 +1,9 @@
-import type { ClusterStatus } from '@synod/client';
 import { DEFAULT_SETTINGS, STORE_VERSION, type StoreState } from '@synod/metadata';
 import { MoveProgress } from './move-progress';
 import { movesText } from './moves';
 import { summarizeNodes } from './node-summary';
 import { shardsText } from './shards';
-import { problemsOf, statusText } from './status';
+import { problemsOf, type Status, statusText } from './status';
 
 const MIB = 1 << 20;
 
@@ -37,12 +36,13 @@ function repairing(sentBytes: number): StoreState {
   return { ...store, shards: [...copying, ...store.shards.slice(1)] };
 }
 
-function statusOf(store: StoreState, leaders: (string | undefined)[] = ['a', 'a']): ClusterStatus {
+function statusOf(store: StoreState, leaders: (string | undefined)[] = ['a', 'a']): Status {
   return {
     cluster: { clusterId: 'c1', shardCount: 2, hash: 'murmur3' },
     nodes: [...store.running, { ...folder('m'), service: 'consensus', address: 'm:2379' }],
     shards: leaders.map((leader, shard) => ({ shard, replicas: [], leader })),
     store,
+    alarms: [],
   };
 }
 
@@ -66,6 +66,17 @@ describe('synod status', () => {
 
   it('counts neither a replica on a replaced disk nor a learner', () => {
     expect(problemsOf(statusOf(repairing(0)))).toEqual(['2 of 2 shards are under-replicated']);
+  });
+
+  it('reports every alarm, and escapes the name of its member', () => {
+    const alarms = [
+      { type: 'NOSPACE', member: 'm\u001b' },
+      { type: 'CORRUPT', member: null },
+    ];
+    expect(problemsOf({ ...statusOf(aStore(['a'])), alarms })).toEqual([
+      'the alarm NOSPACE is raised for m\\x1b',
+      'the alarm CORRUPT is raised for the cluster',
+    ]);
   });
 
   it('reports a full disk', () => {

@@ -6,28 +6,40 @@ import { withClient } from '../session';
 import { colorsOf, SYNOD, type TextStream } from '../terminal';
 import { countText } from '../units';
 import { show, viewCommand, type ViewOptions } from './admin-api';
+import { alarmText, type RaisedAlarm, readAlarms } from './alarms';
 import { haltOf, MoveProgress } from './move-progress';
 import { type NodeSummary, summarizeNodes } from './node-summary';
 
+/** State of the store and of the coordination service. */
+export interface Status extends ClusterStatus {
+  readonly alarms: readonly RaisedAlarm[];
+}
+
 export function statusCommand(): Command {
   return viewCommand('status', 'Show the nodes, and whether every shard has a leader and all its replicas.')
-    .option('--check', 'exit with 1 if a shard has no leader or too few replicas, or if a disk is full')
+    .option(
+      '--check',
+      'exit with 1 if a shard has no leader or too few replicas, a disk is full, or an alarm is raised',
+    )
     .action(status);
 }
 
 async function status(options: ViewOptions & { readonly check?: boolean }): Promise<void> {
-  const found = await withClient(options, (client) => client.status());
-  const { cluster, nodes, store } = found;
+  const found = await withClient(options, async (client) => ({
+    ...(await client.status()),
+    alarms: await readAlarms(client.coordination),
+  }));
+  const { cluster, nodes, store, alarms } = found;
   const problems = problemsOf(found);
   const shards = { count: found.shards.length, led: ledCount(found), underReplicated: underReplicated(store).length };
   const moves = remainingMoves(store).length;
-  show(options, { cluster, nodes, shards, moves, problems }, statusText(found, process.stdout));
+  show(options, { cluster, nodes, shards, moves, alarms, problems }, statusText(found, process.stdout));
   if (options.check === true && problems.length > 0)
-    throw new Error(`${problems.join('; ')}; see "${SYNOD} node list"`);
+    throw new Error(`${problems.join('; ')}; see "${SYNOD} ${alarms.length > 0 ? 'doctor' : 'node list'}"`);
 }
 
 /** Returns one sentence for each problem that needs an operator's attention. */
-export function problemsOf(found: ClusterStatus): string[] {
+export function problemsOf(found: Status): string[] {
   const { shards, store } = found;
   const affecting = (count: number, problem: string): string[] =>
     count === 0 ? [] : [`${count} of ${shards.length} shards ${problem}`];
@@ -36,11 +48,12 @@ export function problemsOf(found: ClusterStatus): string[] {
     ...affecting(underReplicated(store).length, 'are under-replicated'),
     ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `the disk of ${nodeId} is corrupt`),
     ...store.running.filter(({ full }) => full === true).map(({ nodeId }) => `the disk of ${nodeId} is full`),
+    ...found.alarms.map((alarm) => `the ${alarmText(alarm)}`),
   ];
 }
 
 /** Formats the cluster status as a summary and a table of nodes, sorted by service. */
-export function statusText(found: ClusterStatus, stream: TextStream): string {
+export function statusText(found: Status, stream: TextStream): string {
   const { bold, green, red, yellow } = colorsOf(stream);
   const { cluster, nodes, shards, store } = found;
   const problems = problemsOf(found);
