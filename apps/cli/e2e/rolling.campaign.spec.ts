@@ -27,7 +27,7 @@ it.each(MODES)('a rolling upgrade of a %s cluster fails no request, and can step
     await expect(cluster.synod('upgrade', 'finalize')).rejects.toThrow(`still runs on ${steppingBack.join(', ')}`);
     await roll(steppingBack, 'present');
 
-    expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 3');
+    expect(await cluster.synod('upgrade', 'finalize')).toContain('store version 4');
     await cluster.addStorage();
     await cluster.synod('moves', '--wait');
     expect(await cluster.synod('status')).toMatch(/storage-shard-4 .* 12 replicas/);

@@ -219,7 +219,8 @@ export class StorageNode {
       flow: this.flow,
       readBudget: this.readBudget,
       router: this.local,
-      retentionMs: () => (this.routing.store.upgraded ? this.routing.store.settings.retentionMs : undefined),
+      retentionMs: () =>
+        this.routing.store.supports('garbage-collection') ? this.routing.store.settings.retentionMs : undefined,
       owns: (key) => this.routing.shardOf(key) === shard,
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,
       ...(shardOptions === undefined ? {} : { options: shardOptions }),

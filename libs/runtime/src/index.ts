@@ -51,4 +51,5 @@ export {
   type RequestProtocol,
 } from './request-stream';
 
+export { STORE_VERSION, STORE_VERSIONS, storagePeerProtocol, storeSupports, type StoreFeature } from './formats';
 export { RELEASE } from './release';

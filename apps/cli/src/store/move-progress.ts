@@ -1,4 +1,5 @@
-import { remainingMoves, type RemainingMove, ELASTIC_VERSION, type StoreState } from '@synod/metadata';
+import { remainingMoves, type RemainingMove, type StoreState } from '@synod/metadata';
+import { storeSupports } from '@synod/runtime';
 import { SYNOD } from '../terminal';
 import { countText, durationText, sizeText } from '../units';
 import { summarizeNodes } from './node-summary';
@@ -57,7 +58,7 @@ export class MoveProgress {
 
 /** Returns a message that says why replica moves are stopped and how to resume them; undefined if moves are allowed. */
 export function haltOf({ settings }: StoreState): string | undefined {
-  if (settings.storeVersion < ELASTIC_VERSION) return `halted until "${SYNOD} upgrade finalize"`;
+  if (!storeSupports(settings.storeVersion, 'moves')) return `halted until "${SYNOD} upgrade finalize"`;
   return settings.paused ? `paused until "${SYNOD} moves resume"` : undefined;
 }
 

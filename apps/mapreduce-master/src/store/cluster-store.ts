@@ -26,7 +26,7 @@ export function clusterStore(client: SynodClient, connect: (token: string) => Sy
     sample: (rows) => asJob(rows.token, (job) => surveyOf(job, rows).sample()),
     async openOutput(id, { token }, confirm) {
       // Storage nodes of an earlier release would show the job's rows in scans, and deny the job access to the rows.
-      if (!routing.store.finalized)
+      if (!routing.store.supports('jobs-on-the-store'))
         throw new SynodError(
           'unavailable',
           'output into the store needs a finished upgrade; run "synod upgrade finalize"',

@@ -76,7 +76,7 @@ export class InputSurvey {
   }
 
   private async divide(whole: Piece, limit: number, pieceBytes: number): Promise<Piece[]> {
-    if (!this.routing.store.finalized) return [whole]; // Storage nodes of an earlier release do not know the request.
+    if (!this.routing.store.supports('jobs-on-the-store')) return [whole]; // Storage nodes of an earlier release do not know the request.
     const { shard, start, end } = whole;
     const answer = await this.router.request(shard, { kind: 'survey', shard, start, end, limit, pieceBytes });
     if (answer.kind !== 'surveyed')

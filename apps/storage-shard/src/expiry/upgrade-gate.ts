@@ -8,7 +8,11 @@ import { SynodError } from '@synod/runtime';
  * that yet.
  */
 export function checkTtlAllowed(request: StorageRequest, store: StoreView): void {
-  if (request.kind !== 'mutate' || request.mutations.every(({ ttlMs }) => ttlMs === undefined) || store.upgraded)
+  if (
+    request.kind !== 'mutate' ||
+    request.mutations.every(({ ttlMs }) => ttlMs === undefined) ||
+    store.supports('time-to-live')
+  )
     return;
   throw new SynodError('unavailable', 'a time to live needs a finished upgrade; run "synod upgrade finalize"');
 }

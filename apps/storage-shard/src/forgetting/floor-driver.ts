@@ -16,7 +16,7 @@ interface DrivingNode {
   readonly replicas: { readonly hosts: ReadonlyMap<ShardId, { readonly leads: boolean }> };
   readonly routing: {
     readonly shardCount: number;
-    readonly store: Pick<Routing['store'], 'settings' | 'upgraded' | 'finalized'>;
+    readonly store: Pick<Routing['store'], 'settings' | 'supports'>;
   };
   readonly timestamps: TimestampSource;
 }
@@ -48,7 +48,11 @@ export class FloorDriver implements BackgroundTask {
 
   tick(): void {
     const { replicas, routing } = this.node;
-    if (this.running || !routing.store.upgraded || replicas.hosts.get(FLOOR_SHARD)?.leads !== true) {
+    if (
+      this.running ||
+      !routing.store.supports('garbage-collection') ||
+      replicas.hosts.get(FLOOR_SHARD)?.leads !== true
+    ) {
       this.waitingSinceUs = undefined;
       return;
     }
@@ -68,7 +72,7 @@ export class FloorDriver implements BackgroundTask {
     const { horizon, clockTs } = this;
     const nowTs = await this.node.timestamps.next(1);
     const wanted = this.idle ? 0n : later(0n, nowTs - spanOf(retentionMs));
-    const proposedTs = this.node.routing.store.finalized ? nowTs : undefined;
+    const proposedTs = this.node.routing.store.supports('values-stored-once') ? nowTs : undefined;
     // One log orders all holds and floors, so a hold either stops this floor or is refused.
     const { floor, cutoverTs } = await this.raise(FLOOR_SHARD, {
       floor: wanted,

@@ -1,5 +1,5 @@
 import { DEFAULT_SETTINGS } from '@synod/metadata';
-import { silentLog, SynodError } from '@synod/runtime';
+import { silentLog, STORE_VERSION, type StoreFeature, storeSupports, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { prefixOf } from '../shard-groups';
 import { ROWS } from '../state/shard-rows';
@@ -21,13 +21,16 @@ import { FloorRequests } from './floor-requests';
 import { spanOf } from './timestamps';
 
 const EXPIRED = { kind: 'expired' };
-const store = { upgraded: true, finalized: true, settings: { ...DEFAULT_SETTINGS, retentionMs: 1_000 } };
+const store = {
+  settings: { ...DEFAULT_SETTINGS, retentionMs: 1_000 },
+  supports: (feature: StoreFeature): boolean => storeSupports(store.settings.storeVersion, feature),
+};
 let bench: ShardBench;
 let driver: FloorDriver;
 
 beforeEach(() => {
   bench = new ShardBench(2, { collectRows: 2, sessionRetentionMs: 5_000 });
-  store.finalized = true;
+  store.settings.storeVersion = STORE_VERSION;
   const node = {
     replicas: { hosts: new Map([[0, { leads: true }]]) },
     routing: { shardCount: 2, store },
@@ -158,13 +161,13 @@ it('a forgotten commit is neither repeated nor reported as aborted', async () =>
 });
 
 it('the record of an undated id stays until the upgrade is finalized, and then expires for good', async () => {
-  store.finalized = false;
+  store.settings.storeVersion = 2;
   const commit = () => bench.ask(onePhaseOf(0, { txn: 'undated', priority: bench.now(), writes: { '0/a': 'x' } }));
   await commit();
   const record = committed(bench.clock);
   await pass(5);
   expect(await commit()).toEqual({ kind: 'record', record });
-  store.finalized = true;
+  store.settings.storeVersion = STORE_VERSION;
   await pass(6);
   await bench.failOver(0);
   expect(await commit()).toMatchObject({ kind: 'conflict', final: false });
@@ -209,11 +212,11 @@ it.each([0, 10])('an idle store collects the abort of an id that is %d s ahead',
 
 it('values are stored twice until the upgrade is finalized, and once afterwards', async () => {
   const versionRows = (): number => rowKinds(0).filter((kind) => kind === 'versions').length;
-  store.finalized = false;
+  store.settings.storeVersion = 2;
   await write({ '0/a': 'x' });
   await pass(8);
   expect(versionRows()).toBe(2);
-  store.finalized = true;
+  store.settings.storeVersion = STORE_VERSION;
   await pass(2);
   await write({ '0/b': 'x' });
   expect(versionRows()).toBe(2);

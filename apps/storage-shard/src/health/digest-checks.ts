@@ -98,7 +98,7 @@ export class DigestChecks implements BackgroundTask {
     const { routing, replicas } = this.node;
     for (;;) {
       await this.pause(this.periodUs);
-      if (!routing.store.upgraded) continue;
+      if (!routing.store.supports('replica-digests')) continue;
       // A node that restarts more often than a pass takes must not always check the same shards.
       const shards = [...replicas.hosts.keys()];
       const first = this.ports.random.below(shards.length + 1);
@@ -183,7 +183,7 @@ export class DigestChecks implements BackgroundTask {
 
   private isCopy(shard: ShardId, { snapshotThrough }: { readonly snapshotThrough: number }): boolean {
     // The previous release does not report its snapshots, so any replica may be a copy during an upgrade.
-    if (!this.node.routing.store.finalized) return true;
+    if (!this.node.routing.store.supports('outvoting')) return true;
     return snapshotThrough > this.verifiedThrough(shard);
   }
 

@@ -81,7 +81,8 @@ export class Mover implements BackgroundTask {
     // The report must never lag by more than one change. Otherwise clients could lose track of all members.
     if (this.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
     // A leader of the previous release could not continue a move that has removed a voter before the promotion.
-    const lost = step.kind === 'promote' && !this.routing.store.finalized ? [] : this.lostVoters(group);
+    const lost =
+      step.kind === 'promote' && !this.routing.store.supports('repair-before-promotion') ? [] : this.lostVoters(group);
     const action = nextAction(leaderView(group, this.replicas.replication), group.status(), step, lost);
     this.pollLater();
     switch (action.kind) {
@@ -131,7 +132,7 @@ export class Mover implements BackgroundTask {
   private dueStep(shard: ShardId, { configuration }: Group): MoveStep | undefined {
     const { store } = this.routing;
     const step = nextStep(configuration, store.targetOf(shard)?.move);
-    if (step === undefined || !store.upgraded) return undefined;
+    if (step === undefined || !store.supports('moves')) return undefined;
     return store.settings.paused && step.kind !== 'remove' ? undefined : step;
   }
 

@@ -10,6 +10,7 @@ import {
   ReplicaHost,
 } from '@synod/groups';
 import { type BootstrappedCluster, isSameFolder, type ShardPlacement } from '@synod/metadata';
+import { STORE_VERSION, storagePeerProtocol } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTasks } from '../background-task';
 import type { ShardHost } from '../host/shard-host';
@@ -38,11 +39,8 @@ interface LoadedShard {
 export class ShardReplicas {
   readonly groups = new Map<ShardId, ReconfigurableGroup<ShardResult>>();
   readonly hosts = new Map<ShardId, ShardHost>();
-  /**
-   * Versions of the peer protocol that this node sends and accepts. Protocol version 3 changed the format of commands and rows. Protocol
-   * version 4 signals support for store version 2, and protocol version 5 signals support for store version 3.
-   */
-  private readonly release = { speaks: 5, understands: 3 };
+  /** Versions of the peer protocol that this node sends and accepts. */
+  private readonly release = { speaks: storagePeerProtocol(STORE_VERSION), understands: storagePeerProtocol(1) };
   /** Read counts of replicas that have left this node. They are kept so that the node's totals never decrease. */
   private readonly formerGets = { answered: 0, redirected: 0 };
   private opened: ReplicaHost | undefined;
@@ -106,9 +104,9 @@ export class ShardReplicas {
     if (!this.stopped) this.add(loaded);
   }
 
-  /** Refuses new connections from nodes of earlier releases. */
-  rejectOlderPeers(): void {
-    this.release.understands = this.release.speaks;
+  /** Refuses new connections from nodes that do not support `storeVersion`. */
+  rejectPeersBelow(storeVersion: number): void {
+    this.release.understands = storagePeerProtocol(storeVersion);
   }
 
   /** Returns counts of the reads that allowed a stale value: those answered by this node, and those redirected to a leader. */

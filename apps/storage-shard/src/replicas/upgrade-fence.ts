@@ -1,11 +1,12 @@
 import type { Routing } from '@synod/client';
+import { STORE_VERSION } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { StorageNodeOptions } from '../node-options';
 import type { ShardReplicas } from './shard-replicas';
 
 /**
- * Task that runs once an upgrade is finalized. It prevents the previous release from opening this node's data folder or connecting to this
- * node.
+ * Task that follows the store version. It prevents releases that do not support that version from connecting to this node or opening its
+ * data folder.
  */
 export class UpgradeFence implements BackgroundTask {
   constructor(
@@ -15,13 +16,17 @@ export class UpgradeFence implements BackgroundTask {
   ) {}
 
   start(): void {
-    this.raise().catch(this.options.failed);
+    this.follow().catch(this.options.failed);
   }
 
-  private async raise(): Promise<void> {
+  private async follow(): Promise<void> {
     const { store } = this.routing;
-    await store.waitFor(() => store.finalized || undefined);
-    this.replicas.rejectOlderPeers();
-    await this.options.finalizeFormat?.();
+    for (let fenced = 1; fenced < STORE_VERSION;) {
+      fenced = await store.waitFor(() =>
+        store.settings.storeVersion > fenced ? store.settings.storeVersion : undefined,
+      );
+      this.replicas.rejectPeersBelow(fenced);
+      if (store.supports('values-stored-once')) await this.options.finalizeFormat?.();
+    }
   }
 }

@@ -11,7 +11,7 @@ function bench(upgraded = true) {
   const asked: bigint[] = [];
   const holds = new SnapshotHolds(
     { clock: time, timers: time, log: silentLog },
-    { settings: DEFAULT_SETTINGS, upgraded },
+    { settings: DEFAULT_SETTINGS, supports: () => upgraded },
     {
       request: async (_, request) => {
         if (request.kind !== 'hold') throw new Error(`unexpected ${request.kind}`);

@@ -35,7 +35,7 @@ export class SnapshotHolds {
 
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers' | 'log'>,
-    private readonly store: Pick<StoreView, 'settings' | 'upgraded'>,
+    private readonly store: Pick<StoreView, 'settings' | 'supports'>,
     private readonly router: Pick<ShardRouter, 'request'>,
   ) {}
 
@@ -86,7 +86,7 @@ export class SnapshotHolds {
     const { ts } = hold;
     const nowUs = this.ports.clock.monotonicUs();
     // Nothing is collected during an upgrade, and nodes of the previous release do not know the request.
-    if (!this.store.upgraded || (this.lease.ts <= ts && nowUs < this.lease.renewAtUs)) return;
+    if (!this.store.supports('garbage-collection') || (this.lease.ts <= ts && nowUs < this.lease.renewAtUs)) return;
     try {
       const answer = await this.router.request(FLOOR_SHARD, { kind: 'hold', shard: FLOOR_SHARD, readTs: ts });
       if (answer.kind === 'held') this.lease = { ts, renewAtUs: nowUs + (answer.leaseMs * 1_000) / RENEWALS_PER_LEASE };

@@ -52,7 +52,6 @@ export {
   reportsPrefix,
   settingsCodec,
   settingsKey,
-  ELASTIC_VERSION,
   STORE_VERSION,
   storeNodeCodec,
   storeNodeKey,

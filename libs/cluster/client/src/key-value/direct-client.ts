@@ -61,7 +61,7 @@ export class DirectClient {
    * @throws {SynodError} `outcome-unknown` if the mutation may have taken effect; any other error kind means that it had no effect
    */
   async mutate(mutation: Mutation, timeoutUs: number): Promise<Mutated> {
-    if (mutation.ttlMs !== undefined && !this.routing.store.upgraded) await this.checkUpgraded();
+    if (mutation.ttlMs !== undefined && !this.routing.store.supports('time-to-live')) await this.checkUpgraded();
     const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), timeoutUs);
     if (result.outcome === 'written' || result.outcome === 'mismatch') return result;
     const name = JSON.stringify(mutation.key.toString());
@@ -74,7 +74,7 @@ export class DirectClient {
    */
   private async checkUpgraded(): Promise<void> {
     await this.routing.ready();
-    if (await this.routing.store.readUpgraded()) return;
+    if (await this.routing.store.readSupports('time-to-live')) return;
     throw new SynodError(
       'failed-precondition',
       'a time to live needs a finished upgrade; run "synod upgrade finalize"',

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { DEFAULT_SETTINGS, settingsCodec, settingsKey, ELASTIC_VERSION } from '@synod/metadata';
+import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '@synod/metadata';
 import type { StorageAnswer } from '../routing/shard-router';
 import { MemoryCluster } from '../testing/memory-cluster';
 import { serveMemoryCoordinator } from '../testing/memory-coordinator';
@@ -30,8 +30,8 @@ describe('KeyValueClient', () => {
       cluster.coordination.put(settingsKey(), settingsCodec.encode({ ...DEFAULT_SETTINGS, storeVersion }));
       return cluster.time.until(client.kv.put('k', 'v', 1_000));
     };
-    await expect(put(ELASTIC_VERSION - 1)).rejects.toThrow('synod upgrade finalize');
-    await expect(put(ELASTIC_VERSION)).resolves.toBeUndefined();
+    await expect(put(1)).rejects.toThrow('synod upgrade finalize');
+    await expect(put(2)).resolves.toBeUndefined();
   });
 
   it('scans a prefix over all shards in byte order, page by page from one snapshot', async () => {

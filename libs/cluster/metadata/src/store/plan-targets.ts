@@ -1,5 +1,6 @@
 import { planPlacement, spreadLeaders } from '@synod/consistent-hashing';
 import { invariant } from '@synod/invariant';
+import { storeSupports } from '@synod/runtime';
 import { isSameFolder, nextStep } from './move';
 import {
   type NodeFolder,
@@ -7,7 +8,6 @@ import {
   type ShardMove,
   type ShardReport,
   type ShardTarget,
-  ELASTIC_VERSION,
   type StoreNode,
 } from './records';
 import { Roster, votersOf } from './roster';
@@ -45,7 +45,7 @@ interface Gap extends ShardState {
 export function planTargets(state: StoreState): ShardTarget[] {
   const roster = new Roster(state);
   const gaps = findGaps(state, roster);
-  const mayMove = state.settings.storeVersion >= ELASTIC_VERSION && !state.settings.paused;
+  const mayMove = storeSupports(state.settings.storeVersion, 'moves') && !state.settings.paused;
   const started = mayMove ? startMoves(gaps, roster, wantedReplicas(state)) : undefined;
   const moves = gaps.map((gap) => gap.running ?? started?.get(gap));
   const candidates = gaps.map((gap) => leaderCandidates(gap, moves[gap.shard], roster));

@@ -1,13 +1,7 @@
 import * as z from 'zod';
 import { codec, type MetadataCodec, name, reserved, type ShardPlacement, weight } from '../metadata';
 
-/**
- * Newest store format version that this program supports. Version 3 stores each value only once. It also lets a transaction expire even if
- * the transaction's id contains no timestamp.
- */
-export const STORE_VERSION = 3;
-/** First store version that supports membership changes, garbage collection, TTLs and replica digests. */
-export const ELASTIC_VERSION = 2;
+export { STORE_VERSION } from '@synod/runtime';
 
 /** Settings of the store that can change while the cluster runs. */
 export interface StoreSettings {

@@ -1,9 +1,8 @@
-import { SynodError } from '@synod/runtime';
+import { storeSupports, SynodError } from '@synod/runtime';
 import type { Coordination, Operation } from '../port';
 import {
   settingsCodec,
   settingsKey,
-  ELASTIC_VERSION,
   STORE_VERSION,
   type StoreNode,
   storeNodeCodec,
@@ -41,7 +40,7 @@ export class StoreAdmin {
     return this.change((state) => {
       const node = findNode(state, nodeId);
       if (node.state !== 'active') return {};
-      if (state.settings.storeVersion < ELASTIC_VERSION) {
+      if (!storeSupports(state.settings.storeVersion, 'moves')) {
         refuse(`cannot drain ${nodeId}: replicas cannot move during an upgrade; run \`synod upgrade finalize\` first`);
       }
       checkEnoughRemain(state, node, 'drain');

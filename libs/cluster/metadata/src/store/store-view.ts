@@ -1,4 +1,12 @@
-import { type Cancel, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
+import {
+  type Cancel,
+  type Log,
+  type Random,
+  type StoreFeature,
+  storeSupports,
+  SynodError,
+  type Timers,
+} from '@synod/runtime';
 import { type MetadataCodec, prefixRange } from '../metadata';
 import type { Coordination, CoordinationEntry } from '../port';
 import { RangeMirror } from '../range-mirror';
@@ -10,8 +18,6 @@ import {
   settingsKey,
   type ShardReport,
   type ShardTarget,
-  ELASTIC_VERSION,
-  STORE_VERSION,
   type StoreNode,
   storeNodeCodec,
   storeNodeKey,
@@ -30,7 +36,7 @@ export class StoreView {
   private readonly mirror: RangeMirror;
   private readonly decoded = new WeakMap<CoordinationEntry, unknown>();
   private readonly settingsKey = settingsKey();
-  private upgradeRead: Promise<boolean> | undefined;
+  private versionRead: Promise<number> | undefined;
 
   constructor(
     private readonly ports: {
@@ -52,28 +58,18 @@ export class StoreView {
     return this.read(this.mirror.get(this.settingsKey), settingsCodec) ?? DEFAULT_SETTINGS;
   }
 
-  /**
-   * Whether the store is upgraded to this program's `STORE_VERSION`, so that nodes may write the newest formats. False until the records
-   * have been read.
-   */
-  get finalized(): boolean {
-    return this.settings.storeVersion >= STORE_VERSION;
+  /** Reports whether the cluster's store version allows a feature. False until the records have been read; once true, it stays true. */
+  supports(feature: StoreFeature): boolean {
+    return storeSupports(this.settings.storeVersion, feature);
   }
 
-  /** Whether nodes may use the features of `ELASTIC_VERSION`. False until the records have been read. */
-  get upgraded(): boolean {
-    return this.settings.storeVersion >= ELASTIC_VERSION;
-  }
-
-  /**
-   * Reports whether the store's upgrade is complete. Reads the coordination store directly, because the cache may be stale. Concurrent
-   * calls share one read.
-   */
-  readUpgraded(): Promise<boolean> {
-    return (this.upgradeRead ??= this.ports.coordination
+  /** Like `supports`, but reads the coordination store directly, because the cache may be stale. Concurrent calls share one read. */
+  async readSupports(feature: StoreFeature): Promise<boolean> {
+    this.versionRead ??= this.ports.coordination
       .range(this.settingsKey)
-      .then(({ entries }) => (this.read(entries[0], settingsCodec) ?? DEFAULT_SETTINGS).storeVersion >= ELASTIC_VERSION)
-      .finally(() => (this.upgradeRead = undefined)));
+      .then(({ entries }) => (this.read(entries[0], settingsCodec) ?? DEFAULT_SETTINGS).storeVersion)
+      .finally(() => (this.versionRead = undefined));
+    return storeSupports(await this.versionRead, feature);
   }
 
   /** Returns the records of all storage nodes, sorted by node id. */
