@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
-import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { FORMATS, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
   DataFolder,
@@ -30,8 +30,6 @@ import { acceptCertifiedWorker, masterService } from './workers/worker-service';
 import { WorkerSessions } from './workers/worker-sessions';
 
 const SERVICE = 'mapreduce-master';
-/** Version number of the data folder's format. */
-const FORMAT = 1;
 /** Maximum time for calls in progress to finish when the service stops. */
 const DRAIN_MS = 500;
 
@@ -46,7 +44,12 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
-  const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
+  const data = await DataFolder.open({
+    folder: config.dataDir,
+    ...identity,
+    nodeId: config.nodeId,
+    format: FORMATS.masterFolder,
+  });
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log, tracer, fault: end };
   const channels = new GrpcChannels({}, channelTls(tls.calls), 'built-in', tracer);
   const server = new GrpcServer({ log, fault: end, observer: metrics.rpc, engine: config.grpcEngine, tracer });

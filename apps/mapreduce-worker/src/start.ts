@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { channelTls, formatAddress, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
-import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { FORMATS, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
   DataFolder,
@@ -30,8 +30,6 @@ import { Worker } from './worker';
 import { exposeWorker } from './worker-metrics';
 
 const SERVICE = 'mapreduce-worker';
-/** Format number of the data folder. */
-const FORMAT = 1;
 /** Maximum size of the send queue for one reducer. */
 const SHUFFLE_QUEUE_BYTES = 4 * 1024 * 1024;
 
@@ -47,7 +45,12 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
   const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
-  const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
+  const data = await DataFolder.open({
+    folder: config.dataDir,
+    ...identity,
+    nodeId: config.nodeId,
+    format: FORMATS.workerFolder,
+  });
   const ports = { clock: systemClock, timers: systemTimers, random: systemRandom, log };
   const scratch = path.resolve(data.folder, 'scratch');
   // No master needs the files of an earlier process. Only earlier releases have the folder `bundles`.

@@ -1,7 +1,7 @@
 import { clusterGuard, guardedNode, identifyWith, openGuard } from '@synod/access';
 import { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, GrpcServer, grpcTransport } from '@synod/rpc';
-import { noProbes, systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { FORMATS, noProbes, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import {
   countedRefusals,
   DataFolder,
@@ -21,8 +21,6 @@ import { coordinatorService } from './service';
 
 const SERVICE = 'txn-coordinator';
 const GRPC_SERVICE = 'synod.txn.v1.TransactionCoordinator';
-/** Version of the data folder's format. */
-const FORMAT = 1;
 /** Maximum time for commits and calls in progress to finish when the service stops. */
 const DRAIN_MS = 1_000;
 /** Interval of the coordinator's health check. */
@@ -39,7 +37,12 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   const tracer = nodeTracing(identity, log, metrics);
   const refusals = countedRefusals(log, metrics);
   const tls = openTls(config.tls, { log, metrics, refusals });
-  const data = await DataFolder.open({ folder: config.dataDir, ...identity, nodeId: config.nodeId, format: FORMAT });
+  const data = await DataFolder.open({
+    folder: config.dataDir,
+    ...identity,
+    nodeId: config.nodeId,
+    format: FORMATS.coordinatorFolder,
+  });
 
   const channels = new GrpcChannels({}, channelTls(tls.calls));
   const server = new GrpcServer({

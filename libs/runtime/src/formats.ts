@@ -3,6 +3,37 @@
  * Source: Pebble, `format_major_version.go`.
  */
 
+/** Newest number of each format, which this program writes. The store versions and the storage nodes' peer protocol follow below. */
+export const FORMATS = {
+  /**
+   * Data folder of a storage node. A node converts the store of an older folder at its first start.
+   * 1: LMDB. 2: LevelDB. 3: may hold the commands and rows of store version 2. 4: likewise for store version 3. 5: checksummed tables.
+   */
+  storageFolder: 5,
+  consensusFolder: 1,
+  coordinatorFolder: 1,
+  /** Data folder of a MapReduce master. The number also covers the job journal, which carries no number of its own. */
+  masterFolder: 1,
+  workerFolder: 1,
+  /** File `cluster.json` in the folder of `synod up`. */
+  clusterFolder: 1,
+  /** File in which a consensus member records how it joined its cluster. */
+  bootstrapRecord: 1,
+  /** Segment of a write-ahead log. */
+  logSegment: 1,
+  /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */
+  firstSnapshot: 1,
+  /** Manifest and parts of a store backup. */
+  backup: 1,
+  /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. */
+  consensusPeers: 2,
+  /** Session between a MapReduce master and a worker. Both sides must have the same number. */
+  workerSession: 2,
+} as const;
+
+/** Oldest number that this program still reads, for each format that it reads in more than one version. */
+export const OLDEST_FORMATS = { storageFolder: 1, consensusPeers: 1 } as const;
+
 /**
  * Store versions. The store version is a setting of the cluster: it limits the features that nodes may use, so that the nodes of an earlier
  * release understand them during a rolling upgrade. `synod upgrade finalize` raises it to `STORE_VERSION`, from any earlier version.
@@ -16,7 +47,11 @@ export const STORE_VERSIONS = [
     peerProtocol: 5,
     features: ['values-stored-once', 'jobs-on-the-store', 'outvoting', 'repair-before-promotion'],
   },
-  { version: 4, peerProtocol: 6, features: ['joint-configurations', 'disputed-rows', 'comparison-after-upgrade'] },
+  {
+    version: 4,
+    peerProtocol: 6,
+    features: ['joint-configurations', 'disputed-rows', 'comparison-after-upgrade', 'begins-in-current-layout'],
+  },
 ] as const;
 
 export type StoreFeature = (typeof STORE_VERSIONS)[number]['features'][number];

@@ -51,5 +51,13 @@ export {
   type RequestProtocol,
 } from './request-stream';
 
-export { STORE_VERSION, STORE_VERSIONS, storagePeerProtocol, storeSupports, type StoreFeature } from './formats';
+export {
+  FORMATS,
+  OLDEST_FORMATS,
+  STORE_VERSION,
+  STORE_VERSIONS,
+  storagePeerProtocol,
+  storeSupports,
+  type StoreFeature,
+} from './formats';
 export { RELEASE } from './release';

@@ -1,5 +1,5 @@
 import type { GroupConfiguration, Member } from '@synod/groups';
-import { type Disk, SynodError } from '@synod/runtime';
+import { type Disk, FORMATS, SynodError } from '@synod/runtime';
 
 /**
  * Bootstrap record: the cluster id, the initial members, and the ids of their data folders. The record never changes, and is identical on
@@ -15,7 +15,6 @@ export interface BootstrapRecord {
   readonly token?: string;
 }
 
-const FORMAT = 1;
 const FOLDER = 'founding';
 const NAME = 'founding.json';
 
@@ -42,7 +41,10 @@ export class BootstrapStore {
     await this.disk.makeFolder(FOLDER);
     const file = await this.disk.open(`${FOLDER}/${NAME}.new`, { create: true });
     await file.truncate(0);
-    await file.write(0, Buffer.from(`${JSON.stringify({ format: FORMAT, ...record }, undefined, 2)}\n`));
+    await file.write(
+      0,
+      Buffer.from(`${JSON.stringify({ format: FORMATS.bootstrapRecord, ...record }, undefined, 2)}\n`),
+    );
     await file.sync();
     await file.close();
     await this.disk.rename(`${FOLDER}/${NAME}.new`, `${FOLDER}/${NAME}`);
@@ -64,10 +66,10 @@ function parse(text: string): BootstrapRecord {
     throw new SynodError('corrupt', damaged('is not JSON').message, { cause });
   }
   if (typeof found !== 'object' || found === null || !('format' in found)) throw damaged('has no format number');
-  if (found.format !== FORMAT) {
+  if (found.format !== FORMATS.bootstrapRecord) {
     throw new SynodError(
       'failed-precondition',
-      `${FOLDER}/${NAME} in the data folder has format ${String(found.format)}, this release reads ${FORMAT}: start the release that wrote it`,
+      `${FOLDER}/${NAME} in the data folder has format ${String(found.format)}, this release reads ${FORMATS.bootstrapRecord}: start the release that wrote it`,
     );
   }
   const { clusterId, members, joined, token } = found as {

@@ -1,6 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
-import { crc32, type Entry, SynodError } from '@synod/runtime';
+import { crc32, type Entry, FORMATS, SynodError } from '@synod/runtime';
 import { hashRecord, SetHash } from '@synod/membership';
 import * as z from 'zod';
 import { STORE_PREFIX } from '../data-format';
@@ -11,7 +11,6 @@ import type { RestoreStep, SnapshotSource, SnapshotStatus } from './snapshot-sou
 
 /** First bytes of a snapshot file in the format of release 0.1. */
 export const FIRST_FORMAT_MAGIC = Buffer.from('SYNODSNP');
-const FORMAT = 1;
 const BLOCK = { header: 1, records: 2, end: 3 } as const;
 const BLOCK_HEAD_BYTES = 9;
 const DIGEST_BYTES = 32;
@@ -70,10 +69,10 @@ export class FirstFormatFile implements SnapshotSource {
   static async open(path: string, file: FileHandle): Promise<FirstFormatFile> {
     const opened = new FirstFormatFile(path, file, (await file.stat()).size);
     const format = (await opened.take(FIRST_FORMAT_MAGIC.length + 4)).readUInt32BE(FIRST_FORMAT_MAGIC.length);
-    if (format === FORMAT) return opened;
+    if (format === FORMATS.firstSnapshot) return opened;
     throw new SynodError(
       'invalid-argument',
-      `${path} has format ${format}, this release reads ${FORMAT}; use the release that saved it`,
+      `${path} has format ${format}, this release reads ${FORMATS.firstSnapshot}; use the release that saved it`,
     );
   }
 

@@ -1,8 +1,8 @@
 import { type mapreduceV1, messageCodec } from '@synod/messages';
-import type { Protocol } from '@synod/runtime';
+import { FORMATS, type Protocol } from '@synod/runtime';
 
 /** Version that the worker announces in its Hello. */
-export const PROTOCOL_VERSION = 2;
+export const PROTOCOL_VERSION = FORMATS.workerSession;
 
 /** Message from a worker to the master, as defined in protos/synod/mapreduce/v1/master.proto. */
 export type WorkerMessage = mapreduceV1.WorkerMessage;

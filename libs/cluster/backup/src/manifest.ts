@@ -1,4 +1,4 @@
-import { type Disk, SynodError } from '@synod/runtime';
+import { type Disk, FORMATS, SynodError } from '@synod/runtime';
 import * as z from 'zod';
 import { damaged, readFile, sha256, writeFile } from './files';
 import type { Part } from './part';
@@ -12,7 +12,7 @@ export interface Manifest {
 }
 
 const FILE = 'manifest.json';
-const FORMAT = 1;
+const FORMAT = FORMATS.backup;
 
 const envelopeSchema = z.object({ format: z.int(), sha256: z.string(), backup: z.looseObject({}) });
 const manifestSchema = z.object({

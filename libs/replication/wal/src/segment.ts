@@ -1,4 +1,4 @@
-import { crc32, type Disk, type DiskFile, SynodError } from '@synod/runtime';
+import { crc32, type Disk, type DiskFile, FORMATS, SynodError } from '@synod/runtime';
 
 /**
  * Size of a segment header, in bytes. The layout of the header is the same in every format, so that any release can recognize a log:
@@ -15,7 +15,7 @@ import { crc32, type Disk, type DiskFile, SynodError } from '@synod/runtime';
  */
 export const SEGMENT_HEADER_BYTES = 64;
 const MAGIC = Buffer.from('SYNODWAL');
-export const SEGMENT_FORMAT = 1;
+export const SEGMENT_FORMAT = FORMATS.logSegment;
 
 export interface SegmentHeader {
   readonly format: number;

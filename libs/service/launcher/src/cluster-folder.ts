@@ -2,15 +2,14 @@ import { link, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import * as z from 'zod';
 import { SERVICES } from '@synod/metadata';
-import { SynodError } from '@synod/runtime';
+import { FORMATS, SynodError } from '@synod/runtime';
 import type { ClusterPlan } from './cluster-plan';
 
 const FILE = 'cluster.json';
-const FORMAT = 1;
 
 const portSchema = z.number().int().min(1).max(65_535);
 const clusterFile = z.object({
-  format: z.literal(FORMAT),
+  format: z.literal(FORMATS.clusterFolder),
   processes: z.array(
     z.object({
       service: z.enum(SERVICES),
@@ -60,7 +59,11 @@ export async function savePlan(folder: string, plan: ClusterPlan): Promise<void>
 /** Writes a plan to a temporary file, and returns the path. Omits the path of the certificates, so that the cluster's folder can be moved. */
 async function writeDraft(file: string, { processes, security }: ClusterPlan): Promise<string> {
   const draft = `${file}.${process.pid}`;
-  const content = { format: FORMAT, processes, security: security && { jobFolders: security.jobFolders } };
+  const content = {
+    format: FORMATS.clusterFolder,
+    processes,
+    security: security && { jobFolders: security.jobFolders },
+  };
   await writeFile(draft, `${JSON.stringify(content, null, 2)}\n`, { flush: true });
   return draft;
 }
@@ -83,7 +86,7 @@ export async function loadPlan(folder: string): Promise<ClusterPlan | undefined>
     const [issue] = parsed.error.issues;
     throw new SynodError(
       'failed-precondition',
-      `${file} is not a cluster file of format ${FORMAT} (${issue?.path.join('.') ?? ''}: ${issue?.message ?? ''}); use another --data folder or the release that wrote it`,
+      `${file} is not a cluster file of format ${FORMATS.clusterFolder} (${issue?.path.join('.') ?? ''}: ${issue?.message ?? ''}); use another --data folder or the release that wrote it`,
     );
   }
   const { processes, security } = parsed.data;

@@ -1,7 +1,9 @@
 import {
   type Cancel,
   type Connection,
+  FORMATS,
   type Log,
+  OLDEST_FORMATS,
   posesAs,
   type Protocol,
   type Random,
@@ -35,12 +37,8 @@ export interface PeerEvents {
   processEnded(nodeId: NodeId): void;
 }
 
-/**
- * Default peer protocol versions: `speaks` is the current version, and `understands` is the oldest one supported. Increase `speaks`
- * whenever messages, log entries or snapshots change in a way that the previous release cannot read. Version 2 added the `separate` command
- * to the coordination service's log.
- */
-const RELEASE: PeerRelease = { speaks: 2, understands: 1 };
+/** Default peer protocol versions, which are those of the consensus service. */
+const RELEASE: PeerRelease = { speaks: FORMATS.consensusPeers, understands: OLDEST_FORMATS.consensusPeers };
 
 const BACKOFF_MIN_US = 50_000;
 /** Maximum jitter added to the reconnect backoff. Kept low, so that a brief network failure does not become a long outage. */
