@@ -6,7 +6,6 @@ import { storageProtocol, type StorageRequest, type StorageResponse } from '@syn
 import type { GroupStatus, NodeId, ReconfigurableGroup } from '@synod/groups';
 import type { ShardId } from '@synod/two-phase-commit';
 import { BackgroundTasks } from './background-task';
-import { checkTtlAllowed } from './expiry/upgrade-gate';
 import { Admission, otherCluster } from './health/admission';
 import { DigestChecks } from './health/digest-checks';
 import { DiskSpace } from './health/disk-space';
@@ -19,6 +18,8 @@ import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
 import { LocalFirstRouter } from './local-first-router';
 import type { StorageNodeOptions } from './node-options';
+import { checkTtlAllowed } from './older-formats/ttl-gate';
+import { UpgradeFence } from './older-formats/upgrade-fence';
 import { Mover } from './replicas/mover';
 import { PeerAddresses } from './replicas/peer-addresses';
 import { Reconciler } from './replicas/reconciler';
@@ -26,7 +27,6 @@ import { Reporter } from './replicas/reporter';
 import { ShardReplicas } from './replicas/shard-replicas';
 import { ShardSizes } from './replicas/shard-sizes';
 import { Throttle } from './replicas/throttle';
-import { UpgradeFence } from './replicas/upgrade-fence';
 import { AUDIENCES, authorize } from './request-access';
 
 /** Maximum number of requests that this node handles at the same time. */
@@ -214,6 +214,7 @@ export class StorageNode {
     return new ShardHost({
       shard,
       shardCount,
+      initialStoreVersion: this.routing.cluster?.initialStoreVersion ?? 1,
       ports,
       timestamps: this.timestamps,
       flow: this.flow,

@@ -20,6 +20,8 @@ export interface ClusterShape {
   readonly shards: number;
   /** Number of storage nodes that must be registered before the planner assigns the shards. */
   readonly foundingStorageNodes: number;
+  /** Highest store version in which a new cluster may begin. By default, the newest version that all storage nodes support. */
+  readonly initialStoreVersion?: number | undefined;
 }
 
 /** Assigns shards to storage nodes, and moves replicas when the nodes change. Works only while this member is the leader. */
@@ -33,8 +35,8 @@ export class ClusterPlanner implements BackgroundTask {
 
   lead(): void {
     this.resign();
-    const { clusterId, shards: shardCount, foundingStorageNodes: bootstrapNodes } = this.shape;
-    const cluster = { clusterId, shardCount, hash: SLOT_HASH };
+    const { clusterId, shards: shardCount, foundingStorageNodes: bootstrapNodes, initialStoreVersion } = this.shape;
+    const cluster = { clusterId, shardCount, hash: SLOT_HASH, initialStoreVersion };
     const placed = ({ shard, members }: ShardPlacement): void =>
       this.ports.audit?.recordOwn('ShardPlace', { shard, nodes: members.map(({ nodeId }) => nodeId).join() });
     const ordered = (move: LogFields): void => this.ports.audit?.recordOwn('ShardMove', move);

@@ -28,9 +28,11 @@ const store = {
 let bench: ShardBench;
 let driver: FloorDriver;
 
-beforeEach(() => {
-  bench = new ShardBench(2, { collectRows: 2, sessionRetentionMs: 5_000 });
-  store.settings.storeVersion = STORE_VERSION;
+beforeEach(() => createCluster(STORE_VERSION));
+
+function createCluster(storeVersion: number): void {
+  bench = new ShardBench(2, { collectRows: 2, sessionRetentionMs: 5_000 }, storeVersion);
+  store.settings.storeVersion = storeVersion;
   const node = {
     replicas: { hosts: new Map([[0, { leads: true }]]) },
     routing: { shardCount: 2, store },
@@ -40,7 +42,7 @@ beforeEach(() => {
     request: (shard, request) =>
       bench.unreachable.has(shard) ? Promise.reject(new SynodError('unavailable', 'cut off')) : bench.send(request),
   });
-});
+}
 
 /**
  * Advances the simulated time in steps of one second. Each step ticks the garbage-collection driver, and then runs garbage collection on
@@ -68,6 +70,7 @@ function rowKinds(shard: number): (string | undefined)[] {
   return [...rows].map(({ key }) => Object.entries(ROWS).find(([, kind]) => kind === key[prefixOf(shard).length])?.[0]);
 }
 
+const versionRows = (): number => rowKinds(0).filter((kind) => kind === 'versions').length;
 const hold = (readTs: Timestamp) => bench.ask({ kind: 'hold', shard: 0, readTs });
 
 it('deleted keys, records, outcomes and idle sessions leave no rows', async () => {
@@ -161,7 +164,7 @@ it('a forgotten commit is neither repeated nor reported as aborted', async () =>
 });
 
 it('the record of an undated id stays until the upgrade is finalized, and then expires for good', async () => {
-  store.settings.storeVersion = 2;
+  createCluster(2);
   const commit = () => bench.ask(onePhaseOf(0, { txn: 'undated', priority: bench.now(), writes: { '0/a': 'x' } }));
   await commit();
   const record = committed(bench.clock);
@@ -210,9 +213,26 @@ it.each([0, 10])('an idle store collects the abort of an id that is %d s ahead',
   expect(rowKinds(0)).toEqual(['floor']);
 });
 
+it('a new cluster stores its first value once, also after a restart', async () => {
+  await write({ '0/a': 'x' });
+  expect(versionRows()).toBe(1);
+  await bench.failOver(0);
+  await write({ '0/b': 'x' });
+  expect(versionRows()).toBe(2);
+});
+
+it('a cluster that began in store version 3 stores values twice until its first round, as that release does', async () => {
+  createCluster(3);
+  await write({ '0/a': 'x' });
+  expect(versionRows()).toBe(2);
+  await pass(4);
+  await bench.failOver(0);
+  await write({ '0/b': 'x' });
+  expect(versionRows()).toBe(2);
+});
+
 it('values are stored twice until the upgrade is finalized, and once afterwards', async () => {
-  const versionRows = (): number => rowKinds(0).filter((kind) => kind === 'versions').length;
-  store.settings.storeVersion = 2;
+  createCluster(2);
   await write({ '0/a': 'x' });
   await pass(8);
   expect(versionRows()).toBe(2);

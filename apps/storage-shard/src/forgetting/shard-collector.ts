@@ -83,12 +83,12 @@ export class ShardCollector {
 
   private async collectVersions(term: Term): Promise<void> {
     // Before the cutover, an overwrite relies on the copy in the history.
-    const keepsCopies = this.state.limits.cutoverTs === undefined;
+    const { keepsDuplicates } = this.state;
     let kept = 0;
     const versions: VersionId[] = [];
     for await (const { garbage, visited } of this.state.rows.oldVersions(this.options.collectRows)) {
       this.leadership.assertStill(term);
-      const removable = keepsCopies ? garbage.filter(({ kind }) => kind !== 'copy') : garbage;
+      const removable = keepsDuplicates ? garbage.filter(({ kind }) => kind !== 'copy') : garbage;
       kept += visited - removable.length;
       versions.push(...removable);
       // Each command waits for the log. To keep up, a command must remove more versions than a batch of writes can add.

@@ -73,7 +73,6 @@ describe('a mutation', () => {
   });
 
   it('reads one row from the store for each put', async () => {
-    await bench.ask({ kind: 'raise-floor', shard: 0, floor: 0n, horizon: 0n, clockTs: 0n, cutoverTs: 1n });
     const [store] = (bench.shards[0] as BenchShard).stores;
     const reads = jest.fn();
     const run = store.transaction.bind(store);

@@ -54,6 +54,8 @@ const TRUSTED_TS_LEAD = 1_000n << LOGICAL_BITS;
 export interface ShardHostParts {
   readonly shard: ShardId;
   readonly shardCount: number;
+  /** Store version in which the cluster was created. */
+  readonly initialStoreVersion: number;
   readonly ports: {
     readonly clock: Clock;
     readonly timers: Timers;
@@ -99,7 +101,7 @@ export class ShardHost {
   constructor(private readonly parts: ShardHostParts) {
     const { shard, ports, router, timestamps, addressOf } = parts;
     this.options = { ...DEFAULT_SHARD_OPTIONS, ...parts.options };
-    this.stateMachine = new ShardStateMachine(shard, (event) => this.locksChanged(event));
+    this.stateMachine = new ShardStateMachine(shard, (event) => this.locksChanged(event), parts.initialStoreVersion);
     this.digesting = new DigestingMachine(this.stateMachine);
     this.leadership = new Leadership(`shard ${shard}`, addressOf, () => this.resolves.flush());
     this.inDoubt = new InDoubt(ports.clock);

@@ -87,6 +87,7 @@ export class ShardReplicas {
   /** Starts this node's replicas: those recorded in the write-ahead log, and those assigned to the node when the cluster was created. */
   async start(bootstrapped: BootstrappedCluster): Promise<void> {
     this.placements = bootstrapped.placements;
+    this.rejectPeersBelow(bootstrapped.cluster.initialStoreVersion ?? 1);
     const shards = await Promise.all(this.shardsToHost().map(([shard, bootstrap]) => this.load(shard, bootstrap)));
     if (this.stopped) return this.replication.stop();
     for (const shard of shards) this.add(shard);

@@ -16,7 +16,6 @@ import {
   type PointStore,
   readRange,
   successor,
-  SynodError,
   type PointTransaction,
 } from '@synod/runtime';
 import {
@@ -305,19 +304,6 @@ export class ShardRowsReader extends ShardRows {
   async allSessions(): Promise<Session[]> {
     return (await readRange(this.store, this.keys.all(ROWS.sessions))).map(({ value }) => decodeSession(value));
   }
-
-  /**
-   * Rejects a snapshot that comes from a node with data folder format 1. Reads would not find the snapshot's values, because that format
-   * uses an old row layout.
-   */
-  async checkFormat(): Promise<void> {
-    const former = await readRange(this.store, { ...this.keys.all(ROWS.formerVersions), limit: 1 });
-    if (former.length === 0) return;
-    throw new SynodError(
-      'failed-precondition',
-      'a storage node of an earlier release sent a snapshot; upgrade all storage nodes, then start this node again',
-    );
-  }
 }
 
 /** Writable view of a shard's rows within one store transaction. */
@@ -326,6 +312,7 @@ export class ShardRowsWriter extends ShardRows {
     private readonly transaction: PointTransaction,
     keys: RowKeys,
     memory: ShardMemory,
+    private readonly versions: Pick<Versions, 'put'> = keys.versions,
   ) {
     super(transaction, keys, memory);
   }
@@ -375,9 +362,7 @@ export class ShardRowsWriter extends ShardRows {
   putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {
     this.memory.versionsWritten++;
     this.memory.bytesWritten += value?.length ?? 0;
-    const { versions } = this.keys;
-    if (this.memory.limits.cutoverTs === undefined) versions.putTwice(this.transaction, key, commitTs, value, deadline);
-    else versions.put(this.transaction, key, commitTs, value, deadline);
+    this.versions.put(this.transaction, key, commitTs, value, deadline);
     if (deadline !== undefined) this.keys.deadlines.set(this.transaction, key, deadline);
   }
 

@@ -1,7 +1,7 @@
 import { invariant, unreachable } from '@synod/invariant';
 import type { StateMachine } from '@synod/groups';
 import type { BatchResult } from '@synod/messages';
-import { crc32, type PointStore, type PointTransaction } from '@synod/runtime';
+import { crc32, type PointStore, type PointTransaction, STORE_VERSION } from '@synod/runtime';
 import {
   beganBefore,
   type Change,
@@ -20,6 +20,8 @@ import {
 } from '@synod/two-phase-commit';
 import { expire } from '../expiry/expire';
 import { type FloorState, raised, withHold } from '../forgetting/floor';
+import { duplicating, keepsDuplicates, type VersionWriter } from '../older-formats/duplicated-versions';
+import { rejectFirstLayout } from '../older-formats/first-snapshots';
 import { decodeCommand, encodedMutationsOf, type Garbage, isUnordered, type ShardCommand } from './commands';
 import { keyBytes } from './key-text';
 import type { Prepared } from './lock-table';
@@ -71,12 +73,15 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   /** Rows that `preload` has read for the next `load`. */
   private preloaded: { prefix: Buffer; prepared: Prepared[]; sessions: Session[] } | undefined;
   private keys!: RowKeys;
+  private versions!: VersionWriter;
   private rows_!: ShardRowsReader;
 
   constructor(
     private readonly shard: ShardId,
     /** Called after each lock change is written to the store. The calls follow log order. */
     private readonly locksChanged: (event: LockEvent) => void,
+    /** Store version in which the cluster was created. The default is safe for a reader: it loses no version of an older layout. */
+    private readonly initialStoreVersion = STORE_VERSION,
   ) {}
 
   /** Read-only view of the applied state. Available after `load`. */
@@ -93,6 +98,11 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     return this.memory.limits;
   }
 
+  /** Whether the shard still has the layout of store version 2. */
+  get keepsDuplicates(): boolean {
+    return keepsDuplicates(this.initialStoreVersion, this.limits);
+  }
+
   /** Time at which the longest-idle session was last used; undefined if there are no sessions. */
   get oldestSessionTs(): Timestamp | undefined {
     return this.sessions.oldestTs;
@@ -104,8 +114,13 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   async preload(prefix: Buffer, store: PointStore): Promise<void> {
-    const rows = new ShardRowsReader(store, new RowKeys(prefix), this.memory);
-    const [prepared, sessions] = await Promise.all([rows.allPrepared(), rows.allSessions(), rows.checkFormat()]);
+    const keys = new RowKeys(prefix);
+    const rows = new ShardRowsReader(store, keys, this.memory);
+    const [prepared, sessions] = await Promise.all([
+      rows.allPrepared(),
+      rows.allSessions(),
+      rejectFirstLayout(store, keys),
+    ]);
     this.preloaded = { prefix, prepared, sessions };
   }
 
@@ -119,12 +134,13 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     this.preloaded = undefined;
     this.highest = highestTs;
     this.memory.limits = this.rows.storedLimits();
+    this.chooseLayout();
     this.locks.load(prepared);
     this.sessions = new Sessions(sessions, sessionFloor);
   }
 
   apply(transaction: PointTransaction, bytes: Uint8Array): ShardResult {
-    const rows = new ShardRowsWriter(transaction, this.keys, this.memory);
+    const rows = new ShardRowsWriter(transaction, this.keys, this.memory, this.versions);
     const command = decodeCommand(bytes);
     if (!isUnordered(bytes) && !this.advanceTo(command)) return { kind: 'stale-timestamp', highestTs: this.highest };
     switch (command.kind) {
@@ -161,6 +177,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
         return { kind: 'done' };
       case 'raise-floor':
         rows.putLimits(raised(this.limits, command));
+        this.chooseLayout();
         for (const { lock } of this.locks.all()) invariant(!this.isForgotten(lock.txn), 'horizon-respects-locks');
         return { kind: 'done' };
       case 'collect':
@@ -179,6 +196,10 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     const events = this.events;
     this.events = [];
     for (const event of events) this.locksChanged(event);
+  }
+
+  private chooseLayout(): void {
+    this.versions = this.keepsDuplicates ? duplicating(this.keys.versions) : this.keys.versions;
   }
 
   /**

@@ -1,6 +1,6 @@
 import { ManualTime } from '@synod/metadata/testing';
 import { isJobRowKey, type StorageRequest, type StorageResponse } from '@synod/messages';
-import { noProbes, silentLog, SynodError } from '@synod/runtime';
+import { noProbes, silentLog, STORE_VERSION, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { ReadBudget } from '../host/read-budget';
@@ -44,6 +44,7 @@ export class ShardBench {
   constructor(
     private readonly shardCount: number,
     options: Partial<ShardHostOptions> = {},
+    private readonly initialStoreVersion = STORE_VERSION,
   ) {
     this.shards = Array.from({ length: shardCount }, (_, shard) => this.shard(shard, options));
     for (const { group } of this.shards) group.appoint('s1');
@@ -104,6 +105,7 @@ export class ShardBench {
         readBudget: new ReadBudget(this.time),
         shard,
         shardCount: this.shardCount,
+        initialStoreVersion: this.initialStoreVersion,
         ports: {
           clock: this.time,
           timers: this.time,

@@ -39,6 +39,8 @@ export interface ClusterRecord {
    * function must not use this cluster.
    */
   readonly hash: string;
+  /** Store version in which the cluster was created. It decides the layout in which shards begin. Planners before version 4 omit it. */
+  readonly initialStoreVersion?: number | undefined;
 }
 
 /** Registration of a running node. It expires with the node's lease. */
@@ -152,7 +154,12 @@ export const WEIGHT_RANGE = { min: 0.01, max: 100 } as const;
 export const weight = z.number().min(WEIGHT_RANGE.min).max(WEIGHT_RANGE.max);
 
 export const clusterCodec: MetadataCodec<ClusterRecord> = codec(
-  z.object({ clusterId: name, shardCount: z.int().min(1).max(16_384), hash: name }),
+  z.object({
+    clusterId: name,
+    shardCount: z.int().min(1).max(16_384),
+    hash: name,
+    initialStoreVersion: z.int().min(1).optional(),
+  }),
 );
 
 export const nodeCodec: MetadataCodec<NodeRegistration> = codec(

@@ -1,8 +1,9 @@
 import { SLOT_HASH } from '@synod/consistent-hashing';
 import { type Log, noProbes, silentLog } from '@synod/runtime';
+import { settingsCodec, settingsKey } from './store/records';
 import { ManualTime } from './testing/manual-time';
 import { MemoryCoordination } from './testing/memory-coordination';
-import { clusterKey, nodeCodec, nodeKey, placementCodec, placementKey } from './metadata';
+import { clusterCodec, clusterKey, nodeCodec, nodeKey, placementCodec, placementKey } from './metadata';
 import { PlacementView } from './placement';
 import { Planner, PLANNER_DEFAULTS, type PlannerOptions } from './planner';
 
@@ -44,7 +45,7 @@ describe('Planner', () => {
     await time.advance(500_000);
     expect(planner.status).toEqual({ state: 'bootstrapped' });
     const bootstrapped = await time.until(new PlacementView(ports).whenBootstrapped());
-    expect(bootstrapped.cluster).toEqual(options.cluster);
+    expect(bootstrapped.cluster).toEqual({ ...options.cluster, initialStoreVersion: 1 });
     const led = new Map<string, number>();
     for (const { members } of bootstrapped.placements) {
       expect(members.map((member) => member.replicaId)).toEqual([1, 2, 3]);
@@ -54,6 +55,23 @@ describe('Planner', () => {
     }
     expect([...led.values()].sort()).toEqual([5, 5, 6]);
     expect(warnings).toEqual([]);
+  });
+
+  it.each([
+    [[4, 4, 4], 4],
+    [[4, 3, 4], 3],
+    [[5, 5, 5], 4],
+  ])('creates a cluster of nodes with the store versions %j in version %d', async (versions, expected) => {
+    const { coordination, time, plan } = bench();
+    for (const [index, storeVersion] of versions.entries()) {
+      const nodeId = `s${index}`;
+      const node = { service: 'storage-shard', nodeId, incarnation: 'disk', address: 'host:1', storeVersion } as const;
+      coordination.put(nodeKey('storage-shard', nodeId), nodeCodec.encode(node));
+    }
+    plan();
+    await time.advance(500_000);
+    expect(clusterCodec.decode(coordination.get(clusterKey())!).initialStoreVersion).toBe(expected);
+    expect(settingsCodec.decode(coordination.get(settingsKey())!).storeVersion).toBe(expected);
   });
 
   it('bootstraps without replication, and warns, when too few nodes came in time', async () => {

@@ -21,7 +21,7 @@ import { Rebalancer, type RebalancerEvents } from './store/rebalancer';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, STORE_VERSION } from './store/records';
 
 export interface PlannerOptions extends RebalancerEvents {
-  /** Settings for a new cluster. Ignored if the cluster exists already. */
+  /** Settings for a new cluster. Ignored if the cluster exists already. A storage node of an earlier release lowers `initialStoreVersion`. */
   readonly cluster: ClusterRecord;
   /** Number of storage nodes to wait for before the shards are created. */
   readonly bootstrapNodes: number;
@@ -192,11 +192,14 @@ export class Planner {
       this.ports.probes.sometimes('bootstrap-without-replication');
     }
     const placements = initialPlacements(cluster.shardCount, replicas, nodes);
-    const storeVersion = Math.min(STORE_VERSION, ...nodes.map((node) => node.storeVersion ?? 1));
+    const storeVersion = Math.min(
+      cluster.initialStoreVersion ?? STORE_VERSION,
+      ...nodes.map((node) => node.storeVersion ?? 1),
+    );
     const settings = { ...DEFAULT_SETTINGS, replicas: wanted, storeVersion };
     const puts: Operation[] = [
       { kind: 'put', key: settingsKey(), value: settingsCodec.encode(settings) },
-      { kind: 'put', key: clusterKey(), value: clusterCodec.encode(cluster) },
+      { kind: 'put', key: clusterKey(), value: clusterCodec.encode({ ...cluster, initialStoreVersion: storeVersion }) },
       ...placements.map((placement): Operation => ({
         kind: 'put',
         key: placementKey(placement.shard),

@@ -151,7 +151,7 @@ export class Versions {
   }
 
   /**
-   * Writes the newest version of a key, plus a duplicate in the history, as earlier releases do.
+   * Writes the newest version of a key, plus a duplicate in the history, as store versions 1 and 2 do for every write.
    * This method does not move the replaced version into the history: it relies on that version's duplicate. Never call it after a `put`, or
    * after a duplicate was removed, because the replaced version would be lost.
    */

@@ -2,7 +2,7 @@ import type { Routing } from '@synod/client';
 import { STORE_VERSION } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { StorageNodeOptions } from '../node-options';
-import type { ShardReplicas } from './shard-replicas';
+import type { ShardReplicas } from '../replicas/shard-replicas';
 
 /**
  * Task that follows the store version. It prevents releases that do not support that version from connecting to this node or opening its
