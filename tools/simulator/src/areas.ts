@@ -7,6 +7,7 @@ import { CLUSTER_STATES, CONSENSUS_STATES, ELASTIC_STATES, STORE_STATES } from '
 import { clusterScenario, storeScenario } from './scenarios';
 import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
+import { sometimesUpgraded, UPGRADE_STATES } from './upgrade';
 import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
@@ -26,8 +27,8 @@ interface Area {
 
 export const AREAS: Readonly<Record<AreaName, Area>> = {
   store: {
-    runSeed: (options) => runClusterSeed(storeScenario(options.seed), options),
-    rareStates: STORE_STATES,
+    runSeed: (options) => runClusterSeed(sometimesUpgraded(storeScenario(options.seed), options.seed), options),
+    rareStates: [...STORE_STATES, ...UPGRADE_STATES],
     rareStatesFromSeeds: 200,
   },
   backup: {
@@ -36,8 +37,8 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStatesFromSeeds: 100,
   },
   forgetting: {
-    runSeed: (options) => runClusterSeed(forgettingScenario(options.seed), options),
-    rareStates: FORGETTING_STATES,
+    runSeed: (options) => runClusterSeed(sometimesUpgraded(forgettingScenario(options.seed), options.seed), options),
+    rareStates: [...FORGETTING_STATES, ...UPGRADE_STATES],
     rareStatesFromSeeds: 200,
   },
   elastic: {
@@ -46,8 +47,8 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStatesFromSeeds: 200,
   },
   cluster: {
-    runSeed: (options) => runClusterSeed(clusterScenario(options.seed), options),
-    rareStates: CLUSTER_STATES,
+    runSeed: (options) => runClusterSeed(sometimesUpgraded(clusterScenario(options.seed), options.seed), options),
+    rareStates: [...CLUSTER_STATES, ...UPGRADE_STATES],
     rareStatesFromSeeds: 200,
   },
   consensus: { runSeed: runConsensusSeed, rareStates: CONSENSUS_STATES, rareStatesFromSeeds: 1000 },

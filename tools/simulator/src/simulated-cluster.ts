@@ -38,6 +38,8 @@ export interface ClusterShape {
   readonly checkPeriodUs?: number;
   /** Whether storage nodes and coordinators check their callers. */
   readonly secure?: boolean;
+  /** Store version in which the cluster begins. By default, the newest. */
+  readonly initialStoreVersion?: number;
 }
 
 /** Returns the key prefix under which a group keeps its state. */
@@ -203,6 +205,7 @@ export class SimulatedCluster {
       clusterId: node.cluster.clusterId,
       shards: this.shape.shards,
       foundingStorageNodes: this.shape.storage,
+      initialStoreVersion: this.shape.initialStoreVersion,
     };
     node.tasks.add(new ClusterPlanner({ ...ports, coordination }, shape));
     this.joined.set(name, node.cluster.clusterId);
