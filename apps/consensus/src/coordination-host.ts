@@ -8,6 +8,7 @@ import { SimpleTokens } from './auth/simple-tokens';
 import type { TokenProvider } from './auth/token-provider';
 import { checkTxnSize } from './auth/txn-size';
 import type { BackgroundTasks } from './background-task';
+import { AbsentMembers } from './health/absent-members';
 import { Alarms } from './health/alarms';
 import { CorruptionAlarm } from './health/corruption-alarm';
 import { Quota, type QuotaLimits, type StorageGauge } from './health/quota';
@@ -67,7 +68,7 @@ export interface CoordinationHostOptions {
   readonly machine: EtcdStateMachine;
   /** Background tasks to notify of Paxos and state machine events. `CoordinationHost` registers its own tasks here too. */
   readonly tasks: BackgroundTasks;
-  readonly members: Pick<Membership, 'numberOf' | 'includes' | 'change' | 'allSpeak'>;
+  readonly members: Pick<Membership, 'numberOf' | 'includes' | 'progressOf' | 'change' | 'allSpeak'>;
   /** Link for forwarding requests to the leader. Used only while another member is the leader. */
   readonly link: LeaderLink;
   /** Provider that issues and checks login tokens. The default, `SimpleTokens`, replicates random tokens through the log. */
@@ -144,9 +145,10 @@ export class CoordinationHost {
     const separation = new Separation(ports, keySpaces, store, members, commands);
     const leaseCommands = new LeaseCommands(ports, commands, alarms);
     const lessor = new Lessor(ports, keySpaces, store, leaseCommands);
+    const self = (): bigint => members.numberOf(nodeId);
     const corruption = new CorruptionAlarm(ports, {
       alarms,
-      self: () => members.numberOf(nodeId),
+      self,
       isMember: (member) => members.includes(member),
       differs: () => options.stateDiffers?.(),
     });
@@ -160,7 +162,7 @@ export class CoordinationHost {
     const identification = security ? 'secure' : options.certificatesName ? 'certificates' : 'tokens';
     this.gatekeeper = new Gatekeeper(authorities, store, tokens, readBarrier, identification);
     const { storage, retention } = maintenance;
-    this.quota = storage && new Quota(ports, storage.gauge, storage.limits, alarms, members.numberOf(nodeId));
+    this.quota = storage && new Quota(ports, storage.gauge, storage.limits, alarms, self);
     const { access, gate, gatekeeper, quota } = this;
     this.proposals = new Proposals({ access, gate, gatekeeper, limits, alarms, quota });
     const { proposals } = this;
@@ -179,6 +181,7 @@ export class CoordinationHost {
       new CompactionSteps(ports.timers, keySpace, store, commands),
       this.waits,
       corruption,
+      new AbsentMembers(ports, { alarms, members, commands, electionTimeoutUs }),
       ...(quota === undefined ? [] : [quota]),
       ...(retention === undefined ? [] : [new AutoCompaction(ports, retention, this)]),
     );

@@ -89,4 +89,5 @@ export const CONSENSUS_STATES: readonly string[] = [
   'deleted-without-space',
   'compacted-without-space',
   'put-accepted-after-full-disk',
+  'alarm-of-absent-member-ended',
 ];

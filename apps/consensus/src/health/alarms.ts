@@ -7,6 +7,18 @@ import type { KeySpace } from '../state/key-space';
 import type { Alarm, AlarmChange, Revision } from '../state/requests';
 import type { ApplyResult } from '../state/results';
 
+/**
+ * Returns the mark that replaces a member's CORRUPT alarm while the member is absent. The mark is an automatic alarm without a type: every
+ * release can store it, and it forbids nothing.
+ */
+export function suspended(member: bigint): Alarm {
+  return { member, type: 'none', automatic: true };
+}
+
+export function isSuspended({ type, automatic }: Alarm): boolean {
+  return type === 'none' && automatic;
+}
+
 /** Reads the cluster's alarms from this member's state, and changes them through the log. */
 export class Alarms implements BackgroundTask {
   /** Cached alarms. Reset to undefined when the state changes. */
@@ -25,11 +37,16 @@ export class Alarms implements BackgroundTask {
 
   /** Active alarms according to this member's state. This state may lag behind the leader's. */
   get raised(): readonly Alarm[] {
+    return this.stored.filter((alarm) => !isSuspended(alarm));
+  }
+
+  /** Active and suspended alarms according to this member's state. */
+  get stored(): readonly Alarm[] {
     return (this.cached ??= this.keySpace.meta(this.store).alarms);
   }
 
   isRaised(type: Alarm['type']): boolean {
-    return isRaised(this.raised, type);
+    return isRaised(this.stored, type);
   }
 
   /** Returns all raised alarms. The read is linearizable. */

@@ -1,7 +1,6 @@
-import type { Cancel, Log, Timers } from '@synod/runtime';
+import type { Cancel, Timers } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
-import type { Alarm } from '../state/requests';
-import type { Alarms } from './alarms';
+import { type Alarms, isSuspended } from './alarms';
 
 /** Interval at which this member checks for a corruption alarm about itself. */
 const CHECK_US = 1_000_000;
@@ -17,21 +16,18 @@ export interface CorruptionAlarmOptions {
 }
 
 /**
- * Raises a CORRUPT alarm when the members' states differ, and clears the alarm after the repair.
+ * Raises a CORRUPT alarm when the members' states differ, and starts the repair if the alarm names this member.
  *
  * If a majority agrees on one state, the alarm names the member whose state differs. That member leaves the cluster, and rejoins as a new
- * replica with the majority's state. The leader then clears the alarm.
+ * replica with the majority's state. The leader then clears the alarm (see `AbsentMembers`).
  *
  * If no majority agrees, the correct state is unknown. In that case the alarm names no member, and stays until an operator clears it.
  */
 export class CorruptionAlarm implements BackgroundTask {
   private cancel: Cancel;
-  private leads = false;
-  private reported = false;
-  private clearing = false;
 
   constructor(
-    private readonly ports: { readonly timers: Timers; readonly log: Log },
+    private readonly ports: { readonly timers: Timers },
     private readonly options: CorruptionAlarmOptions,
   ) {
     this.cancel = ports.timers.after(CHECK_US, () => this.check());
@@ -49,38 +45,20 @@ export class CorruptionAlarm implements BackgroundTask {
     await alarms.changeAutomatically('raise', { member, type: 'corrupt' });
   }
 
-  lead(): void {
-    this.leads = true;
-  }
-
-  resign(): void {
-    this.leads = false;
-  }
-
   stop(): void {
     this.cancel();
   }
 
   private check(): void {
-    const { alarms, self, isMember, differs } = this.options;
-    for (const alarm of alarms.raised) {
-      if (alarm.type !== 'corrupt' || !alarm.automatic || alarm.member === 0n) continue;
-      if (alarm.member === self() && !this.reported) {
-        this.reported = true;
-        differs();
-      }
-      if (this.leads && !isMember(alarm.member)) void this.clear(alarm);
-    }
-    this.cancel = this.ports.timers.after(CHECK_US, () => this.check());
-  }
-
-  private async clear(alarm: Alarm): Promise<void> {
-    if (this.clearing) return;
-    this.clearing = true;
-    this.ports.log.info('the member whose state differed is gone; clearing the CORRUPT alarm', {
-      member: alarm.member,
-    });
-    await this.options.alarms.changeAutomatically('clear', alarm);
-    this.clearing = false;
+    const { alarms, self, differs } = this.options;
+    const named = alarms.stored.some(
+      (alarm) =>
+        alarm.automatic &&
+        alarm.member !== 0n &&
+        alarm.member === self() &&
+        (alarm.type === 'corrupt' || isSuspended(alarm)),
+    );
+    if (named) differs();
+    else this.cancel = this.ports.timers.after(CHECK_US, () => this.check());
   }
 }

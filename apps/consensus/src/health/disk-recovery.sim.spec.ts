@@ -287,6 +287,27 @@ describe('a member whose state differs from the others', () => {
     },
   );
 
+  // Invariant `absent-member-blocks-nothing`.
+  it('does not stop writes while it is dead, and is replaced when it returns, without another comparison', async () => {
+    const cluster = new Cluster(8);
+    cluster.start();
+    await cluster.serves();
+    const leader = cluster.leader!;
+    const wrong = cluster.members.find(({ node }) => node !== leader)!;
+    const oldFolder = wrong.incarnation;
+    wrong.kill();
+    // The member dies before it learns of the alarm. Its state is equal, so only the alarm can cause its replacement.
+    const member = leader.membership.numberOf(wrong.machine.name);
+    await cluster.settle(leader.host.alarms.changeAutomatically('raise', { member, type: 'corrupt' }));
+    await expect(cluster.settle(leader.host.put(put('k', 'v'), 'client'))).rejects.toMatchObject({ code: 'corrupt' });
+    await cluster.pass(7);
+    expect(leader.host.alarms.raised).toEqual([]);
+    await cluster.settle(leader.host.put(put('k', 'v'), 'client'));
+    wrong.machine.start();
+    expect(await cluster.world.run(() => wrong.incarnation !== oldFolder)).toBe(true);
+    expect(await cluster.world.run(() => leader.host.alarms.stored.length === 0)).toBe(true);
+  });
+
   // Invariant `withdraws-when-spared`: the repair of one disk never costs the cluster its quorum.
   it('keeps running as long as the others need it for a majority', async () => {
     const cluster = new Cluster(6);

@@ -51,8 +51,8 @@ export class Quota implements BackgroundTask {
     private readonly gauge: StorageGauge,
     private readonly limits: QuotaLimits,
     private readonly alarms: Alarms,
-    /** This member's etcd member id, which identifies it in alarms. */
-    private readonly member: bigint,
+    /** Returns this member's etcd member id, which identifies it in alarms; 0n while it is not a member. */
+    private readonly self: () => bigint,
   ) {
     this.reserve = new DiskReserve(gauge, limits.reserveBytes, ports.log);
     this.usage = gauge.usage();
@@ -111,16 +111,24 @@ export class Quota implements BackgroundTask {
   }
 
   private change(action: 'raise' | 'clear'): void {
-    const { alarms, member } = this;
-    const raised = alarms.raised.find((alarm) => alarm.member === member && alarm.type === 'no-space');
+    const member = this.self();
+    const raised = this.alarms.stored.find((alarm) => alarm.member === member && alarm.type === 'no-space');
     // Clear the alarm only if a member raised it automatically. Only an operator may clear an alarm that an operator raised.
     const wanted = action === 'raise' ? raised === undefined : raised?.automatic === true;
-    if (!wanted || this.changing) return;
+    if (!wanted || this.changing || member === 0n) return;
     this.changing = true;
+    void this.propose(action, member).then(() => (this.changing = false));
+  }
+
+  private async propose(action: 'raise' | 'clear', member: bigint): Promise<void> {
+    const { alarms, ports } = this;
+    // A member that cannot follow the log must not stop the others. It would raise the alarm again whenever the leader has ended it.
+    if (action === 'raise' && (await alarms.list().catch(() => undefined)) === undefined) return;
+    if (this.stopped || (action === 'raise' && !this.isFull(FULL_QUOTA_PART))) return;
     const { inUseBytes } = this.usage;
     const fields = { inUseBytes, quotaBytes: this.limits.quotaBytes, freeBytes: this.reserve.freeBytes };
-    if (action === 'raise') this.ports.log.warn('no space left: rejecting requests that add data', fields);
-    else this.ports.log.info('there is space again: accepting requests that add data', fields);
-    void alarms.changeAutomatically(action, { member, type: 'no-space' }).then(() => (this.changing = false));
+    if (action === 'raise') ports.log.warn('no space left: rejecting requests that add data', fields);
+    else ports.log.info('there is space again: accepting requests that add data', fields);
+    await alarms.changeAutomatically(action, { member, type: 'no-space' });
   }
 }

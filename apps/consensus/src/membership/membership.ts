@@ -64,6 +64,21 @@ export class Membership {
   }
 
   /**
+   * Returns the last log instance that a member is known to have, and whether that is the whole log. Must be called on the leader.
+   * @param number etcd member id
+   * @returns undefined if the member is silent or unknown
+   */
+  progressOf(number: bigint): { readonly instance: number; readonly hasAll: boolean } | undefined {
+    const { group, clusterId, nodeId: self } = this.options;
+    const member = this.members.find(({ replicaId }) => memberNumber(clusterId, replicaId) === number);
+    const { chosenThrough } = group.status();
+    if (member?.nodeId === self) return { instance: chosenThrough, hasAll: true };
+    if (member === undefined || !this.isHeard(member.nodeId)) return undefined;
+    const instance = group.progressOf(member.replicaId) ?? 0;
+    return { instance, hasAll: instance >= chosenThrough };
+  }
+
+  /**
    * Reports whether all members, including learners, support at least the given version of the peer protocol.
    * @param ifUnknown result to assume for members that are not connected
    */

@@ -198,6 +198,10 @@ export class ClusterBench {
       members: {
         numberOf: (member) => BigInt(member.slice(1)),
         includes: () => true,
+        progressOf: (member) => {
+          const instance = this.member(`n${member}`).group.status().appliedThrough;
+          return { instance, hasAll: instance === this.log.commands.length };
+        },
         allSpeak: () => !this.hasOlderMember,
         change: () => Promise.reject(new SynodError('unimplemented', 'the members of this cluster are fixed')),
       },

@@ -15,7 +15,7 @@ import { ConsensusCluster, machineNames, type ConsensusShape } from './consensus
 import { Leases } from './leases';
 import { FailingDisks } from './failing-disks';
 import { freezeLeaders } from './freezes';
-import { fillDisks, Space } from './full-disks';
+import { fillDisks, loseFullMember, Space } from './full-disks';
 import { Locks } from './locks';
 import type { Machine } from './machine';
 import type { MemberClient } from './member-client';
@@ -157,6 +157,7 @@ class ConsensusArea {
     await run.finished('put-at-every-member', () => this.putEverywhere(first));
     await run.endClients();
     await run.finish(first);
+    if (cluster.shape.disksFill) await loseFullMember(cluster, run, first);
     await run.until('replicas-catch-up', () => cluster.converged);
     cluster.checkStates();
     run.checkHistories();

@@ -1,10 +1,12 @@
 import { SynodError } from '@synod/runtime';
 import { type Anomaly, type Draws, verdictOf, type World } from '@synod/simulation';
-import { memberNumber } from '../../../../apps/consensus/src/membership/member-ids';
 import type { QuotaLimits } from '../../../../apps/consensus/src/health/quota';
 import { EtcdError } from '../../../../apps/consensus/src/state/errors';
 import { deleteRangeRequest, putRequest } from '../../../../apps/consensus/src/state/requests';
+import { Broken } from '../broken';
+import type { SeedRun } from '../seed-run';
 import type { Tally, Workload } from '../workload/workload';
+import type { ConsensusCluster } from './consensus-cluster';
 import type { FaultSetting, Machine } from './machine';
 import type { MemberClient } from './member-client';
 
@@ -16,6 +18,8 @@ export const SPACE_LIMITS: QuotaLimits = { quotaBytes: Infinity, reserveBytes: 6
 const FULL_US = { min: 2 * SECOND_US, max: 4 * SECOND_US };
 /** Maximum delay before a member notices that its disk is full. */
 const NOTICED_US = SECOND_US;
+/** Pause before a client repeats a rejected put. */
+const RETRY_US = 200_000;
 
 /** Fills some disks at random times, and frees their space after a while. */
 export function fillDisks(world: World, draws: Draws, { leader, machines, withinUs }: FaultSetting): void {
@@ -29,10 +33,61 @@ export function fillDisks(world: World, draws: Draws, { leader, machines, within
     world.after(startUs, () => {
       const { gauge } = (prefersLeader ? leader() : undefined) ?? anyone;
       if (gauge.fullSince !== undefined || world.now >= endUs) return;
-      gauge.fill(world.now, freeBytes);
-      world.after(forUs, () => gauge.empty());
+      const sinceUs = world.now;
+      gauge.fill(sinceUs, freeBytes);
+      world.after(forUs, () => {
+        if (gauge.fullSince === sinceUs) gauge.empty();
+      });
     });
   }
+}
+
+/**
+ * Fills the disk of one member of a healthy cluster, and then kills that member or cuts it off. The others must accept writes again without
+ * an operator (invariant `absent-member-blocks-nothing`). The member returns still full, and must raise its alarm again.
+ */
+export async function loseFullMember(
+  cluster: ConsensusCluster,
+  run: SeedRun<MemberClient>,
+  client: MemberClient,
+): Promise<void> {
+  const { world } = cluster;
+  const draws = world.draws('nemesis', 'full member');
+  await run.until('leader-elected', () => cluster.leader !== undefined);
+  const leader = cluster.leader?.member;
+  if (leader === undefined) throw new Broken('crash', 'leader-elected', 'the leader has no process');
+  const machines = cluster.machinesOf(leader);
+  const victim = draws.pick(machines);
+  const others = machines.filter((machine) => machine !== victim);
+  const alarmed = (): boolean => others.every(({ member }) => member?.host.alarms.isRaised('no-space') === true);
+  const putAtOthers = async (): Promise<void> => {
+    for (const machine of others) {
+      const put = (): Promise<boolean> =>
+        client
+          .call('outcome-unknown', (node) => node.host.put(putRequest(KEY, KEY), 'client'), machine)
+          .then(
+            () => true,
+            () => false,
+          );
+      while (!(await put())) await client.pause(RETRY_US);
+    }
+  };
+  const cuts = others.flatMap(({ name }) => [
+    { from: name, to: victim.name },
+    { from: victim.name, to: name },
+  ]);
+  const dies = draws.chance(2, 3);
+
+  victim.gauge.fill(world.now, 0);
+  await run.until('full-member-raises-alarm', alarmed);
+  if (dies) victim.node.kill(draws.pick(['process', 'power'] as const));
+  else world.network.cut(cuts);
+  await run.finished('absent-member-blocks-nothing', putAtOthers);
+  if (dies) victim.node.start();
+  else world.network.uncut(cuts);
+  await run.until('full-member-raises-alarm', alarmed);
+  victim.gauge.empty();
+  await run.finished('alarm-ends-with-space', putAtOthers);
 }
 
 /**
@@ -58,7 +113,6 @@ export class Space implements Workload<MemberClient> {
     try {
       await this.put(host, full);
       await this.delete(host, full);
-      await this.disarm(host);
       tally.acknowledged++;
     } catch (error) {
       if (!(error instanceof EtcdError) && !(error instanceof SynodError)) throw error;
@@ -94,18 +148,6 @@ export class Space implements Workload<MemberClient> {
       if (error instanceof EtcdError && error.code === 'no-space') this.report('deletion-refused', full);
       throw error;
     }
-  }
-
-  private async disarm(host: MemberClient): Promise<void> {
-    await host.call('unavailable', async (node) => {
-      const alarms = await node.host.alarms.list();
-      const { clusterId } = node.cluster;
-      const members = node.members.map(({ replicaId }) => memberNumber(clusterId, replicaId));
-      for (const { member, type } of alarms) {
-        if (members.includes(member) || type !== 'no-space') continue;
-        await node.host.alarms.change({ action: 'clear', member, type, automatic: false });
-      }
-    });
   }
 
   private report(name: string, at: Machine | undefined): void {

@@ -344,6 +344,16 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     seed: 1,
   },
   {
+    name: 'alarm-outlives-its-member',
+    area: 'consensus',
+    breaks: 'The leader ends the alarm of a member that is dead or cut off.',
+    file: 'apps/consensus/src/health/absent-members.ts',
+    find: 'if (missedCount < ABSENT_AFTER_ELECTIONS) return [];',
+    replace: 'if (missedCount < Infinity) return [];',
+    killedBy: ['absent-member-blocks-nothing'],
+    seed: 3,
+  },
+  {
     name: 'disk-reserve-not-kept',
     area: 'consensus',
     breaks: 'A member whose free disk space is below the reserve accepts no operation that adds data.',
