@@ -222,6 +222,7 @@ export class StorageNode {
       router: this.local,
       retentionMs: () =>
         this.routing.store.supports('garbage-collection') ? this.routing.store.settings.retentionMs : undefined,
+      listsParticipants: () => this.routing.store.supports('listed-participants'),
       owns: (key) => this.routing.shardOf(key) === shard,
       addressOf: (node) => this.routing.find('storage-shard', node)?.address,
       ...(shardOptions === undefined ? {} : { options: shardOptions }),

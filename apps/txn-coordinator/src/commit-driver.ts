@@ -114,8 +114,10 @@ export class CommitDriver {
     const { shard } = effect;
     const { attempt, work } = this;
     // The anchor shard is asked last, so it holds no locks while another shard votes.
-    const alone = [...work.keys()].every((other) => other === shard || other === attempt.txn.anchor);
-    const request: StorageRequest = { attempt, alone, ...effect, ...(work.get(shard) ?? NO_WORK) };
+    const otherShards = [...work.keys()].filter((other) => other !== shard && other !== attempt.txn.anchor);
+    const alone = otherShards.length === 0;
+    const listed = effect.kind === 'commit-one-phase' && !alone && { otherShards };
+    const request: StorageRequest = { attempt, alone, ...effect, ...listed, ...(work.get(shard) ?? NO_WORK) };
     this.feed({ kind: 'voted', shard, vote: await this.ports.lockstep.join(this.vote(shard, request)) });
   }
 

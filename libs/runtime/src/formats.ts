@@ -50,7 +50,13 @@ export const STORE_VERSIONS = [
   {
     version: 4,
     peerProtocol: 6,
-    features: ['joint-configurations', 'disputed-rows', 'comparison-after-upgrade', 'begins-in-current-layout'],
+    features: [
+      'joint-configurations',
+      'listed-participants',
+      'disputed-rows',
+      'comparison-after-upgrade',
+      'begins-in-current-layout',
+    ],
   },
 ] as const;
 

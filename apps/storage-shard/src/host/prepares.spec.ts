@@ -27,6 +27,30 @@ function putOf(key: string): StorageRequest & { kind: 'mutate' } {
   return { kind: 'mutate', shard: 0, session: bench.now(), sequence: 1, wait: false, mutations };
 }
 
+describe('the participants in a decision record', () => {
+  const commit = onePhaseOf(0, { txn: 't', writes });
+  const listed = () => bench.host(0).stateMachine.rows.storedDecision(commit.attempt.txn)?.participants;
+
+  it.each([
+    ['the other shards', { otherShards: [1] }, [1]],
+    ['no shard for a commit on one shard', { alone: true }, []],
+    ['only the anchor if an earlier coordinator names none', {}, [0]],
+  ])('a record lists %s', async (_, fields, expected) => {
+    await bench.ask({ ...commit, ...fields });
+    expect(listed()).toEqual(expected);
+  });
+
+  it('store version 3 logs no list', async () => {
+    bench = new ShardBench(2, {}, 3);
+    await bench.ask({ ...commit, otherShards: [1] });
+    expect(listed()).toEqual([0]);
+  });
+
+  it.each([[[0]], [[2]], [[1, 1]]])('a shard rejects the list %j', async (otherShards) => {
+    await expect(bench.ask({ ...commit, otherShards })).rejects.toMatchObject({ kind: 'invalid-argument' });
+  });
+});
+
 describe('the cost of a transaction', () => {
   it('the prepares of one turn share a log entry, and need no timestamp', async () => {
     await bench.time.until(

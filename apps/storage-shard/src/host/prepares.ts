@@ -5,6 +5,7 @@ import {
   isFinal,
   type PrepareOutcome,
   type Refusal,
+  type ShardId,
   type Timestamp,
   validate,
   waitOrDie,
@@ -41,21 +42,24 @@ export class ShardPrepares {
 
   /**
    * Prepares a transaction at this shard, or commits it in one phase.
+   * @param otherShards other participants, to keep in the decision record of a commit
    * @throws {SynodError} `outcome-unknown` if the request may take effect; with any other kind, this request has not committed anything
    */
-  async prepare(request: Prepare): Promise<StorageResponse> {
+  async prepare(request: Prepare, otherShards?: readonly ShardId[]): Promise<StorageResponse> {
     const work = workOf(request);
     const inOneEntry = request.kind === 'commit-one-phase' && request.ranges.length === 0;
     const term = this.leadership.current();
     const vote = await this.inTurn(request, work, () =>
-      inOneEntry ? this.commit(work, request.afterTs) : this.lock(work),
+      inOneEntry ? this.commit(work, request.afterTs, otherShards) : this.lock(work),
     );
     if (vote.kind !== 'prepared') return vote;
     if (request.kind === 'prepare') return (await this.rangeConflict(request, term)) ?? vote;
     let response: StorageResponse | undefined;
     try {
       response = await this.rangeConflict(request, term);
-      response ??= responseTo(await this.commit({ attempt: work.attempt, reads: [], writes: [] }, request.afterTs));
+      response ??= responseTo(
+        await this.commit({ attempt: work.attempt, reads: [], writes: [] }, request.afterTs, otherShards),
+      );
       return response;
     } finally {
       if (response?.kind !== 'record') await this.abort(request);
@@ -142,7 +146,11 @@ export class ShardPrepares {
     return outcomeIn(result);
   }
 
-  private async commit(work: Work<Value>, afterTs: Timestamp): Promise<PrepareOutcome> {
+  private async commit(
+    work: Work<Value>,
+    afterTs: Timestamp,
+    otherShards?: readonly ShardId[],
+  ): Promise<PrepareOutcome> {
     const result = await this.sequencer.submit({
       keys: work.writes.map(({ key }) => key),
       timestampCount: 1,
@@ -151,7 +159,7 @@ export class ShardPrepares {
         // A migrated shard does not know its highest timestamp yet, so also compare with the versions that were read.
         const seenTs = work.reads.reduce((highest, { version }) => (version > highest ? version : highest), afterTs);
         if (commitTs <= seenTs) throw oracleBehind(seenTs); // Invariant `commit-ts-after-votes`.
-        return { kind: 'commit-one-phase', work, commitTs };
+        return { kind: 'commit-one-phase', work, commitTs, ...(otherShards && { otherShards }) };
       },
     });
     return outcomeIn(result);

@@ -69,6 +69,8 @@ export interface ShardHostParts {
   readonly router: ShardRouter;
   /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
   readonly retentionMs: () => number | undefined;
+  /** Reports whether all replicas understand a commit that lists its participants. */
+  readonly listsParticipants: () => boolean;
   /** Reports whether a key belongs to this shard. */
   readonly owns: (key: Buffer) => boolean;
   /** Returns the address at which clients reach a node; undefined if the address is unknown. */
@@ -218,9 +220,10 @@ export class ShardHost {
         const { txn } = request.attempt;
         if (request.kind === 'commit-one-phase') this.checkAnchor(txn.anchor);
         else this.checkAnchorExists(txn.anchor);
+        const otherShards = request.kind === 'commit-one-phase' ? this.otherShardsOf(request) : undefined;
         return this.admit(bytes, async () => {
           if (this.floors.mayBeFromFuture(txn)) await this.floors.checkNotFromFuture(txn);
-          return await this.prepares.prepare(request);
+          return await this.prepares.prepare(request, otherShards);
         });
       }
       case 'hold':
@@ -374,6 +377,19 @@ export class ShardHost {
   /**
    * Rejects a transaction whose anchor shard does not exist. No shard could decide the transaction, so its locks would never be released.
    */
+  /** Returns the participants to keep in a decision record; undefined if they are unknown, or if the store version forbids the list. */
+  private otherShardsOf(request: StorageRequest & { kind: 'commit-one-phase' }): readonly ShardId[] | undefined {
+    const { shard, shardCount, listsParticipants } = this.parts;
+    const { alone, otherShards = alone ? [] : undefined } = request;
+    if (otherShards === undefined) return undefined;
+    if (otherShards.length >= shardCount || otherShards.some((other) => other === shard || other >= shardCount))
+      throw new SynodError(
+        'invalid-argument',
+        `other_shards must name other shards, and the cluster has ${shardCount}`,
+      );
+    return listsParticipants() ? otherShards : undefined;
+  }
+
   private checkAnchorExists(anchor: ShardId): void {
     const { shardCount } = this.parts;
     if (anchor >= shardCount)

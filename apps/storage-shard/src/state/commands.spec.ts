@@ -28,6 +28,7 @@ const command: fc.Arbitrary<ShardCommand> = fc.oneof(
     .map(([keys, ranges]) => ({ kind: 'prepare' as const, work: { ...keys, ranges } })),
   fc.record({ kind: fc.constant('stamped-prepare' as const), work, prepTs: ts }),
   fc.record({ kind: fc.constant('commit-one-phase' as const), work, commitTs: ts }),
+  fc.record({ kind: fc.constant('commit-one-phase' as const), work, commitTs: ts, otherShards: fc.array(shard) }),
   fc.record({
     kind: fc.constant('decide' as const),
     txn: handle,
@@ -91,6 +92,20 @@ describe('commands', () => {
         '000102030405060708090a0b0c0d0e0f' + '0007' + '00000001' + '0000000000000003',
         '00000001' + '0001' + '72' + '0000000000000002',
         '00000002' + '0001' + '77' + '01' + '00000001' + '78' + '0001' + '64' + '00',
+      ].join(''),
+    );
+    const commit = encodeCommand({
+      kind: 'commit-one-phase',
+      commitTs: 5n,
+      work: { attempt: { txn, attempt: 1, priority: 3n }, reads: [], writes: [] },
+      otherShards: [2, 258],
+    });
+    expect(commit.toString('hex')).toBe(
+      [
+        '1f' + '0000000000000005',
+        '000102030405060708090a0b0c0d0e0f' + '0007' + '00000001' + '0000000000000003',
+        '00000000' + '00000000',
+        '0002' + '0002' + '0102',
       ].join(''),
     );
     // Release 0.1 wrote the same fields behind other first bytes.

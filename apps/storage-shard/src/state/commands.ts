@@ -48,7 +48,13 @@ export type ShardCommand =
   | { readonly kind: 'prepare'; readonly work: Work<Value> }
   /** Legacy prepare command, which carries a timestamp from the oracle. Only logs written by earlier releases contain it. */
   | { readonly kind: 'stamped-prepare'; readonly work: Work<Value>; readonly prepTs: Timestamp }
-  | { readonly kind: 'commit-one-phase'; readonly work: Work<Value>; readonly commitTs: Timestamp }
+  | {
+      readonly kind: 'commit-one-phase';
+      readonly work: Work<Value>;
+      readonly commitTs: Timestamp;
+      /** All participants except the anchor. Absent before store version 4. */
+      readonly otherShards?: readonly ShardId[];
+    }
   | {
       readonly kind: 'decide';
       readonly txn: TxnHandle;
@@ -74,6 +80,8 @@ const KIND = {
 const OWNED_MUTATE_KIND = 11;
 /** Tag of a `raise-floor` command whose last field is the cutover timestamp (the time of the switch to store version 3). */
 const CUTOVER_KIND = 24;
+/** Tag of a `commit-one-phase` command whose last field lists the other participants (store version 4). */
+const LISTED_COMMIT_KIND = 31;
 /** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
 export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
@@ -134,6 +142,7 @@ export function encodeCommand(command: ShardCommand): Buffer {
       break;
     case 'commit-one-phase':
       writeWork(to.int64(command.commitTs), command.work);
+      if (command.otherShards !== undefined) writeShards(to, command.otherShards);
       break;
     case 'decide':
       writeHandle(to, command.txn);
@@ -153,6 +162,7 @@ export function encodeCommand(command: ShardCommand): Buffer {
 function tagOf(command: ShardCommand): number {
   if (command.kind === 'mutate' && command.batch.owner !== undefined) return OWNED_MUTATE_KIND;
   if (command.kind === 'raise-floor' && command.cutoverTs !== undefined) return CUTOVER_KIND;
+  if (command.kind === 'commit-one-phase' && command.otherShards !== undefined) return LISTED_COMMIT_KIND;
   return KIND[command.kind];
 }
 
@@ -205,6 +215,10 @@ function readCommand(from: ByteReader): ShardCommand {
     case KIND['commit-one-phase']: {
       const commitTs = from.int64();
       return { kind: 'commit-one-phase', work: readWork(from), commitTs };
+    }
+    case LISTED_COMMIT_KIND: {
+      const commitTs = from.int64();
+      return { kind: 'commit-one-phase', work: readWork(from), commitTs, otherShards: readShards(from) };
     }
     case UNORDERED_KIND.decide:
     case KIND.decide:

@@ -30,7 +30,10 @@ export type Value = Buffer | undefined;
 /** Transaction decision record, as stored by the anchor shard. */
 export interface StoredDecision {
   readonly record: Decision;
-  /** Incomplete list of the transaction's shards. Unused, and kept only because the disk format includes it. */
+  /**
+   * Shards of a committed transaction, for disaster recovery. The list may omit the anchor. A list of only the anchor means that the shards
+   * are unknown: store versions before 4 write that list for every commit.
+   */
   readonly participants: readonly ShardId[];
 }
 

@@ -157,7 +157,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       }
       case 'commit-one-phase': {
         const { outcome, changes } = commitOnePhase(rows, command.work, command.commitTs);
-        this.change(rows, changes, [this.shard]);
+        this.change(rows, changes, command.otherShards ?? [this.shard]);
         return outcome;
       }
       case 'decide': {

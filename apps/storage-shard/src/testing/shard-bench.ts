@@ -1,6 +1,6 @@
 import { ManualTime } from '@synod/metadata/testing';
 import { isJobRowKey, type StorageRequest, type StorageResponse } from '@synod/messages';
-import { noProbes, silentLog, STORE_VERSION, SynodError } from '@synod/runtime';
+import { noProbes, silentLog, STORE_VERSION, storeSupports, SynodError } from '@synod/runtime';
 import { MemoryStore } from '@synod/runtime/testing';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { ReadBudget } from '../host/read-budget';
@@ -115,6 +115,7 @@ export class ShardBench {
         timestamps: { next: (count) => this.timestamp(count) },
         router: { request: (to, request) => this.route(to, request) },
         retentionMs: () => this.retentionMs,
+        listsParticipants: () => storeSupports(this.initialStoreVersion, 'listed-participants'),
         owns: (key) => key.toString('latin1').startsWith(`${shard}/`) || isJobRowKey(key),
         addressOf: (node) => `${node}:2500`,
         options,

@@ -42,6 +42,7 @@ const storageRequests: StorageRequest[] = [
   { kind: 'scan', shard: 1, start: Buffer.from('a'), end: Buffer.from('b'), limit: 10, readTs: TS },
   { kind: 'prepare', ...work },
   { kind: 'commit-one-phase', afterTs: TS, ...work },
+  { kind: 'commit-one-phase', afterTs: TS, otherShards: [0, 9], ...work },
   { kind: 'decide', shard: 63, txn, proposal: committed },
   { kind: 'decide', shard: 63, txn, proposal: aborted },
   { kind: 'hold', shard: 0, readTs: TS },

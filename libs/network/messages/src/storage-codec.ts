@@ -100,7 +100,14 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
     case 'prepare':
       return { id, prepare: workToWire(body) };
     case 'commit-one-phase':
-      return { id, commitOnePhase: { afterTs: wireInt64(body.afterTs), ...workToWire(body) } };
+      return {
+        id,
+        commitOnePhase: {
+          afterTs: wireInt64(body.afterTs),
+          otherShards: [...(body.otherShards ?? [])],
+          ...workToWire(body),
+        },
+      };
     case 'decide': {
       const { shard, txn, proposal } = body;
       return { id, decide: { shard, txn, proposal: recordToWire(proposal) } };
@@ -176,7 +183,9 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
       return { kind: 'prepare', ...workFromWire(required(message.prepare, 'prepare')) };
     case 'commitOnePhase': {
       const commit = required(message.commitOnePhase, 'commit_one_phase');
-      return { kind: 'commit-one-phase', afterTs: BigInt(commit.afterTs), ...workFromWire(commit) };
+      const { afterTs, otherShards } = commit;
+      const listed = otherShards.length > 0 && { otherShards };
+      return { kind: 'commit-one-phase', afterTs: BigInt(afterTs), ...listed, ...workFromWire(commit) };
     }
     case 'decide': {
       const { shard, txn, proposal } = required(message.decide, 'decide');

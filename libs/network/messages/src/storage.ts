@@ -118,7 +118,12 @@ export type StorageRequest =
    * Commits a transaction at its anchor shard, which stores the decision record. The commit timestamp is above `afterTs`. All other
    * participants must have voted yes.
    */
-  | ({ readonly kind: 'commit-one-phase'; readonly afterTs: Timestamp } & VoteRequest)
+  | ({
+      readonly kind: 'commit-one-phase';
+      readonly afterTs: Timestamp;
+      /** The other participants. Absent if there are none, or if the coordinator runs an earlier release. */
+      readonly otherShards?: readonly ShardId[];
+    } & VoteRequest)
   /**
    * Asks the anchor shard, which stores the decision record, to record an abort unless the attempt is already decided. The response
    * contains the stored decision.
