@@ -202,7 +202,7 @@ groups:
           summary: 'A certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}.'
           action: >-
             Run `synod certs renew`, and copy the new files to the node. It needs no restart. See "Renewal and lost
-            keys" in docs/operations.md.
+            keys" in docs/security.md.
 
       - alert: SynodSpansDropped
         expr: |

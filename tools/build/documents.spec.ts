@@ -16,6 +16,10 @@ function read(file: string): string {
   return readFileSync(path.join(WORKSPACE, file), 'utf8');
 }
 
+function captures(text: string, pattern: RegExp): string[] {
+  return [...text.matchAll(pattern)].map(([, captured = '']) => captured);
+}
+
 /** Returns the anchors of a document, as GitHub derives them from its headings. */
 function anchorsOf(file: string): Set<string> {
   const headings = [...read(file).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => heading.toLowerCase());
@@ -44,11 +48,41 @@ describe('documents', () => {
     expect(code('README.zh-CN.md')).toEqual(code('README.md'));
   });
 
-  it('invariants named as guarantees are named in the code', () => {
-    const lines = read('docs/guarantees.md').match(/^- Invariants?:(?:.|\n {2})*/gm) ?? [];
-    const names = new Set(lines.flatMap((line) => [...line.matchAll(/`([a-z-]+)`/g)].map(([, name = '']) => name)));
-    const source = committed('apps/*.ts', 'libs/*.ts', 'tools/*.ts').map(read).join('\n');
-    expect(names.size).toBeGreaterThan(50);
-    expect([...names].filter((name) => !source.includes(name))).toEqual([]);
+  it('each check that the guarantees name is an assertion of the product or a verdict of the simulator', () => {
+    const names = captures(read('docs/guarantees.md'), /`([a-z]+(?:-[a-z]+)+)`/g);
+    // Mutants and specs only quote the names of checks, and comments write them between backticks.
+    const files = committed('apps/*.ts', 'libs/*.ts', 'tools/simulator/src/*.ts');
+    const source = files
+      .filter((file) => !/\.spec\.ts$|\/mutants\/|\/e2e\//.test(file))
+      .map(read)
+      .join('\n');
+    expect(names.length).toBeGreaterThan(30);
+    expect(names.filter((name) => !source.includes(`'${name}'`))).toEqual([]);
+  });
+
+  it('pages and sections that messages and alerts name exist', () => {
+    const references = committed('apps', 'libs', 'tools', 'deploy')
+      .filter((file) => /\.(ts|mjs|cjs|ya?ml)$/.test(file) && !/\.spec\.ts$|\/testdata\//.test(file))
+      .flatMap((file) => {
+        const text = read(file).replaceAll(/\s+/g, ' ');
+        return [...text.matchAll(/(?:"([^"$]+)" in )?(docs\/[\w/.-]+\.md)/g)].map(([, heading, page = '']) => ({
+          file,
+          heading,
+          page,
+        }));
+      });
+    expect(references.filter(({ heading }) => heading !== undefined)).not.toEqual([]);
+    const exists = ({ heading, page }: (typeof references)[number]) =>
+      existsSync(path.join(WORKSPACE, page)) && (heading === undefined || read(page).includes(`# ${heading}\n`));
+    expect(references.filter((reference) => !exists(reference))).toEqual([]);
+  });
+
+  it('decisions that are cited by their number exist, and the index lists every decision', () => {
+    const records = committed('docs/decisions/0*.md')
+      .map((file) => path.basename(file))
+      .sort();
+    expect(captures(read('docs/decisions/README.md'), /\]\((.+)\)/g)).toEqual(records);
+    const cited = captures(committed('*.md', '*.ts', '*.proto').map(read).join('\n'), /decisions? (0\d{3})/gi);
+    expect(cited.filter((number) => !records.some((record) => record.startsWith(number)))).toEqual([]);
   });
 });

@@ -5,7 +5,7 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 const LONGEST_FIRST = [
   'apps/cli/e2e/client',
   'apps/cli/e2e/up',
-  'apps/cli/e2e/readme',
+  'apps/cli/e2e/first-cluster',
   'tools/package/e2e/package',
   'apps/cli/e2e/single',
   'tools/playground/e2e/playground',

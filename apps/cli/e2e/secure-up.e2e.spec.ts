@@ -3,7 +3,7 @@ import path from 'node:path';
 import { builtProgram, eventually, whereInstalled, WORKSPACE } from '@synod/harness';
 import { connect } from '@synod/sdk';
 import { runProgram } from '../src/program';
-import { blocks, runCommands } from './readme-commands';
+import { blocks, runCommands } from './guide-commands';
 import { Place, type Up } from './test-cluster';
 
 let place: Place;
@@ -36,7 +36,7 @@ const certs = (line: string, folder = certsDir): Promise<string> =>
 const synod = (line: string, folder = certsDir): Promise<string> =>
   run(...line.split(' '), '--endpoints', place.endpoint, '--certs-dir', folder);
 
-/** Returns the README's commands for other clients, without the lines that match `omitted`. */
+/** Returns the guide's commands for other clients, without the lines that match `omitted`. */
 function otherClients(omitted: RegExp): string {
   const lines = blocks('A secure cluster')[2]!.split('\n');
   return lines.filter((line) => !omitted.test(line)).join('\n');
@@ -79,7 +79,7 @@ describe('synod up --secure', () => {
     await expect(connect({ endpoints: [place.endpoint] })).rejects.toThrow('requires TLS');
   });
 
-  it('the commands of the README find the certificates, and add a user with a password', async () => {
+  it('the commands of the guide find the certificates, and add a user with a password', async () => {
     await shell(blocks('A secure cluster')[1]!);
     expect(await synod('kv scan shop/')).toBe('shop/cart\t3\n');
     expect(await synod('user list')).toMatch(/^alice +shop$/m);
@@ -87,7 +87,7 @@ describe('synod up --secure', () => {
   });
 
   whereInstalled('etcdctl', 'etcdctl on a secure cluster', () => {
-    it('the command of the README works', async () => {
+    it('the command of the guide works', async () => {
       expect(await shell(otherClients(/^(npx|grpcurl)/))).toBe('OK\n');
     });
   });

@@ -51,8 +51,8 @@ describe('a thin client', () => {
     expect(values).toEqual(['1', '2', '3']);
   });
 
-  it('runs the grpcurl commands of docs/store.md, with buf', async () => {
-    const text = readFileSync(path.join(WORKSPACE, 'docs/store.md'), 'utf8');
+  it('runs the grpcurl commands of docs/sdk.md, with buf', async () => {
+    const text = readFileSync(path.join(WORKSPACE, 'docs/sdk.md'), 'utf8');
     const answers: unknown[] = [];
     for (const [, data = '', method] of text.matchAll(/^grpcurl -plaintext -d '(\S+)' 127\.0\.0\.1:2500 (\S+)$/gm)) {
       const args = [

@@ -31,7 +31,7 @@ import { upgradeCommand } from './store/upgrade';
 const HELP = 'Get help';
 
 /** Commands, grouped and ordered as in the help text. */
-const COMMANDS = {
+export const COMMANDS = {
   'Run a cluster': () => [upCommand(), serveCommand()],
   'Look at a cluster': () => [statusCommand(), shardsCommand(), consoleCommand(), doctorCommand()],
   'Operate the sharded store': () => [nodeCommand(), movesCommand(), settingsCommand(), upgradeCommand()],

@@ -1,4 +1,4 @@
-// Follows docs/deployment.md as it is written. The last section of that page says what is real here, and what is a stand-in.
+// Follows docs/deployment.md as it is written. The last section of that page says what the test leaves out.
 import { statSync } from 'node:fs';
 import { eventually, whereInstalled } from '@synod/harness';
 import { block } from './guide';

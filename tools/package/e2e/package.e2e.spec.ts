@@ -68,8 +68,7 @@ async function runProgram(file: string, node: string = process.execPath): Promis
   return run(node, [await compiled(file)], { env: { SYNOD_ENDPOINTS: endpoints } });
 }
 
-const readme = codeIn(readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8'));
-const [first = '', job = ''] = readme;
+const [first = ''] = codeIn(readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8'));
 let cluster: LoggedProcess;
 let receiver: OtlpReceiver;
 
@@ -78,7 +77,6 @@ beforeAll(async () => {
   const tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
   writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }\n');
   await install(`./${tarball}`);
-  program('longest-line.ts', job);
   const portBase = await freePortBase((base) =>
     planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
   );
@@ -107,8 +105,16 @@ it('needs at most 80 MB with everything that it installs', async () => {
 
 it('the first program of the README compiles strictly and runs', async () => {
   const file = program('first.ts', first);
-  await typeCheck(file, 'longest-line.ts');
-  expect((await runProgram(file)).trim().split('\n').at(-1)).toBe('100');
+  await typeCheck(file);
+  expect(await runProgram(file)).toBe('2\n');
+});
+
+it('the examples in "The SDK" compile strictly and run', async () => {
+  const examples = codeIn(readFileSync(path.join(WORKSPACE, 'docs/sdk.md'), 'utf8'));
+  const job = program('longest-line.ts', examples.pop() ?? '');
+  const file = program('sdk.ts', `${examples.join('')}await synod.close();\n`);
+  await typeCheck(file, job);
+  expect(await runProgram(file)).toMatch(/^put config\/theme dark\n(.*\n)*100\n$/);
   expect(read('longest/part-00000')).toContain('and a somewhat longer one');
 });
 
@@ -237,9 +243,8 @@ describe('the examples', () => {
 if (IN_CAMPAIGN) {
   it('the first program of the README runs on Node 24', async () => {
     await install('--prefix', path.join(folder, 'node24'), 'node@24');
-    rmSync(path.join(folder, 'longest'), { recursive: true, force: true });
     const node = path.join(folder, 'node24/node_modules/node/bin/node');
     expect(await run(node, ['--version'])).toMatch(/^v24\./);
-    expect((await runProgram(program('first.ts', first), node)).trim().split('\n').at(-1)).toBe('100');
+    expect((await runProgram(program('first.ts', first), node)).trim().split('\n').at(-1)).toBe('2');
   });
 }

@@ -177,7 +177,7 @@ function releases({ nodes }: Facts): Finding[] {
   const users = (release: string): string[] =>
     nodes.filter((node) => node.release === release).map(({ nodeId }) => nodeId);
   const what = `The nodes run different releases: ${found.map((each) => `${each} (${users(each).join(', ')})`).join('; ')}.`;
-  return [warning('mixed-releases', what, 'Complete the upgrade; see "Upgrade" in docs/operations.md.')];
+  return [warning('mixed-releases', what, 'Complete the upgrade; see docs/upgrades.md.')];
 }
 
 /** Compares all clocks with their median, so that one wrong clock does not make the others look wrong. */

@@ -4,18 +4,18 @@ import { finished, WORKSPACE } from '@synod/harness';
 import { DEFAULT_PORT_BASE } from '@synod/launcher';
 import type { Place } from './test-cluster';
 
-const README = readFileSync(path.join(WORKSPACE, 'README.md'), 'utf8');
+const GUIDE = readFileSync(path.join(WORKSPACE, 'docs/first-cluster.md'), 'utf8');
 
-/** Returns the code blocks in the given language from one section of the README. */
+/** Returns the code blocks in the given language from one section of docs/first-cluster.md. */
 export function blocks(heading: string, language = 'sh'): string[] {
-  const [, section] = README.split(`\n### ${heading}\n`);
-  if (section === undefined) throw new Error(`the README has no heading ${heading}`);
+  const [, section] = GUIDE.split(`\n## ${heading}\n`);
+  if (section === undefined) throw new Error(`docs/first-cluster.md has no heading ${heading}`);
   const fences = section.split(/^##/m)[0]?.matchAll(/^```(\w+)\n(.*?)^```$/gms) ?? [];
   return [...fences].filter(([, tag]) => tag === language).map(([, , code = '']) => code);
 }
 
 /**
- * Runs shell commands from the README in the folder `cwd`. The ports and `/tmp/` paths in the commands are first replaced with the test's
+ * Runs shell commands from the guide in the folder `cwd`. The ports and `/tmp/` paths in the commands are first replaced with the test's
  * own ports and folder, which `place` provides.
  */
 export async function runCommands(place: Place, cwd: string, commands: string): Promise<string> {

@@ -3,11 +3,11 @@ import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { eventually, msUntilGone, descendantsOf, whereInstalled, WORKSPACE } from '@synod/harness';
 import { fixedPorts, loadOrCreatePlan, planCluster } from '@synod/launcher';
-import { blocks, runCommands } from './readme-commands';
+import { blocks, runCommands } from './guide-commands';
 import { Place } from './test-cluster';
 
 let place: Place;
-/** Path of the scratch copy of the repository, where the README's commands run. */
+/** Path of the scratch copy of the repository, where the guide's commands run. */
 let repository: string;
 let nx: ChildProcess;
 let printed = '';
@@ -33,7 +33,7 @@ beforeAll(async () => {
   const plan = planCluster(shape, fixedPorts(place.portBase));
   await loadOrCreatePlan(path.join(repository, '.synod'), () => Promise.resolve(plan));
 
-  const [command = ''] = blocks('The same cluster from Nx, for development');
+  const [command = ''] = blocks('The same cluster from Nx');
   nx = spawn('sh', ['-c', `exec ${command}`], {
     cwd: repository,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -82,7 +82,7 @@ it('the grpcurl commands, with buf', async () => {
   }
 });
 
-whereInstalled('etcdctl', 'the etcdctl commands of the README', () => {
+whereInstalled('etcdctl', 'the etcdctl commands of the guide', () => {
   it('work as they stand', async () => {
     const commands =
       blocks('etcdctl')[0]
