@@ -79,7 +79,7 @@ export class LocalCluster {
   }
 
   private async pidOf(id: string): Promise<number> {
-    const pid = await processUsing(path.join(this.options.folder, id));
+    const pid = (await processUsing(path.join(this.options.folder, id)))?.pid;
     if (pid === undefined) throw new SynodError('failed-precondition', `${id} does not run yet`);
     // With `synod up --single`, the node would be the console itself.
     if (pid === process.pid) throw new SynodError('failed-precondition', `${id} runs in the console's own process`);

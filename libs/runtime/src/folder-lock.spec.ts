@@ -1,8 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { once } from 'node:events';
+import { mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { lockFolder } from '.';
+import { lockFolder, lockHolder } from '.';
 
 let folder = '';
 beforeEach(async () => {
@@ -42,8 +44,47 @@ it('the error names a folder that cannot be created', async () => {
 it('a lock is taken over from a dead holder, even if its pid is in use again', async () => {
   await writeFile(join(folder, 'synod.lock'), `${process.ppid} 12345\n`);
   const lock = await lockFolder(folder);
-  expect(await readFile(join(folder, 'synod.lock'), 'utf8')).toMatch(new RegExp(`^${process.pid} \\d+\n$`));
+  expect(await readFile(join(folder, 'synod.lock'), 'utf8')).toMatch(new RegExp(`^${process.pid} \\d+ locked\n$`));
   await lock.release();
+});
+
+it('a lock that is released twice, or after its folder was replaced, leaves the next holder alone', async () => {
+  const data = join(folder, 'data');
+  const first = await lockFolder(data);
+  await first.release();
+  const second = await lockFolder(data);
+  await first.release();
+  expect(await lockHolder(data, 'synod.lock')).toEqual({ pid: process.pid });
+  await rename(data, join(folder, 'moved'));
+  const third = await lockFolder(data);
+  await second.release();
+  expect(await lockHolder(data, 'synod.lock')).toEqual({ pid: process.pid });
+  await third.release();
+  expect(await lockHolder(data, 'synod.lock')).toBeUndefined();
+});
+
+describe('an older release, which takes no lock of the file system,', () => {
+  it('keeps its folder as long as the process in its lock file runs', async () => {
+    await writeFile(join(folder, 'synod.lock'), `${process.ppid} \n`);
+    await expect(lockFolder(folder)).rejects.toThrow(`in use by process ${process.ppid}`);
+    expect(await lockHolder(folder, 'synod.lock')).toEqual({ pid: process.ppid });
+    // The same process id means nothing if its writer held a lock of the file system.
+    await writeFile(join(folder, 'synod.lock'), `${process.ppid}  locked\n`);
+    await (await lockFolder(folder)).release();
+  });
+
+  (process.platform === 'linux' ? it : it.skip)('competes for the same abstract socket', async () => {
+    const { dev, ino } = await stat(folder);
+    const bind = () => createServer().listen({ path: `\0synod ${dev} ${ino} synod.lock` });
+    const lock = await lockFolder(folder);
+    await expect(once(bind(), 'listening')).rejects.toMatchObject({ code: 'EADDRINUSE' });
+    await lock.release();
+    const older = bind();
+    await once(older, 'listening');
+    await expect(lockFolder(folder)).rejects.toThrow('in use by another process');
+    expect(await readdir(folder)).toEqual([]);
+    older.close();
+  });
 });
 
 function deadPid(): number {

@@ -1,17 +1,41 @@
-import { readFileSync } from 'node:fs';
-import { mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from 'node:fs';
+import { mkdir, readFile, stat } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import path from 'node:path';
 import { SynodError } from './errors';
+import { tryLockFile } from './file-lock';
+
+/** Number of attempts to lock a file. `lockHolder` holds a shared lock for a moment, which must not make a start fail. */
+const ATTEMPTS = 10;
+const RETRY_MS = 20;
+/** Third field of a lock file whose writer holds a lock of the file system. Older releases write and read two fields. */
+const LOCKED = 'locked';
 
 /** Lock on a folder, held until this process calls `release` or exits. */
 export interface FolderLock {
   release(): Promise<void>;
 }
 
+/** Running process that holds the lock of a folder. */
+export interface LockHolder {
+  /** Id of the process; undefined if this process cannot see it, for example because it runs in another container. */
+  readonly pid: number | undefined;
+}
+
 /** Error for a folder that another running process has locked. */
 export class FolderInUse extends SynodError {
-  constructor(folder: string, holder: string) {
+  constructor(folder: string, { pid }: LockHolder) {
+    const holder = pid === undefined ? 'another process, possibly in another container' : `process ${pid}`;
     super('failed-precondition', `${folder} is in use by ${holder}; stop it, or use another folder`);
   }
 }
@@ -19,11 +43,12 @@ export class FolderInUse extends SynodError {
 /**
  * Locks a folder against use by other processes, creating it if necessary.
  *
- * The lock file holds the owner's pid and start time. On Linux, the owner also binds an abstract socket named after the folder's inode.
- * Binding is atomic, so only one of two racing processes gets the lock.
+ * The lock is a lock of the file system on a file in the folder, so it also excludes other containers that mount the folder. The file holds
+ * the owner's pid and start time. Older releases know only these two numbers and, on Linux, an abstract socket named after the folder's
+ * inode. The owner keeps and respects both, so that old and new processes exclude each other on one machine.
  * @param name name of the lock file; locks with different names are independent
  * @throws {FolderInUse} if another running process holds the lock
- * @throws {SynodError} `failed-precondition` if the folder cannot be created
+ * @throws {SynodError} `failed-precondition` if the folder cannot be created or locked
  */
 export async function lockFolder(folder: string, name = 'synod.lock'): Promise<FolderLock> {
   await mkdir(folder, { recursive: true }).catch((error: Error) => {
@@ -33,43 +58,122 @@ export async function lockFolder(folder: string, name = 'synod.lock'): Promise<F
     );
   });
   const file = path.join(folder, name);
+  // The socket comes first. Its holder may be an older release, whose file this process must neither create nor remove.
   const socket = process.platform === 'linux' ? await bindAbstract(folder, name) : undefined;
-  const holder = await readHolder(file);
-  // After a restart, a container often gives its process the same pid again. The pid in the file may therefore be that of the previous
-  // process, which no longer holds the lock.
-  const wasThisPid = socket !== undefined && holder?.pid === process.pid;
-  if (socket === 'taken' || (holder !== undefined && !wasThisPid && isAlive(holder))) {
-    if (socket !== 'taken') await closed(socket);
-    throw new FolderInUse(folder, holder === undefined ? 'another process' : `process ${holder.pid}`);
+  if (socket === 'taken') throw new FolderInUse(folder, holderOf(await readRecord(file)));
+  let descriptor: number | undefined;
+  try {
+    descriptor = await openLocked(file);
+    const record = await readRecord(file);
+    // After a restart, a container often gives its process the same pid again. The pid in the file may therefore be that of the previous
+    // process, which no longer holds the lock.
+    const wasThisPid = record?.pid === process.pid;
+    if (descriptor === undefined || (!wasThisPid && isOfOlderRelease(record)))
+      throw new FolderInUse(folder, holderOf(record));
+    // Overwrite first, and truncate afterwards. On a full disk, the old block is the only space that there is.
+    ftruncateSync(descriptor, writeSync(descriptor, `${process.pid} ${startTimeOf(process.pid) ?? ''} ${LOCKED}\n`, 0));
+  } catch (error) {
+    if (descriptor !== undefined) closeSync(descriptor);
+    await closed(socket);
+    throw error instanceof SynodError ? error : cannotLock(file, error);
   }
-  await writeFile(file, `${process.pid} ${startTimeOf(process.pid) ?? ''}\n`);
-  return {
-    release: async () => {
-      await rm(file, { force: true });
-      await closed(socket);
-    },
-  };
+  const held = descriptor;
+  let released: Promise<void> | undefined;
+  return { release: () => (released ??= unlock(file, held, socket)) };
 }
 
-/** Returns the id of the running process that holds a lock; undefined if no process does. */
-export async function lockHolder(folder: string, name: string): Promise<number | undefined> {
-  const holder = await readHolder(path.join(folder, name));
-  return holder !== undefined && isAlive(holder) ? holder.pid : undefined;
+/**
+ * Returns the running process that holds a lock; undefined if no process does. Changes nothing, and works on a read-only file system.
+ * @throws {SynodError} `failed-precondition` if the lock file exists, but cannot be read or tested
+ */
+export async function lockHolder(folder: string, name: string): Promise<LockHolder | undefined> {
+  const file = path.join(folder, name);
+  const locked = isLocked(file);
+  const record = await readRecord(file);
+  return locked || isOfOlderRelease(record) ? holderOf(record) : undefined;
 }
 
-interface Holder {
+/**
+ * Opens and locks a lock file. Returns a plain descriptor, because the garbage collector would close a `FileHandle`.
+ * @returns undefined if another open file has the lock
+ */
+async function openLocked(file: string): Promise<number | undefined> {
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    if (attempt > 0) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    const descriptor = openSync(file, constants.O_RDWR | constants.O_CREAT);
+    let isHeld = false;
+    try {
+      // The previous owner may have removed the file after this process opened it. A lock on a removed file excludes nobody.
+      isHeld = tryLockFile(descriptor, 'exclusive') && isAt(file, descriptor);
+      if (isHeld) return descriptor;
+    } finally {
+      if (!isHeld) closeSync(descriptor);
+    }
+  }
+  return undefined;
+}
+
+async function unlock(file: string, descriptor: number, socket: Server | undefined): Promise<void> {
+  try {
+    // Remove the file while it is still locked. If the folder was replaced meanwhile, the path belongs to another owner.
+    if (isAt(file, descriptor)) rmSync(file, { force: true });
+  } finally {
+    closeSync(descriptor);
+    await closed(socket);
+  }
+}
+
+function isLocked(file: string): boolean {
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(file, 'r');
+    return !tryLockFile(descriptor, 'shared');
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return false;
+    throw cannotLock(file, error);
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}
+
+/** Reports whether a path still names an open file. */
+function isAt(file: string, descriptor: number): boolean {
+  const named = statSync(file, { bigint: true, throwIfNoEntry: false });
+  const open = fstatSync(descriptor, { bigint: true });
+  return named?.dev === open.dev && named.ino === open.ino;
+}
+
+function cannotLock(file: string, cause: unknown): SynodError {
+  const [reason] = (cause as Error).message.split('\n');
+  return new SynodError('failed-precondition', `cannot lock ${file}: ${reason}`, { cause });
+}
+
+/** Contents of a lock file. */
+interface LockRecord {
   readonly pid: number;
   /** Start time of the process, in clock ticks of the kernel. Empty if the system does not report it. */
   readonly startTime: string;
+  /** Whether the writer took a lock of the file system. That lock alone then shows whether the writer still runs. */
+  readonly locked: boolean;
 }
 
-async function readHolder(file: string): Promise<Holder | undefined> {
+async function readRecord(file: string): Promise<LockRecord | undefined> {
   const text = await readFile(file, 'utf8').catch(() => '');
-  const [pid = '', startTime = ''] = text.trim().split(' ');
-  return pid === '' ? undefined : { pid: Number(pid), startTime };
+  const [pid = '', startTime = '', mark] = text.trim().split(' ');
+  return /^[1-9]\d*$/.test(pid) ? { pid: Number(pid), startTime, locked: mark === LOCKED } : undefined;
 }
 
-function isAlive({ pid, startTime }: Holder): boolean {
+/** Reports whether a running process of an older release wrote the record. */
+function isOfOlderRelease(record: LockRecord | undefined): boolean {
+  return record !== undefined && !record.locked && isAlive(record);
+}
+
+function holderOf(record: LockRecord | undefined): LockHolder {
+  return { pid: record !== undefined && isAlive(record) ? record.pid : undefined };
+}
+
+function isAlive({ pid, startTime }: LockRecord): boolean {
   if (startTime !== '') return startTimeOf(pid) === startTime;
   try {
     return process.kill(pid, 0);

@@ -31,7 +31,7 @@ export { failureOfRead, mayResend } from './retry';
 export { systemClock, systemTimers } from './system-time';
 export { systemRandom } from './system-random';
 export { openDisk } from './system-disk';
-export { FolderInUse, lockFolder, lockHolder, type FolderLock } from './folder-lock';
+export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './folder-lock';
 
 // Functions that all implementations of an interface share.
 export { compareBytes, prefixEnd, successor } from './byte-order';

@@ -3,7 +3,7 @@ import { lstat, mkdir, open, readdir, readFile, readlink, rename, stat, symlink 
 import path from 'node:path';
 import { invariant } from '@synod/invariant';
 import * as z from 'zod';
-import { type FolderLock, lockFolder, lockHolder, SynodError } from '@synod/runtime';
+import { type FolderLock, lockFolder, lockHolder, type LockHolder, SynodError } from '@synod/runtime';
 
 /** Contents of the `VERSION` file, which records the format and the owner of a data folder. */
 export interface Version {
@@ -71,8 +71,8 @@ export async function isDataFolder(folder: string): Promise<boolean> {
   }
 }
 
-/** Returns the id of the process that uses a data folder; undefined if no process does. */
-export function processUsing(folder: string): Promise<number | undefined> {
+/** Returns the process that uses a data folder; undefined if no process does. Changes nothing, and works on a read-only file system. */
+export function processUsing(folder: string): Promise<LockHolder | undefined> {
   return lockHolder(folder, LOCK);
 }
 
