@@ -100,7 +100,7 @@ function manifest() {
     },
     // The bundles contain all other packages. These find their native code next to their own files.
     dependencies: Object.fromEntries(
-      ['bcrypt', 'classic-level', 'esbuild', 'fs-native-extensions', 'lmdb'].map((name) => [name, dependencies[name]]),
+      ['bcrypt', 'esbuild', 'fs-native-extensions', 'lmdb'].map((name) => [name, dependencies[name]]),
     ),
   };
 }

@@ -22,7 +22,10 @@ it.each(MODES)('a rolling upgrade of a %s cluster fails no request, and can step
 
     // Two storage nodes are a majority, so the previous release must understand all that the present release has logged.
     const steppingBack = ['storage-shard-1', 'storage-shard-2', 'txn-coordinator-1'];
-    await roll(steppingBack, 'previous');
+    for (const id of steppingBack) {
+      if (id.startsWith('storage-shard')) await cluster.revert(id);
+      await roll([id], 'previous');
+    }
     await cluster.healthy();
     await expect(cluster.synod('upgrade', 'finalize')).rejects.toThrow(`still runs on ${steppingBack.join(', ')}`);
     await roll(steppingBack, 'present');
@@ -32,6 +35,7 @@ it.each(MODES)('a rolling upgrade of a %s cluster fails no request, and can step
     await cluster.synod('moves', '--wait');
     expect(await cluster.synod('status')).toMatch(/storage-shard-4 .* 12 replicas/);
 
+    await expect(cluster.revert('storage-shard-1')).rejects.toThrow('cannot be reverted');
     await expect(roll(['storage-shard-1'], 'previous')).rejects.toThrow(/does not start: .*format/);
     await roll(['storage-shard-1'], 'present');
     await cluster.healthy();

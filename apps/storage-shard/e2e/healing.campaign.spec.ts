@@ -13,7 +13,8 @@ import {
   type ProcessPlan,
 } from '@synod/launcher';
 import { readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
-import { LevelStore } from '@synod/store';
+import { TableStore } from '@synod/store';
+import { tablesIn } from '../src/disk/tables-folder';
 import { prefixOf } from '../src/shard-groups';
 
 const SHAPE = { consensus: 1, 'storage-shard': 3, 'txn-coordinator': 0, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
@@ -76,12 +77,11 @@ afterAll(async () => {
 
 it.each([
   ['wal', '.wal', 0],
-  ['level', '.ldb', 1],
+  ['tables', '.table', 1],
 ])('a node with changed bytes in %s quarantines its files and is rebuilt', async (part, ending, index) => {
   const node = storage(index);
   await expectRebuilt(node, async () => {
     await stop(node);
-    await (await LevelStore.open({ folder: join(root, node.id, 'level') })).close(); // Turns the journal into a table.
     rot(join(root, node.id, part), ending);
     start(node);
   });
@@ -92,7 +92,7 @@ it('a replica with a stray row is rebuilt', async () => {
   const node = storage(2);
   await expectRebuilt(node, async () => {
     await stop(node);
-    const store = await LevelStore.open({ folder: join(root, node.id, 'level') });
+    const store = await TableStore.open(tablesIn(join(root, node.id)));
     store.transaction((tx) => tx.put(Buffer.concat([prefixOf(0), Buffer.of(0xff)]), Buffer.from('stray')));
     await store.close();
     start(node);

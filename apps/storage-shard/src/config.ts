@@ -36,7 +36,7 @@ const settings = {
   diskReserveBytes: countSetting('bytes to keep free on the disk of --data-dir; below it puts are rejected', {
     min: 0,
     max: Number.MAX_SAFE_INTEGER,
-    // The reserve must hold a compaction of LevelDB, and the writes that arrive before all leaders have noticed the shortage.
+    // The reserve must hold the tables of running compactions, and the writes that arrive before all leaders have noticed the shortage.
     default: 2 ** 30,
   }),
   stateCheckSeconds: countSetting('seconds between two scrubs of the store, and two comparisons of the replicas', {

@@ -26,8 +26,8 @@ export interface StorageNodeOptions {
   readonly returnsTo?: string | undefined;
   /** Writes the cluster id to the data folder durably. */
   readonly join: (clusterId: string) => Promise<void>;
-  /** Function that durably marks the data folder as upgraded. The previous release refuses to open a marked folder. */
-  readonly finalizeFormat?: () => Promise<void>;
+  /** Records the cluster's store version in the data folder, so that the folder is not handed to a release that is too old. */
+  readonly recordStoreVersion?: (storeVersion: number) => Promise<void>;
   /** Addresses at which other nodes and clients reach this node, and the node's zone and weight for the planner. */
   readonly advertised: {
     readonly address: string;

@@ -28,6 +28,8 @@ import { StorageNode } from './node';
 import { exposeNode } from './node-metrics';
 import { storageService } from './service';
 
+export { revertFolder } from './older-formats/revert-folder';
+
 const SERVICE = 'storage-shard';
 /** Maximum time for calls in progress to finish when the service stops. */
 const DRAIN_MS = 1_000;
@@ -91,7 +93,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     clusterId,
     returnsTo,
     join: (cluster) => data.join(cluster),
-    finalizeFormat: () => storage.finalizeFormat(),
+    recordStoreVersion: (storeVersion) => data.recordStoreVersion(storeVersion),
     advertised: {
       address: config.advertise,
       peerAddress: config.peerAdvertise,

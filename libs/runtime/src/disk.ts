@@ -36,6 +36,8 @@ export interface Disk {
 
 export interface OpenOptions {
   readonly create?: boolean;
+  /** Whether to open the file for reading only, as a read-only file system requires. */
+  readonly readOnly?: boolean;
   /** Whether each write is durable on completion, without a `sync`. On Linux this uses O_DSYNC, which saves a system call. */
   readonly durable?: boolean;
 }
@@ -45,6 +47,11 @@ export interface DiskFile {
   size(): Promise<number>;
   /** Reads `length` bytes from `offset`, or fewer at the end of the file. The caller may keep and change the returned buffer. */
   read(offset: number, length: number): Promise<Buffer>;
+  /**
+   * Fills `target` from `offset`, and blocks the event loop meanwhile. Meant for small reads that the page cache mostly answers.
+   * @returns the number of bytes read, which is smaller than `target` only at the end of the file
+   */
+  readInto(offset: number, target: Uint8Array): number;
   /**
    * Writes all of `bytes` at `offset`, and makes the file longer if needed. If the file ended before `offset`, the gap contains zeros. The
    * caller must not change `bytes` until the promise settles. If the promise rejects, some of the bytes may have been written.

@@ -1,4 +1,4 @@
-import { constants } from 'node:fs';
+import { constants, readSync } from 'node:fs';
 import { mkdir, open, readdir, rename, unlink, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Disk, DiskFile, OpenOptions } from './disk';
@@ -13,7 +13,7 @@ export function openDisk(folder: string): Disk {
   const inside = (name: string): string => join(folder, ...diskFolderParts(name));
   return {
     open: async (name, options = {}) => {
-      const handle = await openForBoth(file(name), options);
+      const handle = await (options.readOnly === true ? open(file(name), 'r') : openForBoth(file(name), options));
       return new SystemFile(handle, options.durable === true && !HAS_DURABLE_WRITES);
     },
     list: async (name) => namesIn(inside(name)),
@@ -79,6 +79,13 @@ class SystemFile implements DiskFile {
       filled += bytesRead;
     }
     return buffer.subarray(0, filled);
+  }
+
+  readInto(offset: number, target: Uint8Array): number {
+    let filled = 0;
+    for (let count = -1; filled < target.length && count !== 0; filled += count)
+      count = readSync(this.handle.fd, target, filled, target.length - filled, offset + filled);
+    return filled;
   }
 
   async write(offset: number, bytes: Uint8Array): Promise<void> {

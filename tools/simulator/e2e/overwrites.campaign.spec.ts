@@ -35,15 +35,15 @@ it(
     withShortRetention(async (client, cluster) => {
       await client.routing.ready();
       const load = new Load(client);
-      const peak = { level: 0, wal: 0 };
+      const peak = { tables: 0, wal: 0 };
       const sampler = setInterval(() => {
-        for (const part of ['level', 'wal'] as const) peak[part] = Math.max(peak[part], bytesOf(cluster, part));
+        for (const part of ['tables', 'wal'] as const) peak[part] = Math.max(peak[part], bytesOf(cluster, part));
       }, SAMPLE_MS);
       await load.write().finally(() => clearInterval(sampler));
       const { current, liveBytes } = await load.read();
-      process.stdout.write(`${JSON.stringify({ liveBytes, peak, finalBytes: bytesOf(cluster, 'level') })}\n`);
+      process.stdout.write(`${JSON.stringify({ liveBytes, peak, finalBytes: bytesOf(cluster, 'tables') })}\n`);
       expect(current).toBe(KEYS);
-      expect(peak.level).toBeLessThanOrEqual(2 * liveBytes);
+      expect(peak.tables).toBeLessThanOrEqual(2 * liveBytes);
       expect(peak.wal).toBeLessThanOrEqual(LOG_BYTES_MAX);
     }),
   LIMIT_MS,

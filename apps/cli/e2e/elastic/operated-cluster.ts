@@ -100,6 +100,12 @@ export class OperatedCluster {
     await this.supervisor.ready(READY_MS, ids);
   }
 
+  /** Stops a storage node, and converts its folder back for the previous release. */
+  async revert(id: string): Promise<void> {
+    await this.supervisor.terminate([id]);
+    await this.synod('upgrade', 'revert', '--data-dir', path.join(this.folder, id));
+  }
+
   /** Starts one more storage node, and waits until the node has registered. */
   async addStorage(): Promise<void> {
     const node = planStorageNode(this.ids(), listedPorts(await freePorts(3)));

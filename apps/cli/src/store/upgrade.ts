@@ -15,6 +15,12 @@ export function upgradeCommand(): Command {
       withEndpoints(new Command('finalize'))
         .description('Enable the new formats. Afterwards no node can return to the previous release.')
         .action(finalize),
+    )
+    .addCommand(
+      new Command('revert')
+        .description('Convert the folder of a stopped storage node back, so that the previous release opens it.')
+        .requiredOption('--data-dir <folder>', 'data folder of the storage node')
+        .action(revert),
     );
 }
 
@@ -40,4 +46,10 @@ async function finalize(options: EndpointOptions): Promise<void> {
     order(coordination, ADMIN.FinalizeUpgrade, {}),
   );
   process.stdout.write(`the cluster uses store version ${storeVersion}\n`);
+}
+
+async function revert({ dataDir }: { readonly dataDir: string }): Promise<void> {
+  const { revertFolder } = await import('@synod/storage-shard');
+  const outcome = (await revertFolder(dataDir)) ? 'is reverted' : 'needs no revert';
+  process.stdout.write(`${dataDir} ${outcome}; start the node with the previous release\n`);
 }

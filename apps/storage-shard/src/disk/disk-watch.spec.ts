@@ -49,19 +49,18 @@ beforeEach(async () => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 it('a node with a damaged block withdraws, and restarts with the old files in quarantine', async () => {
-  await (await start()).watch.close(); // LevelDB turns its journal into a table.
-  const name = readdirSync(join(folder, 'level')).find((file) => file.endsWith('.ldb')) ?? '';
-  const table = join(folder, 'level', name);
+  const name = readdirSync(join(folder, 'tables')).find((file) => file.endsWith('.table')) ?? '';
+  const table = join(folder, 'tables', name);
   writeFileSync(table, readFileSync(table, 'latin1').replace('value', 'valve'), 'latin1');
   const { watch, withdrawal, ended } = await start();
   expect(await ended).toBeInstanceOf(RestartRequested);
   expect(withdrawal.begin).toHaveBeenCalled();
   await watch.close();
-  await expectBlankAfter(/offset 0 of \d+\.ldb has a wrong checksum/);
-  expect(readdirSync(join(folder, 'harmed-1', 'level'))).toContain(name);
+  await expectBlankAfter(/offset 0 of \d+\.table has a wrong checksum/);
+  expect(readdirSync(join(folder, 'harmed-1', 'tables'))).toContain(name);
 });
 
-it.each(['.', 'VERSION', 'wal', 'level'])('a running node notices the deletion of %s', async (name) => {
+it.each(['.', 'VERSION', 'wal', 'tables'])('a running node notices the deletion of %s', async (name) => {
   const { watch, ended } = await start();
   rmSync(join(folder, name), { recursive: true });
   expect(await ended).toBeInstanceOf(RestartRequested);
@@ -69,7 +68,7 @@ it.each(['.', 'VERSION', 'wal', 'level'])('a running node notices the deletion o
   await expectBlankAfter(/was deleted while the node was running/);
 });
 
-it.each(['wal', 'level'])('a node that starts without %s gives up its incarnation', async (name) => {
+it.each(['wal', 'tables'])('a node that starts without %s gives up its incarnation', async (name) => {
   rmSync(join(folder, name), { recursive: true });
   await expectBlankAfter(/is missing/);
 });

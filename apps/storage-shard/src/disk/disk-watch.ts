@@ -2,7 +2,7 @@ import { LostData } from '@synod/groups';
 import { Scrubber, SelfRepair, type Standing } from '@synod/membership';
 import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
 import { createFolder, RestartRequested } from '@synod/service-kit';
-import type { LevelStore } from '@synod/store';
+import type { TableStore } from '@synod/store';
 import type { NodeStorage } from './node-storage';
 
 /** Interval between two checks that the data folder still exists. */
@@ -10,7 +10,7 @@ const CHECK_US = 500_000;
 
 export interface DiskWatchOptions {
   readonly storage: NodeStorage;
-  readonly store: LevelStore;
+  readonly store: TableStore;
   readonly withdrawal: Standing & { begin(corruption: SynodError): void };
   /** Pause between two scrubs of the store. */
   readonly periodUs: number;

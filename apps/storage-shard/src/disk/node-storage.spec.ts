@@ -1,10 +1,13 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DataFolder } from '@synod/service-kit';
-import { LevelStore, openStore } from '@synod/store';
+import { openStore, TableStore } from '@synod/store';
+import { revertFolder } from '../older-formats/revert-folder';
 import { RowKeys } from '../state/shard-rows';
 import { NodeStorage } from './node-storage';
+import { openStoppedStore } from './stopped-store';
+import { tablesIn } from './tables-folder';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 /** Sample rows in disk format 1. Shard 8 uses the key prefix of the second storage slot. */
@@ -20,11 +23,11 @@ const log = { debug: jest.fn(), info: jest.fn(), warn: jest.fn(), error: jest.fn
 let folder = '';
 const refuse = (corruption: Error): Promise<void> => Promise.reject(corruption);
 
-async function open(): Promise<{ store: LevelStore; finalize: () => Promise<void>; close: () => Promise<void> }> {
+async function open() {
   const storage = await NodeStorage.open({ folder, nodeId: 's1', reserveBytes: 0, log });
   const release = (): Promise<void> => storage.data.release();
   const store = await storage.openStore(refuse).catch((error: Error) => refuse(error).finally(release) as never);
-  return { store, finalize: () => storage.finalizeFormat(), close: () => store.close().then(release) };
+  return { store, data: storage.data, close: () => store.close().then(release) };
 }
 
 const openAsFormerRelease = (): Promise<DataFolder> =>
@@ -63,33 +66,51 @@ async function expectMigrated(): Promise<void> {
 
 it('a folder of format 1 is migrated with all versions, and the earlier release rejects it afterwards', async () => {
   await expectMigrated();
-  expect(log.info).toHaveBeenCalledWith('migrated rows', { copied: 6, total: 6, percent: 100 });
-  await expect(openAsFormerRelease()).rejects.toThrow('has format 2');
+  expect(log.info).toHaveBeenCalledWith('converted rows', { copied: 6, percent: 100 });
+  await expect(openAsFormerRelease()).rejects.toThrow('has format 5');
 });
 
-it('the previous release opens a folder that was created during an upgrade', async () => {
-  rmSync(folder, { recursive: true });
-  await (await open()).close();
-  const data = await DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 3 });
-  expect(data.version.format).toBe(3);
-  await data.release();
+describe('a reverted folder', () => {
+  const stepBack = () =>
+    DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 4, oldestFormat: 1 });
+
+  it('opens in the previous release, and is converted again with all its rows', async () => {
+    await expectMigrated();
+    await expect(stepBack()).rejects.toThrow('has format 5');
+    expect([await revertFolder(folder), await revertFolder(folder)]).toEqual([true, false]);
+    await (await stepBack()).release();
+    await expectMigrated();
+    expect(existsSync(join(folder, 'level'))).toBe(false);
+  });
+
+  it('is not made of a folder in use, or after the upgrade is finalized', async () => {
+    const storage = await open();
+    await expect(revertFolder(folder)).rejects.toThrow('in use');
+    await storage.data.recordStoreVersion(4);
+    await storage.close();
+    await expect(revertFolder(folder)).rejects.toThrow('its cluster uses store version 4');
+    await expectMigrated();
+  });
 });
 
-it('the previous release opens an upgraded folder until the upgrade is finalized', async () => {
-  const stepBack = () => DataFolder.open({ folder, service: 'storage-shard', nodeId: 's1', format: 2 });
-  await expectMigrated();
-  await (await stepBack()).release();
-  const storage = await open();
-  await storage.finalize();
-  await storage.close();
-  await expect(stepBack()).rejects.toThrow('has format 4');
-  await expectMigrated();
+it.each([1, 2])('a stopped store of format %i is read without a conversion of its folder', async (format) => {
+  if (format === 2) await expectMigrated().then(() => revertFolder(folder));
+  const files = () =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => [
+      name,
+      statSync(join(folder, name)).mtimeMs,
+    ]);
+  const before = files();
+  const store = await openStoppedStore(folder, format);
+  expect(store.get(hex('020007 02 61'))).toEqual(hex('abcd'));
+  await store.close();
+  expect(files()).toEqual(before);
 });
 
 it('a migration that stopped before its commit starts again from nothing', async () => {
   jest.spyOn(DataFolder.prototype, 'recordFormat').mockRejectedValueOnce(new Error('crash'));
   await expect(open()).rejects.toThrow('crash');
-  const draft = await LevelStore.open({ folder: join(folder, 'level') });
+  const draft = await TableStore.open(tablesIn(folder));
   draft.transaction((tx) => tx.put(hex('77'), hex('77')));
   await draft.close();
   await expectMigrated();

@@ -1,23 +1,12 @@
-import { access, rm } from 'node:fs/promises';
+import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
-import { type Log, openDisk, SynodError } from '@synod/runtime';
+import { FORMATS, type Log, OLDEST_FORMATS, openDisk, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
-import { LevelStore } from '@synod/store';
+import { TableStore } from '@synod/store';
 import { checkLog, WAL_FOLDER } from '../health/disk-recovery';
-import { migrateStore } from './migration';
-
-/** Format of the data folder. Format 4 may contain the log records and rows of store version 3. */
-const FORMAT = 4;
-/**
- * Data folder format of the previous release. New folders start in this format, so that even a node that was added during an upgrade can be
- * rolled back to the previous release.
- */
-const PREVIOUS_FORMAT = 3;
-/** First format that keeps the store in LevelDB. Format 1 used LMDB. */
-const LEVEL_FORMAT = 2;
-const LMDB_FOLDER = 'store';
-const LEVEL_FOLDER = 'level';
+import { convertFolder } from '../older-formats/convert-store';
+import { TABLES_FOLDER, tablesIn } from './tables-folder';
 
 export interface NodeStorageOptions {
   readonly folder: string;
@@ -44,9 +33,8 @@ export class NodeStorage {
       folder,
       service: 'storage-shard',
       nodeId,
-      format: FORMAT,
-      oldestFormat: 1,
-      initialFormat: PREVIOUS_FORMAT,
+      format: FORMATS.storageFolder,
+      oldestFormat: OLDEST_FORMATS.storageFolder,
     });
     return new NodeStorage(data, options);
   }
@@ -59,15 +47,10 @@ export class NodeStorage {
   get corrupt(): CorruptFolder {
     const { data, reserveBytes } = this;
     return corruptFolder(data, {
-      storeFolder: this.pathOf(LEVEL_FOLDER),
+      storeFolder: this.pathOf(TABLES_FOLDER),
       freeBytes: () => this.freeBytes(),
       reserveBytes,
     });
-  }
-
-  /** Marks the data folder as having the current format. After this call, the previous release can no longer open the folder. */
-  async finalizeFormat(): Promise<void> {
-    if (this.data.version.format < FORMAT) await this.data.recordFormat(FORMAT);
   }
 
   freeBytes(): Promise<number> {
@@ -75,11 +58,11 @@ export class NodeStorage {
   }
 
   /**
-   * Checks the log and opens the store. If the data folder has an older format, migrates the folder first.
+   * Checks the log and opens the store. If the data folder has an older format, converts the folder first.
    * @param recover called if this call finds corruption, or if an earlier run recorded corruption. It must either empty the folder or
    * throw.
    */
-  async openStore(recover: (corruption: SynodError) => Promise<void>): Promise<LevelStore> {
+  async openStore(recover: (corruption: SynodError) => Promise<void>): Promise<TableStore> {
     try {
       return await this.openIntactStore();
     } catch (error) {
@@ -92,27 +75,26 @@ export class NodeStorage {
   /** Returns an error if a part of the data folder was deleted. Writes cannot detect a deletion, because open files stay writable. */
   async findLoss(): Promise<SynodError | undefined> {
     if (this.data.version.clusterId === undefined) return undefined;
-    for (const file of [this.pathOf('VERSION'), this.pathOf(WAL_FOLDER), this.pathOf(LEVEL_FOLDER)]) {
+    for (const file of [this.pathOf('VERSION'), this.pathOf(WAL_FOLDER), this.pathOf(TABLES_FOLDER)]) {
       if (await isMissing(file)) return new SynodError('corrupt', `${file} was deleted while the node was running`);
     }
     return undefined;
   }
 
-  private async openIntactStore(): Promise<LevelStore> {
+  private async openIntactStore(): Promise<TableStore> {
     const { data } = this;
     const { log } = this.options;
-    const { harm, clusterId, format } = data.version;
+    const { harm, clusterId } = data.version;
     if (harm !== undefined) throw new SynodError('corrupt', harm);
     if (clusterId !== undefined) await checkLog(openDisk(data.folder));
-    const [lmdbFolder, folder] = [this.pathOf(LMDB_FOLDER), this.pathOf(LEVEL_FOLDER)];
-    if (format < LEVEL_FORMAT) {
-      await migrateStore(lmdbFolder, folder, log);
-      // This atomic write commits the migration. Until then, the earlier release can still use the folder.
-      await data.recordFormat(LEVEL_FORMAT);
-    }
-    if (clusterId !== undefined && (await isMissing(folder))) throw new SynodError('corrupt', `${folder} is missing`);
-    await rm(lmdbFolder, { recursive: true, force: true });
-    return LevelStore.open({ folder, log, onCorruption: (corruption) => this.onCorruption(corruption) });
+    await convertFolder(data, log);
+    return TableStore.open({
+      ...tablesIn(data.folder),
+      mode: clusterId === undefined ? 'create' : 'existing',
+      // If the space cannot be measured, the next write reports what is wrong with the disk.
+      freeBytes: () => this.freeBytes().catch(() => Infinity),
+      onCorruption: (corruption) => this.onCorruption(corruption),
+    });
   }
 
   private pathOf(name: string): string {

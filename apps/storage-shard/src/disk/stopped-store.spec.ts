@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { silentLog } from '@synod/runtime';
+import { FORMATS, silentLog } from '@synod/runtime';
 import { NodeStorage } from './node-storage';
 import { openStoppedStore } from './stopped-store';
 
@@ -24,7 +24,7 @@ it('a stopped store accepts transactions and leaves its folder unchanged', async
   await storage.data.release();
   const before = await contents();
 
-  const store = await openStoppedStore(folder);
+  const store = await openStoppedStore(folder, FORMATS.storageFolder);
   expect(store.get(KEY)).toEqual(OLD);
   store.transaction((transaction) => transaction.put(KEY, NEW));
   await store.flush();
@@ -35,5 +35,5 @@ it('a stopped store accepts transactions and leaves its folder unchanged', async
 });
 
 it('a folder without a store is corrupt', async () => {
-  await expect(openStoppedStore(folder)).rejects.toMatchObject({ kind: 'corrupt' });
+  await expect(openStoppedStore(folder, FORMATS.storageFolder)).rejects.toMatchObject({ kind: 'corrupt' });
 });

@@ -10,7 +10,7 @@ import type { ShardReplicas } from '../replicas/shard-replicas';
  */
 export class UpgradeFence implements BackgroundTask {
   constructor(
-    private readonly options: Pick<StorageNodeOptions, 'finalizeFormat' | 'failed'>,
+    private readonly options: Pick<StorageNodeOptions, 'recordStoreVersion' | 'failed'>,
     private readonly routing: Routing,
     private readonly replicas: ShardReplicas,
   ) {}
@@ -26,7 +26,7 @@ export class UpgradeFence implements BackgroundTask {
         store.settings.storeVersion > fenced ? store.settings.storeVersion : undefined,
       );
       this.replicas.rejectPeersBelow(fenced);
-      if (store.supports('values-stored-once')) await this.options.finalizeFormat?.();
+      await this.options.recordStoreVersion?.(fenced);
     }
   }
 }

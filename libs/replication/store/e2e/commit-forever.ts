@@ -1,8 +1,8 @@
 // Child process of kill.e2e.spec.ts. Commits numbered transactions to the store of a folder until it is killed. Flushes the store now and
 // then, and prints the highest durable number.
 import { writeSync } from 'node:fs';
-import type { PointStore, PointTransaction } from '@synod/runtime';
-import { LevelStore, openStore } from '@synod/store';
+import { openDisk, type PointStore, type PointTransaction, systemTimers } from '@synod/runtime';
+import { openStore, TableStore } from '@synod/store';
 
 const KEYS_PER_TRANSACTION = 120;
 
@@ -22,7 +22,8 @@ function fail(error: Error): never {
 }
 
 async function main(engine: string, folder: string): Promise<void> {
-  const store: PointStore = await (engine === 'LMDB' ? openStore({ folder }) : LevelStore.open({ folder }));
+  const tables = { disk: openDisk(folder), timers: systemTimers, folder: 'tables', location: folder };
+  const store: PointStore = await (engine === 'LMDB' ? openStore({ folder }) : TableStore.open(tables));
   let number = Number(store.get(Buffer.from('number')) ?? -1);
   for (;;) {
     for (let i = 0; i < 30; i += 1) {

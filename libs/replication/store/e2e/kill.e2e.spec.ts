@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildSync } from 'esbuild';
-import { type PointStore, readRange } from '@synod/runtime';
-import { checkStorePages, LevelStore, openStore } from '@synod/store';
+import { openDisk, type PointStore, readRange, systemTimers } from '@synod/runtime';
+import { checkStorePages, openStore, TableStore } from '@synod/store';
 
 const KEYS_PER_TRANSACTION = 120;
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
     outfile: program,
     bundle: true,
     platform: 'node',
-    external: ['classic-level', 'lmdb'],
+    external: ['lmdb'],
     tsconfig,
   });
 });
@@ -53,7 +53,7 @@ async function runAndKill(engine: string, count: number): Promise<number> {
 /** Opens a store after checking all its files for corruption. */
 async function openChecked(engine: string, folder: string): Promise<PointStore> {
   if (engine === 'LMDB') return checkStorePages(folder).then(() => openStore({ folder }));
-  const store = await LevelStore.open({ folder });
+  const store = await TableStore.open({ disk: openDisk(folder), timers: systemTimers, folder: 'tables' });
   await store.scrub(() => Promise.resolve());
   return store;
 }
@@ -74,7 +74,7 @@ async function expectWholeTransactions(store: PointStore, durable: number): Prom
 
 it.each([
   ['LMDB', [1, 5, 12]],
-  ['LevelDB', [1, 3]],
+  ['TableStore', [1, 5, 12]],
 ])('after each kill -9, %s holds every flushed transaction, and no transaction in part', async (engine, counts) => {
   for (const count of counts) {
     const durable = await runAndKill(engine, count);
@@ -83,7 +83,7 @@ it.each([
 });
 
 it.each([
-  ['LevelDB', 'File too large'],
+  ['TableStore', 'file too large'],
   ['LMDB', '(File too large|Input/output error)'],
 ])('%s stops when the disk takes no more data, and keeps every flushed transaction', async (engine, reason) => {
   const full = join(folder, `${engine}-full`);

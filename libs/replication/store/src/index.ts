@@ -1,4 +1,5 @@
-export { LevelStore, type LevelStoreOptions } from './level/level-store';
+export { TableStore, type TableStoreOptions } from './tables/table-store';
+export type { TableSizes } from './tables/sizes';
 export { LmdbStore, openStore, type StoreOptions, type StoreUsage } from './lmdb-store';
 export { checkStorePages } from './store-check';
 

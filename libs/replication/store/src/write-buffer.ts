@@ -1,4 +1,5 @@
-import { type PointReader, type PointTransaction, STORE_KEY_BYTES_MAX, SynodError } from '@synod/runtime';
+import { type PointReader, SynodError } from '@synod/runtime';
+import { MemtableTransaction, checkKey } from './memtable-transaction';
 import { Memtable, randomKeyHash } from './memtable';
 
 /** Size at which a memtable is full, in bytes. A full memtable is written without waiting for a flush. */
@@ -6,7 +7,7 @@ const TABLE_BYTES_MAX = 1 << 20;
 /** Target size of one write to the storage engine, in bytes. Memtables are added to the write until it reaches this size. */
 const WRITE_BYTES_MAX = 4 << 20;
 
-/** Database below the memtables: LMDB or LevelDB. */
+/** Database below the memtables: LMDB. */
 export interface Engine extends PointReader {
   /** Writes memtables atomically, oldest first. The promise resolves once the changes are visible and durable. */
   write(tables: readonly Memtable[]): Promise<void>;
@@ -57,11 +58,11 @@ export class WriteBuffer {
     return change === undefined ? lookUp(key, this.sealed, this.engine) : change.copyValue();
   }
 
-  transaction<T>(work: (transaction: BufferedTransaction) => T): T {
+  transaction<T>(work: (transaction: MemtableTransaction) => T): T {
     this.checkUsable();
     if (this.inTransaction) throw new SynodError('failed-precondition', 'transactions of a store do not nest');
     const sizeBefore = this.active.size;
-    const transaction = new BufferedTransaction(this.active, this);
+    const transaction = new MemtableTransaction(this.active, this);
     this.inTransaction = true;
     let result: T;
     try {
@@ -142,43 +143,6 @@ export class WriteBuffer {
   }
 }
 
-/** Transaction that changes the newest memtable directly. */
-export class BufferedTransaction implements PointTransaction {
-  private isOpen = true;
-
-  constructor(
-    private readonly table: Memtable,
-    private readonly reader: PointReader,
-  ) {}
-
-  get(key: Uint8Array): Buffer | undefined {
-    this.checkOpen();
-    return this.reader.get(key);
-  }
-
-  put(key: Uint8Array, value: Uint8Array): void {
-    this.change(key, value);
-  }
-
-  remove(key: Uint8Array): void {
-    this.change(key, undefined);
-  }
-
-  end(): void {
-    this.isOpen = false;
-  }
-
-  checkOpen(): void {
-    if (!this.isOpen) throw new SynodError('failed-precondition', 'the transaction is over');
-  }
-
-  private change(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.checkOpen();
-    checkKey(key);
-    this.table.set(key, value);
-  }
-}
-
 /** Finds the newest value of a key in the memtables or in the engine. */
 export function lookUp(key: Uint8Array, tables: readonly Memtable[], engine: PointReader): Buffer | undefined {
   checkKey(key);
@@ -187,10 +151,4 @@ export function lookUp(key: Uint8Array, tables: readonly Memtable[], engine: Poi
     if (change !== undefined) return change.copyValue();
   }
   return engine.get(key);
-}
-
-function checkKey({ length }: Uint8Array): void {
-  if (length === 0 || length > STORE_KEY_BYTES_MAX) {
-    throw new SynodError('invalid-argument', `a key takes 1 to ${STORE_KEY_BYTES_MAX} bytes, not ${length}`);
-  }
 }

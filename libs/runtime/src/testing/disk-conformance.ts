@@ -40,6 +40,17 @@ async function contentOf(disk: Disk, name: string): Promise<string> {
 }
 
 function describeFiles(on: On): void {
+  on('a synchronous read fills its target up to the end of the file, and fails on a closed file', async ({ disk }) => {
+    await create(disk, 'f', 'hello world');
+    const file = await disk.open('f', { readOnly: true });
+    const target = bytes('.......');
+    expect([file.readInto(0, target), target.toString()]).toEqual([7, 'hello w']);
+    expect([file.readInto(6, target), target.toString()]).toEqual([5, 'world w']);
+    expect(file.readInto(500, target)).toBe(0);
+    await file.close();
+    expect(() => file.readInto(0, target)).toThrow(/./);
+  });
+
   on('a read returns the written bytes, and fewer only at the end of the file', async ({ disk }) => {
     const file = await disk.open('f', { create: true });
     await file.write(0, bytes('hello world'));

@@ -203,7 +203,7 @@ export class Supervisor {
     });
   }
 
-  private async terminate(ids: readonly string[]): Promise<void> {
+  async terminate(ids: readonly string[]): Promise<void> {
     await Promise.all(
       ids.map((id) => {
         const supervised = this.find(id);

@@ -21,6 +21,8 @@ export interface Version {
   readonly returnsTo?: string;
   /** Incarnation id reserved for this data folder, to be used after its data is quarantined. Absent until an id is reserved. */
   readonly nextIncarnation?: string;
+  /** Highest store version that a storage node has seen in its cluster. The folder may hold data that needs this version. */
+  readonly storeVersion?: number;
   /** Description of the corruption that the node found in its data. */
   readonly harm?: string;
   /** Name of the quarantine folder while files are being moved there. Absent at all other times. */
@@ -31,8 +33,6 @@ export interface Version {
 interface Owner extends Pick<Version, 'service' | 'nodeId' | 'format'> {
   /** Oldest format that the node can migrate from. By default, only the current format is accepted. */
   readonly oldestFormat?: number;
-  /** Format of a newly created folder. Defaults to `format`. */
-  readonly initialFormat?: number;
 }
 
 const FILE = 'VERSION';
@@ -51,6 +51,7 @@ const versionSchema = z.object({
   clusterId: z.string().min(1).optional(),
   returnsTo: z.string().min(1).optional(),
   nextIncarnation: z.string().min(1).optional(),
+  storeVersion: z.number().int().optional(),
   harm: z.string().min(1).optional(),
   settingAside: z.string().regex(QUARANTINE).optional(),
 });
@@ -158,7 +159,7 @@ export class DataFolder {
         `${folder} holds files (${foreignFiles[0]} …) but no VERSION: it is not a data folder; use an empty one`,
       );
     }
-    const { service, nodeId, initialFormat: format = wanted.format } = wanted;
+    const { service, nodeId, format } = wanted;
     const version: Version = { service, nodeId, format, incarnation: drawIncarnation() };
     await writeVersion(folder, version);
     return new DataFolder(folder, lock, version, true);
@@ -212,6 +213,12 @@ export class DataFolder {
   /** Stores the folder's new format after a migration. */
   async recordFormat(format: number): Promise<void> {
     this.current = { ...this.current, format };
+    await writeVersion(this.folder, this.current);
+  }
+
+  async recordStoreVersion(storeVersion: number): Promise<void> {
+    if (storeVersion <= (this.current.storeVersion ?? 0)) return;
+    this.current = { ...this.current, storeVersion };
     await writeVersion(this.folder, this.current);
   }
 
@@ -354,7 +361,7 @@ async function readVersion(folder: string): Promise<Version | undefined> {
     throw error;
   }
   try {
-    const { clusterId, returnsTo, nextIncarnation, harm, settingAside, ...rest } = versionSchema.parse(
+    const { clusterId, returnsTo, nextIncarnation, storeVersion, harm, settingAside, ...rest } = versionSchema.parse(
       JSON.parse(text),
     );
     return {
@@ -362,6 +369,7 @@ async function readVersion(folder: string): Promise<Version | undefined> {
       ...(clusterId === undefined ? {} : { clusterId }),
       ...(returnsTo === undefined ? {} : { returnsTo }),
       ...(nextIncarnation === undefined ? {} : { nextIncarnation }),
+      ...(storeVersion === undefined ? {} : { storeVersion }),
       ...(harm === undefined ? {} : { harm }),
       ...(settingAside === undefined ? {} : { settingAside }),
     };

@@ -45,6 +45,7 @@ function timedFile(file: DiskFile, histograms: readonly Histogram[]): DiskFile {
   return {
     size: () => file.size(),
     read: (offset, length) => file.read(offset, length),
+    readInto: (offset, target) => file.readInto(offset, target),
     write: async (offset, bytes) => {
       const startedUs = systemClock.monotonicUs();
       await file.write(offset, bytes);

@@ -269,6 +269,11 @@ class OpenFile implements DiskFile {
     return this.call('read', () => this.file.read(offset, length));
   }
 
+  readInto(offset: number, target: Uint8Array): number {
+    if (!this.open) throw errno('EBADF', 'the file is closed');
+    return this.file.read(offset, target.length).copy(target);
+  }
+
   async write(offset: number, bytes: Uint8Array): Promise<void> {
     const copy = Buffer.from(bytes);
     await this.call('write', () => {

@@ -9,6 +9,7 @@ export class MemoryFolder implements Disk {
     return {
       size: async () => this.contentsOf(name).length,
       read: async () => this.contentsOf(name),
+      readInto: (offset, target) => this.contentsOf(name).subarray(offset).copy(target),
       write: async (_, bytes) => void this.files.set(name, Buffer.from(bytes)),
       truncate: async (size) => void this.files.set(name, this.contentsOf(name).subarray(0, size)),
       sync: async () => undefined,

@@ -28,7 +28,7 @@ export async function clearPrefix(
       for (const key of keys) transaction.remove(key);
     });
     if (keys.length < KEYS_PER_STEP) return;
-    // Continue after the removed keys. LevelDB would otherwise step over all their tombstones again.
+    // Continue after the removed keys. The store would otherwise step over all their tombstones again.
     range.start = successor(last);
     await new Promise<void>((resolve) => timers.after(pauseUs, resolve));
   }

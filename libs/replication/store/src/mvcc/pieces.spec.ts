@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { LevelStore } from '../level/level-store';
+import { openDisk, systemTimers } from '@synod/runtime';
+import { TableStore } from '../tables/table-store';
 import { bisect, totalBytes } from './pieces';
 import { Versions } from './versions';
 
@@ -47,13 +48,12 @@ it.each([100, 600])('a survey that reads 100 of 12,000 rows of %i bytes finds ev
     Buffer.from(`orders/2026/${String(index).padStart(8, '0')}`),
   );
   const bytes = keys.length * (20 + valueBytes);
-  let store = await LevelStore.open({ folder });
+  const store = await TableStore.open({ disk: openDisk(folder), timers: systemTimers, folder: 'tables' });
   try {
     store.transaction((transaction) =>
       keys.forEach((key) => versions.put(transaction, key, 1n, Buffer.alloc(valueBytes))),
     );
-    await store.close();
-    store = await LevelStore.open({ folder }); // Moves the rows into table files.
+    await store.flush();
     const [start, end] = [Buffer.from('orders/'), Buffer.from('orders0')];
     const pieces = await versions.survey(store, { start, end, limit: 100, pieceBytes: bytes / 4 });
     expect(pieces[0]?.start).toEqual(start);

@@ -9,6 +9,7 @@ import {
   SynodError,
   withSnapshot,
 } from '@synod/runtime';
+import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../tables/record';
 import { bisect, joinPieces, type Piece, totalBytes } from './pieces';
 import { VersionKeys } from './version-keys';
 
@@ -102,13 +103,13 @@ const VISITS_MAX = 20_000;
 const HISTORY_VISITS = 20;
 /** Maximum bytes of large values to read for a size estimate. The remaining large values are assumed to have the mean size. */
 const SAMPLED_BYTES_MAX = 256 << 10;
-/** Typical overhead of a row in a table file, in bytes: the compressed key, the header and the checksum. */
-const STORED_OVERHEAD_BYTES = 20;
 /**
  * Ratio of the requested piece size to the size of the subranges that `survey` measures. Subranges are joined into pieces, so a higher
  * ratio gives pieces of more even size.
  */
 const SURVEY_FINENESS = 4;
+/** Lowest ratio of the size of keys and values to the size of their rows that a survey assumes. */
+const SURVEY_SCALE_MIN = 1 / 2;
 
 /**
  * Keeps the versions of every key in a store (multi-version concurrency control). Writing and reading the newest version need
@@ -220,8 +221,8 @@ export class Versions {
     const { head, storedBytes } = await withSnapshot(store, (snapshot) => this.measureHead(snapshot, options));
     const last = head[limit - 1];
     if (last === undefined) return joinPieces(start, head, pieceBytes);
-    // The store's estimate omits the separate values.
-    const scale = Math.max(1, totalBytes(head) / storedBytes);
+    // The store's estimate includes headers and prefixes, and omits the separate values. The first rows may all be deletions.
+    const scale = Math.max(SURVEY_SCALE_MIN, totalBytes(head) / storedBytes);
     const measure = async (from: Buffer, to: Buffer | undefined): Promise<number> =>
       (await store.approximateBytes?.(this.keys.newestRange(from, to))) ?? 0;
     const tail = await bisect(successor(last.start), end, pieceBytes / scale / SURVEY_FINENESS, measure);
@@ -323,7 +324,7 @@ export class Versions {
         sampled.bytes += size ?? 0;
       }
       head.push({ start: key, bytes: size === undefined ? 0 : key.length + size });
-      storedBytes += row.length + STORED_OVERHEAD_BYTES;
+      storedBytes += RECORD_HEADER_BYTES + stored.length + row.length;
     }
     return { head, storedBytes };
   }

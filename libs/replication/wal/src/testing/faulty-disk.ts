@@ -150,6 +150,7 @@ export class FaultyDisk implements Disk {
         await this.power();
         return Buffer.from(contents.live.subarray(offset, offset + length));
       },
+      readInto: (offset, target) => contents.live.subarray(offset).copy(target),
       write: async (offset, bytes) => {
         await this.power();
         this.failIfAsked('write');

@@ -1,0 +1,62 @@
+import { compareCursors, type Cursor, NONE, type Span } from './record';
+
+interface Source {
+  readonly cursor: Cursor;
+  /** Position among the sources; 0 is the newest. */
+  readonly age: number;
+}
+
+/** Cursor over several cursors. Of the records with the same key, it shows only the newest, which may be a removal. */
+export class MergingCursor implements Cursor {
+  bytes: Buffer = Buffer.alloc(0);
+  at = NONE;
+  /**
+   * Sources that are not at their end, each at a different key. The one with the current key stands last. A sorted list beats a heap here,
+   * because there are few sources, and the largest one mostly stays in front.
+   */
+  private readonly queue: Source[] = [];
+  private readonly direction: number;
+
+  /** @param cursors cursors over `span`, newest first */
+  constructor(cursors: readonly Cursor[], span: Span) {
+    this.direction = span.reverse === true ? -1 : 1;
+    cursors.forEach((cursor, age) => this.enqueue({ cursor, age }));
+    this.show();
+  }
+
+  next(): void {
+    const source = this.queue.pop() as Source;
+    source.cursor.next();
+    this.enqueue(source);
+    this.show();
+  }
+
+  private enqueue(first: Source): void {
+    const { queue, direction } = this;
+    let source = first;
+    let place = queue.length;
+    for (; place > 0 && source.cursor.at !== NONE; place--) {
+      const other = queue[place - 1] as Source;
+      const order = direction * compareCursors(source.cursor, other.cursor);
+      if (order < 0) break;
+      if (order > 0) continue;
+      // The newer record keeps the place. The older source skips its record, and looks for a later place.
+      if (source.age < other.age) {
+        queue[place - 1] = source;
+        source = other;
+      }
+      source.cursor.next();
+    }
+    if (source.cursor.at === NONE) return;
+    for (let i = queue.length; i > place; i--) queue[i] = queue[i - 1] as Source;
+    queue[place] = source;
+  }
+
+  private show(): void {
+    const { queue } = this;
+    if (queue.length === 0) return void (this.at = NONE);
+    const { cursor } = queue[queue.length - 1] as Source;
+    this.bytes = cursor.bytes;
+    this.at = cursor.at;
+  }
+}

@@ -1,0 +1,125 @@
+// A record is the put or the removal of one key. Memtables, data blocks and indexes all consist of records, so a merge copies bytes and
+// decodes nothing. A record is addressed by its buffer and its offset `at`.
+//
+//   key length (2 bytes) | value length + 1, or 0 for a removal (4 bytes) | key | value         numbers are little-endian
+
+export const HEADER_BYTES = 6;
+/** Offset that stands for no record. */
+export const NONE = -1;
+/** Largest size, in bytes, for which a plain loop copies faster than `Buffer.copy`. */
+const LOOP_BYTES_MAX = 48;
+
+/** Position in a sequence of records that is sorted by key, forwards or backwards. Each key occurs once. */
+export interface Cursor {
+  /** Buffer that holds the current record. The record's bytes never change, even after the cursor has moved on. */
+  readonly bytes: Buffer;
+  /** Offset of the current record; `NONE` at the end. */
+  readonly at: number;
+  next(): void;
+}
+
+/** Keys that a cursor visits: from `start` up to, but excluding, `end`. Without `end`, there is no upper limit. */
+export interface Span {
+  readonly start: Uint8Array;
+  readonly end?: Uint8Array | undefined;
+  readonly reverse?: boolean | undefined;
+}
+
+export const ALL_KEYS: Span = { start: new Uint8Array(0) };
+
+/**
+ * Writes a record, and returns the offset behind it.
+ * @param value undefined for a removal
+ */
+export function writeRecord(bytes: Buffer, at: number, key: Uint8Array, value: Uint8Array | undefined): number {
+  bytes.writeUInt16LE(key.length, at);
+  bytes.writeUInt32LE(value === undefined ? 0 : value.length + 1, at + 2);
+  bytes.set(key, at + HEADER_BYTES);
+  if (value === undefined) return at + HEADER_BYTES + key.length;
+  bytes.set(value, at + HEADER_BYTES + key.length);
+  return at + HEADER_BYTES + key.length + value.length;
+}
+
+export function keyLength(bytes: Buffer, at: number): number {
+  return (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
+}
+
+/** Returns the offset of a record's value. */
+export function valueStart(bytes: Buffer, at: number): number {
+  return at + HEADER_BYTES + keyLength(bytes, at);
+}
+
+/** Returns the offset behind a record. */
+export function recordEnd(bytes: Buffer, at: number): number {
+  const field = valueField(bytes, at);
+  return valueStart(bytes, at) + (field === 0 ? 0 : field - 1);
+}
+
+export function isRemoval(bytes: Buffer, at: number): boolean {
+  return valueField(bytes, at) === 0;
+}
+
+/** Returns a record's key. The result shares memory with `bytes`. */
+export function keyView(bytes: Buffer, at: number): Buffer {
+  return bytes.subarray(at + HEADER_BYTES, valueStart(bytes, at));
+}
+
+export function copyKey(bytes: Buffer, at: number): Buffer {
+  return copyOf(bytes, at + HEADER_BYTES, valueStart(bytes, at));
+}
+
+/** Returns a copy of a record's value; null for a removal. */
+export function copyValue(bytes: Buffer, at: number): Buffer | null {
+  return isRemoval(bytes, at) ? null : copyOf(bytes, valueStart(bytes, at), recordEnd(bytes, at));
+}
+
+/** Compares a record's key with `key`. The result is negative if the record sorts first, and 0 if the keys are equal. */
+export function compareKey(bytes: Buffer, at: number, key: Uint8Array): number {
+  const length = keyLength(bytes, at);
+  for (let i = 0, from = at + HEADER_BYTES, common = Math.min(length, key.length); i < common; i++) {
+    const difference = (bytes[from + i] as number) - (key[i] as number);
+    if (difference !== 0) return difference;
+  }
+  return length - key.length;
+}
+
+/** Compares the keys of two cursors, like `compareKey`. */
+export function compareCursors({ bytes: a, at: atA }: Cursor, { bytes: b, at: atB }: Cursor): number {
+  const lengthA = keyLength(a, atA);
+  const lengthB = keyLength(b, atB);
+  for (let i = HEADER_BYTES, end = HEADER_BYTES + Math.min(lengthA, lengthB); i < end; i++) {
+    const difference = (a[atA + i] as number) - (b[atB + i] as number);
+    if (difference !== 0) return difference;
+  }
+  return lengthA - lengthB;
+}
+
+/** Returns how many of the sorted records at `offsets` have a key below `key`. */
+export function countBelow(bytes: Buffer, offsets: readonly number[], key: Uint8Array): number {
+  let low = 0;
+  for (let high = offsets.length; low < high;) {
+    const middle = (low + high) >> 1;
+    if (compareKey(bytes, offsets[middle] as number, key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Returns the offsets of the records that fill `bytes` from `start` to `end`. */
+export function recordOffsets(bytes: Buffer, start: number, end: number): number[] {
+  const offsets: number[] = [];
+  for (let at = start; at < end; at = recordEnd(bytes, at)) offsets.push(at);
+  return offsets;
+}
+
+function valueField(bytes: Buffer, at: number): number {
+  const low = (bytes[at + 2] as number) | ((bytes[at + 3] as number) << 8);
+  return low | ((bytes[at + 4] as number) << 16) | ((bytes[at + 5] as number) << 24);
+}
+
+function copyOf(bytes: Buffer, start: number, end: number): Buffer {
+  const copy = Buffer.allocUnsafe(end - start);
+  if (end - start > LOOP_BYTES_MAX) bytes.copy(copy, 0, start, end);
+  else for (let i = 0; i < end - start; i++) copy[i] = bytes[start + i] as number;
+  return copy;
+}

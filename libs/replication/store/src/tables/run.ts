@@ -1,0 +1,134 @@
+import { ALL_KEYS, compareKey, countBelow, type Cursor, NONE, recordOffsets, type Span } from './record';
+import type { Blocks, Table } from './table';
+
+/** Largest amount that a cursor reads at a time. It begins with one block, and reads four times as much each time. */
+const READ_BYTES_MAX = 256 << 10;
+const NO_BYTES = Buffer.alloc(0);
+
+/** Sorted run: tables in key order that do not overlap. */
+export class Run {
+  /** Size of the records, in bytes. */
+  readonly bytes: number;
+  /** Estimated size of the records in older runs that this run's removals hide. */
+  readonly shadowedBytes: number;
+
+  /** @param from first key that counts. A compaction has moved the records below this key to another run. */
+  constructor(
+    readonly tables: readonly Table[],
+    readonly from: Uint8Array = ALL_KEYS.start,
+  ) {
+    this.bytes = tables.reduce((sum, table) => sum + table.entry.dataBytes, -(tables[0]?.bytesBelow(from) ?? 0));
+    this.shadowedBytes = tables.reduce((sum, table) => sum + table.summary.shadowedBytes, 0);
+  }
+
+  /** Returns the only table that may have a key. */
+  tableWith(key: Uint8Array): Table | undefined {
+    return this.from.length > 0 && Buffer.compare(key, this.from) < 0 ? undefined : this.tables[this.countBelow(key)];
+  }
+
+  /** Returns the run without its keys below `from`. */
+  restFrom(from: Uint8Array): Run {
+    return new Run(this.tables.slice(this.countBelow(from)), this.clip({ start: from }).start);
+  }
+
+  cursor(span: Span): Cursor {
+    const clipped = this.clip(span);
+    return new RunCursor(this.chunks(clipped), clipped);
+  }
+
+  /** Returns the size of the records in a span, to the precision of a block. */
+  bytesIn(span: Span): number {
+    const { start, end } = this.clip(span);
+    let bytes = 0;
+    for (const table of this.tablesIn({ start, end }))
+      bytes += (end === undefined ? table.entry.dataBytes : table.bytesBelow(end)) - table.bytesBelow(start);
+    return Math.max(0, bytes);
+  }
+
+  private clip(span: Span): Span {
+    return this.from.length > 0 && Buffer.compare(span.start, this.from) < 0 ? { ...span, start: this.from } : span;
+  }
+
+  private *tablesIn({ start, end, reverse }: Span): Generator<Table> {
+    const { tables } = this;
+    const low = this.countBelow(start);
+    const high = end === undefined ? tables.length : Math.min(tables.length, this.countBelow(end) + 1);
+    for (let i = 0; i < high - low; i++) yield tables[reverse === true ? high - 1 - i : low + i] as Table;
+  }
+
+  /** Reads the blocks of a span, in the span's direction. */
+  private *chunks(span: Span): Generator<Buffer, undefined> {
+    let bytesMax = 0;
+    for (const table of this.tablesIn(span)) {
+      for (let { low, high } = table.blocksOf(span); low < high;) {
+        const blocks = firstBlocks(table, { low, high, bytesMax }, span);
+        if (span.reverse === true) high = blocks.low;
+        else low = blocks.high;
+        const bytes = table.read(blocks);
+        bytesMax = Math.min(READ_BYTES_MAX, 4 * bytes.length);
+        yield bytes;
+      }
+    }
+  }
+
+  /** Returns the number of tables that end below a key. */
+  private countBelow(key: Uint8Array): number {
+    let low = 0;
+    for (let high = this.tables.length; low < high;) {
+      const middle = (low + high) >> 1;
+      const { summary, lastEntry } = this.tables[middle] as Table;
+      if (compareKey(summary.index, lastEntry, key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+/** Returns the blocks at which a span begins: as many as fit into `bytesMax`, but at least one. */
+export function firstBlocks(table: Table, among: Blocks & { readonly bytesMax: number }, { reverse }: Span): Blocks {
+  const take = (count: number): Blocks =>
+    reverse === true ? { low: among.high - count, high: among.high } : { low: among.low, high: among.low + count };
+  let count = 1;
+  while (count < among.high - among.low && table.bytesOf(take(count + 1)) <= among.bytesMax) count++;
+  return take(count);
+}
+
+class RunCursor implements Cursor {
+  bytes: Buffer = NO_BYTES;
+  at = NONE;
+  /** Offsets of the records in `bytes`. */
+  private offsets: readonly number[] = [];
+  private position = 0;
+  /** Number of records in `bytes` that belong to the span and are not visited yet. */
+  private left = 0;
+  private readonly step: number;
+
+  constructor(
+    private readonly chunks: Iterator<Buffer, undefined>,
+    private readonly span: Span,
+  ) {
+    this.step = span.reverse === true ? -1 : 1;
+    this.next();
+  }
+
+  next(): void {
+    while (this.left <= 0) {
+      const { value: bytes } = this.chunks.next();
+      if (bytes === undefined) return void (this.at = NONE);
+      this.enter(bytes);
+    }
+    this.at = this.offsets[this.position] as number;
+    this.position += this.step;
+    this.left--;
+  }
+
+  private enter(bytes: Buffer): void {
+    const { start, end, reverse } = this.span;
+    this.bytes = bytes;
+    this.offsets = recordOffsets(bytes, 0, bytes.length);
+    const low = countBelow(bytes, this.offsets, start);
+    const high = end === undefined ? this.offsets.length : countBelow(bytes, this.offsets, end);
+    this.position = reverse === true ? high - 1 : low;
+    this.left = high - low;
+  }
+}

@@ -1,0 +1,18 @@
+/** Sizes that shape a store, in bytes. Tests and the simulator choose small ones, so that little data reaches every state. */
+export interface TableSizes {
+  /** Size at which a memtable is written without waiting for a flush. */
+  readonly memtableBytes: number;
+  /** Size at which a table ends. Each table keeps one file open. */
+  readonly tableBytes: number;
+  /** Size of a block: the amount that a point read fetches and verifies. At most 256 KiB. */
+  readonly blockBytes: number;
+  /** Amount that a flush, a compaction or a scrub handles before it lets other work run. */
+  readonly stepBytes: number;
+}
+
+export const DEFAULT_SIZES: TableSizes = {
+  memtableBytes: 4 << 20,
+  tableBytes: 4 << 20,
+  blockBytes: 4 << 10,
+  stepBytes: 1 << 20,
+};

@@ -1,0 +1,139 @@
+import { ByteReader, ByteWriter, crc32 } from '@synod/runtime';
+import { buildFilter, hashKey } from './bloom-filter';
+import { HEADER_BYTES, isRemoval, keyLength, keyView, recordEnd, valueStart, writeRecord } from './record';
+
+// A table is a file of sorted records that never changes:
+//
+//   block | block | … | summary
+//
+//   block     records
+//   summary   first key (blob) | Bloom filter (blob) | number of removals (varint) | shadowed bytes (varint) | index (blob)
+//   index     one record for each block. Key: the block's last key. Value: end offset (4) | CRC-32 (4) | number of records (2)
+//
+// A checksum never lies beside the bytes that it covers. The manifest holds that of each summary, and the summary holds those of the blocks.
+// So a block that is intact in itself, but old or in the wrong place, is found too. Source: Bonwick et al., "The Zettabyte File System", 2003.
+
+export const INDEX_VALUE = { end: 0, checksum: 4, count: 8, bytes: 10 } as const;
+/** Minimum ratio of a block's size to the length of its key in the index. It keeps the index small if keys are long. */
+const BLOCK_BYTES_PER_KEY_BYTE = 64;
+/** Initial size of a builder's buffer. After three times growing eightfold, it holds a full table and its last record. */
+const FIRST_DATA_BYTES = 10 << 10;
+
+/** Location and checksum of a table's summary. */
+export interface Seal {
+  /** Size of all blocks, which is the offset of the summary. */
+  readonly dataBytes: number;
+  readonly summaryBytes: number;
+  readonly checksum: number;
+}
+
+/** Part of a table that stays in memory. */
+export interface Summary {
+  readonly firstKey: Buffer;
+  readonly filter: Buffer;
+  readonly removalCount: number;
+  /** Estimated size of the records in older tables that this table's removals hide. */
+  readonly shadowedBytes: number;
+  readonly index: Buffer;
+}
+
+export function decodeSummary(bytes: Buffer): Summary {
+  const reader = new ByteReader(bytes, 'the summary of a table');
+  return {
+    firstKey: reader.blob(),
+    filter: reader.blob(),
+    removalCount: reader.varint(),
+    shadowedBytes: reader.varint(),
+    index: reader.blob(),
+  };
+}
+
+/** Contents of a table file. */
+export interface TableImage {
+  readonly data: Buffer;
+  readonly summary: Buffer;
+  readonly seal: Seal;
+}
+
+/** Builds one table in memory, from records in ascending order. */
+export class TableBuilder {
+  private data = Buffer.allocUnsafeSlow(FIRST_DATA_BYTES);
+  /** Latest records, which are not copied yet. Records that are neighbours in their source are copied in one call. */
+  private readonly waiting: { bytes: Buffer; start: number; end: number } = { bytes: this.data, start: 0, end: 0 };
+  private readonly blocks: { lastAt: number; end: number; count: number }[] = [];
+  private readonly hashes: number[] = [];
+  private blockStart = 0;
+  private removalCount = 0;
+  /** Estimated size of the records that the removals hide. The caller adds to it. */
+  shadowedBytes = 0;
+  /** Size of the records so far. */
+  size = 0;
+
+  constructor(private readonly blockBytes: number) {}
+
+  /** Adds a record. Its bytes must not change until `finish`. */
+  add(bytes: Buffer, at: number): void {
+    const end = recordEnd(bytes, at);
+    const { waiting } = this;
+    if (waiting.bytes !== bytes || waiting.end !== at) {
+      this.copyWaiting();
+      waiting.bytes = bytes;
+      waiting.start = at;
+    }
+    waiting.end = end;
+    this.hashes.push(hashKey(bytes, at + HEADER_BYTES, valueStart(bytes, at)));
+    if (isRemoval(bytes, at)) this.removalCount++;
+
+    const lastAt = this.size;
+    this.size += end - at;
+    const block = this.blocks[this.blocks.length - 1];
+    const limit = Math.max(this.blockBytes, BLOCK_BYTES_PER_KEY_BYTE * keyLength(bytes, at));
+    if (block === undefined || this.size - this.blockStart > limit) {
+      this.blockStart = lastAt;
+      this.blocks.push({ lastAt, end: this.size, count: 1 });
+    } else {
+      block.lastAt = lastAt;
+      block.end = this.size;
+      block.count++;
+    }
+  }
+
+  finish(): TableImage {
+    this.copyWaiting();
+    const data = this.data.subarray(0, this.size);
+    const summary = new ByteWriter()
+      .blob(keyView(data, 0))
+      .blob(buildFilter(this.hashes))
+      .varint(this.removalCount)
+      .varint(this.shadowedBytes)
+      .blob(this.indexOf(data))
+      .finish();
+    return { data, summary, seal: { dataBytes: data.length, summaryBytes: summary.length, checksum: crc32(summary) } };
+  }
+
+  private copyWaiting(): void {
+    const { bytes, start, end } = this.waiting;
+    const filled = this.size - (end - start);
+    if (this.size > this.data.length) {
+      const grown = Buffer.allocUnsafeSlow(Math.max(this.size, 8 * this.data.length));
+      this.data.copy(grown, 0, 0, filled);
+      this.data = grown;
+    }
+    bytes.copy(this.data, filled, start, end);
+  }
+
+  private indexOf(data: Buffer): Buffer {
+    const entryBytes = HEADER_BYTES + INDEX_VALUE.bytes;
+    const index = Buffer.alloc(this.blocks.reduce((sum, { lastAt }) => sum + entryBytes + keyLength(data, lastAt), 0));
+    const value = Buffer.alloc(INDEX_VALUE.bytes);
+    let [at, start] = [0, 0];
+    for (const { lastAt, end, count } of this.blocks) {
+      value.writeUInt32LE(end, INDEX_VALUE.end);
+      value.writeUInt32LE(crc32(data.subarray(start, end)), INDEX_VALUE.checksum);
+      value.writeUInt16LE(count, INDEX_VALUE.count);
+      at = writeRecord(index, at, keyView(data, lastAt), value);
+      start = end;
+    }
+    return index;
+  }
+}

@@ -1,0 +1,216 @@
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { openDisk, readRange, systemTimers } from '@synod/runtime';
+import { describePointStore } from '@synod/runtime/testing';
+import { type Engine, ModelRun } from '../testing/model-run';
+import { TableStore, type TableStoreOptions } from './table-store';
+
+const SMALL = { memtableBytes: 64 << 10, tableBytes: 16 << 10, blockBytes: 512, stepBytes: 8 << 10 };
+const bytes = (text: string) => Buffer.from(text);
+const ALL = { start: bytes(''), end: bytes('~') };
+const onCorruption = jest.fn();
+let root = '';
+let store: TableStore;
+
+const open = (more: Partial<TableStoreOptions> = {}) =>
+  TableStore.open({ disk: openDisk(root), timers: systemTimers, folder: 't', sizes: SMALL, onCorruption, ...more });
+const tableFiles = () =>
+  readdirSync(join(root, 't'))
+    .filter((name) => name.endsWith('.table'))
+    .map((name) => join(root, 't', name));
+const diskBytes = () => tableFiles().reduce((sum, file) => sum + statSync(file).size, 0);
+const keyOf = (index: number) => bytes(`row/${String(index).padStart(6, '0')}`);
+
+async function reopen(more: Partial<TableStoreOptions> = {}) {
+  await store.close();
+  return (store = await open(more));
+}
+
+async function write(from: number, to: number, value: Buffer | undefined) {
+  store.transaction((tx) => {
+    for (let index = from; index < to; index++) {
+      if (value === undefined) tx.remove(keyOf(index));
+      else tx.put(keyOf(index), value);
+    }
+  });
+  await store.flush();
+  await store.settle();
+}
+
+beforeEach(async () => {
+  root = mkdtempSync(join(tmpdir(), 'synod-tables-'));
+  store = await open();
+  onCorruption.mockClear();
+});
+
+afterEach(async () => {
+  await store.close();
+  rmSync(root, { recursive: true });
+});
+
+describePointStore('TableStore', async (scenario) => scenario({ store, powerCut: reopen }));
+
+describe('against a model', () => {
+  const play = async (seed: number, wrap = (engine: Engine) => engine) => {
+    await store.close();
+    const sizes = { keys: 1_500, writes: 10_000, batch: 100, flips: 4 };
+    const run = new ModelRun({ open: async () => wrap(await open()), folder: join(root, 't'), seed, ...sizes });
+    await run.play();
+    return run.counts;
+  };
+
+  it.each([1, 2])(
+    'seed %i gets right answers, or none while a bit is flipped',
+    async (seed) => expect((await play(seed)).refusals).toBeGreaterThan(4),
+    120_000,
+  );
+
+  it('an engine that reports a damaged row as absent is caught', async () => {
+    const lenient = (engine: Engine) => {
+      const get = engine.get.bind(engine);
+      engine.get = (key) => {
+        try {
+          return get(key);
+        } catch {
+          return undefined;
+        }
+      };
+      return engine;
+    };
+    await expect(play(1, lenient)).rejects.toThrow(/wrong answer .* is absent/);
+  }, 120_000);
+
+  it('an engine whose snapshots see later writes is caught', async () => {
+    const leaky = (engine: Engine) => {
+      const snapshot = engine.snapshot.bind(engine);
+      engine.snapshot = () => ({ ...snapshot(), get: (key) => engine.get(key) });
+      return engine;
+    };
+    await expect(play(1, leaky)).rejects.toThrow('wrong answer');
+  }, 120_000);
+});
+
+describe('damage', () => {
+  const readAll = async () => {
+    await reopen();
+    for (let index = 0; index < 4; index++) store.get(keyOf(index));
+  };
+
+  it('a change of any byte in any file is found before an answer depends on it', async () => {
+    await write(0, 3, bytes('value'));
+    for (const file of [...tableFiles(), join(root, 't', 'MANIFEST')]) {
+      const sound = readFileSync(file);
+      for (const [at, byte] of sound.entries()) {
+        writeFileSync(file, Buffer.from(sound).fill(byte ^ 4, at, at + 1));
+        await expect(readAll()).rejects.toMatchObject({ kind: 'corrupt' });
+      }
+      writeFileSync(file, sound);
+    }
+    await readAll();
+  }, 60_000);
+
+  it('an intact but older table in the place of a newer one is found', async () => {
+    await write(0, 3, bytes('old'));
+    copyFileSync(tableFiles()[0]!, join(root, 'old'));
+    await write(0, 3, bytes('new'));
+    copyFileSync(join(root, 'old'), tableFiles()[0]!);
+    expect(() => store.get(keyOf(1))).toThrow(/the block at offset 0 of \d+\.table has a wrong checksum/);
+    expect(onCorruption).toHaveBeenCalledTimes(1);
+  });
+
+  it.each([
+    ['a missing table', () => rmSync(tableFiles()[0]!)],
+    ['an empty table', () => writeFileSync(tableFiles()[0]!, '')],
+    ['a missing manifest', () => rmSync(join(root, 't', 'MANIFEST'))],
+    ['an empty manifest', () => writeFileSync(join(root, 't', 'MANIFEST'), '')],
+  ])('%s fails the scrub and the next start', async (_, damage) => {
+    await write(0, 3, bytes('value'));
+    damage();
+    await expect(store.scrub(nextTurn)).rejects.toMatchObject({ kind: 'corrupt' });
+    await expect(reopen()).rejects.toMatchObject({ kind: 'corrupt' });
+  });
+
+  it('an existing store is not replaced by an empty one', async () => {
+    rmSync(join(root, 't'), { recursive: true });
+    await expect(reopen({ mode: 'existing' })).rejects.toThrow('MANIFEST is missing');
+  });
+
+  it('a compaction that meets a damaged block reports it, and the store takes further writes', async () => {
+    await write(0, 3, bytes('value'));
+    const [file = ''] = tableFiles();
+    writeFileSync(file, readFileSync(file, 'latin1').replace('value', 'valve'), 'latin1');
+    for (let round = 0; round < 40; round++) await write(1, 3, bytes(`round ${round}`));
+    expect(onCorruption).toHaveBeenCalledTimes(1);
+    expect(store.get(keyOf(1))).toEqual(bytes('round 39'));
+    expect(() => store.get(keyOf(0))).toThrow('wrong checksum');
+    expect(tableFiles().length).toBeLessThan(12);
+  });
+});
+
+describe('space', () => {
+  const VALUE = Buffer.alloc(1_000);
+
+  it('overwrites keep the store below one and a half times its rows', async () => {
+    await write(0, 200, VALUE);
+    const sizes = [];
+    for (let round = 0; round < 40; round++) {
+      await write((round * 10) % 200, ((round * 10) % 200) + 10, VALUE);
+      sizes.push(diskBytes());
+    }
+    expect(Math.max(...sizes)).toBeLessThan(1.5 * 200 * VALUE.length);
+  });
+
+  it('removals from before a restart count towards the next compaction', async () => {
+    await write(0, 200, VALUE);
+    await write(0, 40, undefined);
+    expect(diskBytes()).toBeGreaterThan(200 * VALUE.length);
+    await reopen();
+    await write(40, 80, undefined);
+    expect(diskBytes()).toBeLessThan(130 * VALUE.length);
+  });
+
+  it('few removals free their space if the disk is nearly full', async () => {
+    await reopen({ freeBytes: async () => 100_000 });
+    await write(0, 200, VALUE);
+    await write(0, 20, undefined);
+    expect(diskBytes()).toBeLessThan(190 * VALUE.length);
+  });
+
+  it('a snapshot keeps its files until its release', async () => {
+    await write(0, 200, VALUE);
+    const snapshot = store.snapshot();
+    await write(0, 200, undefined);
+    expect([...snapshot.range(ALL)]).toHaveLength(200);
+    snapshot.release();
+    await store.settle();
+    expect(tableFiles()).toEqual([]);
+  });
+
+  it('tables of keys that are written in order are never copied', async () => {
+    await write(0, 34, VALUE);
+    const first = tableFiles();
+    for (let round = 1; round < 8; round++) await write(34 * round, 34 * round + 34, VALUE);
+    expect(tableFiles().slice(0, first.length)).toEqual(first);
+    expect(await readRange(store, ALL)).toHaveLength(8 * 34);
+  });
+});
+
+it('a long read with `for await` lets other work run, also while it only passes removed keys', async () => {
+  store.transaction((tx) => {
+    for (let index = 0; index < 200; index++) tx.remove(keyOf(index));
+  });
+  const other = jest.fn();
+  setImmediate(other);
+  expect(await readRange(store, ALL)).toEqual([]);
+  expect(other).toHaveBeenCalled();
+});
+
+it('a read-only store keeps its transactions in memory', async () => {
+  await write(0, 3, bytes('old'));
+  await reopen({ mode: 'read-only' });
+  await write(0, 1_000, Buffer.alloc(100));
+  expect(await readRange(store, ALL)).toHaveLength(1_000);
+  expect((await readRange(await reopen(), ALL)).map(({ value }) => String(value))).toEqual(['old', 'old', 'old']);
+});

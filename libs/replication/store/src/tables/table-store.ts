@@ -1,0 +1,226 @@
+import {
+  type Disk,
+  type KeyRange,
+  type PointStore,
+  type PointTransaction,
+  type StoreSnapshot,
+  SynodError,
+  type Timers,
+} from '@synod/runtime';
+import { MemtableTransaction } from '../memtable-transaction';
+import { Compactor } from './compactor';
+import { Faults } from './faults';
+import { Pacer } from './pacer';
+import { ALL_KEYS, NONE } from './record';
+import { Run } from './run';
+import { RunWriter, type WriterContext } from './run-writer';
+import { scrubFiles } from './scrub';
+import { DEFAULT_SIZES, type TableSizes } from './sizes';
+import { SkipList } from './skip-list';
+import { type OpenMode, TableFolder } from './table-folder';
+import { RangeRead, View } from './view';
+
+/** Ratio of a compaction's step to the step of range reads. A reader does much more work for each record. */
+const READ_STEPS = 4;
+
+export interface TableStoreOptions {
+  readonly disk: Disk;
+  readonly timers: Timers;
+  /** Folder on the disk. The caller must make sure that no other process writes to it. */
+  readonly folder: string;
+  /** Name of the folder in error messages. Default: `folder`. */
+  readonly location?: string;
+  /** Default: `create`. A `read-only` store keeps all transactions in memory. */
+  readonly mode?: OpenMode;
+  /** Returns the free space on the disk. The less there is, the sooner the store frees the space of removed keys. */
+  readonly freeBytes?: () => Promise<number>;
+  /** Called whenever a read, a compaction or a scrub finds damaged data. */
+  readonly onCorruption?: (corruption: SynodError) => void;
+  readonly sizes?: TableSizes;
+}
+
+/**
+ * Store of a storage node: a log-structured merge tree of checksummed tables. A read returns the right answer, or throws `corrupt`.
+ * Source: O'Neil et al., "The Log-Structured Merge-Tree", 1996; Chang et al., "Bigtable", OSDI 2006, §5.3 and §5.4.
+ *
+ * Differs from LevelDB in two ways. The store has no journal, because the node's write-ahead log is one: a flush writes a table. And a run
+ * has one record for each key, because a snapshot holds on to files instead of old records.
+ *
+ * Invariant `store-is-a-prefix`: memtables hold whole transactions, and join the store atomically, oldest first.
+ */
+export class TableStore implements PointStore {
+  /** Memtables, newest first. Transactions write to the first one. The others wait for the disk. The list is replaced, never changed. */
+  private memtables: readonly SkipList[] = [new SkipList()];
+  /** Promise that resolves once all sealed memtables are written. After a failed write, this promise and all later ones reject. */
+  private written: Promise<void> = Promise.resolve();
+  private readonly context: WriterContext;
+  private readonly compactor: Compactor;
+  /** Pacer of all range reads together, because a caller may chain many short reads. */
+  private readonly readPacer: Pacer;
+  private readonly isReadOnly: boolean;
+  private failure: SynodError | undefined;
+  private inTransaction = false;
+  private isClosed = false;
+
+  private constructor(
+    private readonly folder: TableFolder,
+    { timers, mode, freeBytes = () => Promise.resolve(Infinity), sizes = DEFAULT_SIZES }: TableStoreOptions,
+  ) {
+    this.context = { folder, sizes, pause: () => new Promise((resolve) => timers.after(0, resolve)) };
+    this.compactor = new Compactor({ ...this.context, freeBytes, failed: (error) => void this.fail(error) });
+    this.readPacer = new Pacer(sizes.stepBytes / READ_STEPS, this.context.pause);
+    this.isReadOnly = mode === 'read-only';
+  }
+
+  /** @throws {SynodError} `corrupt` if the manifest or an index is damaged, or a file is missing; `unavailable` if the disk fails */
+  static async open(options: TableStoreOptions): Promise<TableStore> {
+    const faults = new Faults(options.location ?? options.folder, options.onCorruption ?? (() => undefined));
+    const folder = new TableFolder(options.disk, options.folder, faults);
+    try {
+      await folder.open(options.mode ?? 'create');
+    } catch (error) {
+      await folder.close();
+      throw faults.explain(error);
+    }
+    const store = new TableStore(folder, options);
+    if (!store.isReadOnly) store.compactor.wake();
+    return store;
+  }
+
+  get pendingBytes(): number {
+    return this.memtables.reduce((sum, memtable) => sum + memtable.memoryBytes, 0);
+  }
+
+  private get active(): SkipList {
+    return this.memtables[0] as SkipList;
+  }
+
+  get(key: Uint8Array): Buffer | undefined {
+    this.checkUsable();
+    return new View(this.memtables, this.folder.runs).get(key);
+  }
+
+  transaction<T>(work: (transaction: PointTransaction) => T): T {
+    this.checkIdle();
+    const { active } = this;
+    const { mark } = active;
+    const transaction = new MemtableTransaction(active, this);
+    this.inTransaction = true;
+    let result: T;
+    try {
+      result = work(transaction);
+    } catch (error) {
+      active.undo(mark);
+      throw error;
+    } finally {
+      transaction.end();
+      this.inTransaction = false;
+    }
+    if (active.memoryBytes >= this.context.sizes.memtableBytes) void this.seal();
+    return result;
+  }
+
+  /** Returns a view of the present data. Writes nothing and copies nothing. */
+  snapshot(): StoreSnapshot {
+    this.checkIdle();
+    const version = this.folder.hold();
+    let view: View | undefined = new View(this.memtables, version.runs);
+    const held = (): View => {
+      this.checkUsable();
+      if (view === undefined) throw new SynodError('failed-precondition', 'the snapshot is released');
+      return view;
+    };
+    return {
+      get: (key) => held().get(key),
+      range: (range) => {
+        held();
+        return new RangeRead(range, held, this.readPacer);
+      },
+      release: () => {
+        if (view !== undefined) this.folder.release(version);
+        view = undefined;
+      },
+    };
+  }
+
+  async approximateBytes(range: KeyRange): Promise<number> {
+    return this.folder.runs.reduce((sum, run) => sum + run.bytesIn(range), 0);
+  }
+
+  /**
+   * Verifies every byte on disk, while the store stays in use.
+   * @param pause awaited after every few milliseconds of work; may reject to abort the scrub
+   * @throws {SynodError} `corrupt`, with the location of the damage
+   */
+  scrub(pause: () => Promise<void>): Promise<void> {
+    return scrubFiles({ ...this.context, pause });
+  }
+
+  /** Waits until no compaction is running or needed, and the files of replaced tables are gone. */
+  async settle(): Promise<void> {
+    await this.compactor.settle();
+    await this.folder.settle();
+  }
+
+  async flush(): Promise<void> {
+    this.checkUsable();
+    await this.seal();
+  }
+
+  async close(): Promise<void> {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    const stopped = this.compactor.stop();
+    try {
+      await this.seal();
+    } finally {
+      await stopped;
+      await this.folder.close();
+    }
+  }
+
+  /** Starts a new memtable. The promise resolves once all earlier memtables are written. */
+  private seal(): Promise<void> {
+    if (this.active.mark === 0 || this.isReadOnly) return this.written;
+    const sealed = this.active;
+    this.memtables = [new SkipList(), ...this.memtables];
+    this.written = this.written.then(() => (this.memtables.includes(sealed) ? this.writeSealed() : undefined));
+    // Every flush and every later call report a failure.
+    this.written.catch(() => undefined);
+    return this.written;
+  }
+
+  /** Writes all sealed memtables as one new run. */
+  private async writeSealed(): Promise<void> {
+    await this.compactor.waitForRoom();
+    const sealed = this.memtables.slice(1);
+    const writer = new RunWriter(this.context, this.folder.runs);
+    try {
+      const cursor = new View(sealed, []).cursor(ALL_KEYS);
+      while (cursor.at !== NONE) await writer.copy(cursor);
+      const run = new Run(await writer.finish());
+      await this.folder.commit((runs) => [run, ...runs]);
+    } catch (error) {
+      await writer.settle();
+      throw this.fail(error);
+    }
+    this.memtables = this.memtables.slice(0, -sealed.length);
+    this.compactor.wake();
+  }
+
+  /** Stops the store for good, because the state of the disk is unknown after a failed write. */
+  private fail(cause: unknown): SynodError {
+    const message = `the store cannot be written: ${this.folder.faults.explain(cause).message}`;
+    return (this.failure ??= new SynodError('outcome-unknown', message, { cause }));
+  }
+
+  private checkUsable(): void {
+    if (this.isClosed) throw new SynodError('unavailable', 'the store is closed');
+    if (this.failure !== undefined) throw this.failure;
+  }
+
+  private checkIdle(): void {
+    this.checkUsable();
+    if (this.inTransaction) throw new SynodError('failed-precondition', 'a transaction of the store is in progress');
+  }
+}

@@ -1,0 +1,158 @@
+import { crc32, type DiskFile } from '@synod/runtime';
+import { mayContain } from './bloom-filter';
+import type { Faults } from './faults';
+import { compareKey, copyValue, countBelow, keyView, recordEnd, recordOffsets, type Span, valueStart } from './record';
+import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-format';
+
+/** Buffer for the block of a point read. Such reads are synchronous, so all tables can share it. */
+const scratch = Buffer.allocUnsafeSlow(16 << 10);
+
+/** Identity of a table in the manifest. */
+export interface TableEntry extends Seal {
+  readonly number: number;
+}
+
+/** Consecutive blocks of a table: from `low` up to, but excluding, `high`. */
+export interface Blocks {
+  readonly low: number;
+  readonly high: number;
+}
+
+export function tableName(number: number): string {
+  return `${String(number).padStart(8, '0')}.table`;
+}
+
+/**
+ * Open table file.
+ * Invariant `blocks-are-checked`: no byte of the file is used before its checksum is verified. That includes the index and the filter, so
+ * the answer "absent" is verified too.
+ */
+export class Table {
+  readonly summary: Summary;
+  /** Offset of the last record in the index, which has the table's last key. */
+  readonly lastEntry: number;
+  /** Offset of each block's record in the index. */
+  private readonly entries: readonly number[];
+
+  /** @throws {SynodError} `corrupt` if the summary does not match the manifest */
+  constructor(
+    readonly entry: TableEntry,
+    summary: Buffer,
+    readonly file: DiskFile,
+    private readonly faults: Faults,
+  ) {
+    this.verifySummary(summary);
+    this.summary = decodeSummary(summary);
+    const { index } = this.summary;
+    this.entries = recordOffsets(index, 0, index.length);
+    this.lastEntry = this.entries.at(-1) as number;
+  }
+
+  get name(): string {
+    return tableName(this.entry.number);
+  }
+
+  get lastKey(): Buffer {
+    return keyView(this.summary.index, this.lastEntry);
+  }
+
+  get blockCount(): number {
+    return this.entries.length;
+  }
+
+  /** Returns a copy of a key's value; null if the table removes the key, undefined if the table does not have the key. */
+  get(key: Uint8Array, hash: number): Buffer | null | undefined {
+    const block = this.blockWith(key, hash);
+    if (block === undefined) return undefined;
+    const bytes = this.read({ low: block, high: block + 1 }, scratch);
+    for (let at = 0, end = bytes.length; at < end; at = recordEnd(bytes, at)) {
+      const order = compareKey(bytes, at, key);
+      if (order >= 0) return order === 0 ? copyValue(bytes, at) : undefined;
+    }
+    return undefined;
+  }
+
+  /** Estimates the size of a key's record without reading the file. Returns 0 only if the table certainly does not have the key. */
+  estimateRecord(key: Uint8Array, hash: number): number {
+    const block = this.blockWith(key, hash);
+    return block === undefined ? 0 : Math.ceil(this.bytesOf({ low: block, high: block + 1 }) / this.countOf(block));
+  }
+
+  /** Returns the blocks that may hold keys of a span. */
+  blocksOf({ start, end }: Span): Blocks {
+    const { index, firstKey } = this.summary;
+    const low = countBelow(index, this.entries, start);
+    if (end === undefined) return { low, high: this.blockCount };
+    const edge = countBelow(index, this.entries, end);
+    // The index names the key of a block with one record. So a large value behind the span is not read.
+    const isOutside = edge === this.blockCount || this.countOf(edge) === 1 || firstKey.compare(end) >= 0;
+    return { low, high: Math.max(low, isOutside ? edge : edge + 1) };
+  }
+
+  /** Returns the size of the records below a key, to the precision of a block. */
+  bytesBelow(key: Uint8Array): number {
+    return this.startOf(countBelow(this.summary.index, this.entries, key));
+  }
+
+  bytesOf({ low, high }: Blocks): number {
+    return this.startOf(high) - this.startOf(low);
+  }
+
+  /** Returns the offset of a block in the file. */
+  startOf(block: number): number {
+    return block === 0 ? 0 : this.summary.index.readUInt32LE(this.fieldAt(block - 1, INDEX_VALUE.end));
+  }
+
+  /**
+   * Reads and verifies blocks.
+   * @param room buffer to use if the blocks fit into it
+   * @throws {SynodError} `corrupt` if a block is damaged; `unavailable` if the disk fails
+   */
+  read(blocks: Blocks, room?: Buffer): Buffer {
+    const size = this.bytesOf(blocks);
+    const target = room !== undefined && size <= room.length ? room.subarray(0, size) : Buffer.allocUnsafe(size);
+    let filled: number;
+    try {
+      filled = this.file.readInto(this.startOf(blocks.low), target);
+    } catch (error) {
+      throw this.faults.explain(error);
+    }
+    this.verifyBlocks(blocks, filled === size ? target : target.subarray(0, filled));
+    return target;
+  }
+
+  /** @throws {SynodError} `corrupt` unless `bytes` are the contents of the blocks */
+  verifyBlocks({ low, high }: Blocks, bytes: Buffer): void {
+    const base = this.startOf(low);
+    for (let block = low, start = base; block < high; block++) {
+      const end = this.startOf(block + 1);
+      const checksum = this.summary.index.readUInt32LE(this.fieldAt(block, INDEX_VALUE.checksum));
+      if (end - base > bytes.length || crc32(bytes.subarray(start - base, end - base)) !== checksum)
+        throw this.faults.corrupt(`the block at offset ${start} of ${this.name} has a wrong checksum`);
+      start = end;
+    }
+  }
+
+  /** @throws {SynodError} `corrupt` unless `bytes` are the table's summary */
+  verifySummary(bytes: Buffer): void {
+    if (bytes.length !== this.entry.summaryBytes || crc32(bytes) !== this.entry.checksum)
+      throw this.faults.corrupt(`the index of ${this.name} has a wrong checksum`);
+  }
+
+  /** Returns the only block that may have a key. */
+  private blockWith(key: Uint8Array, hash: number): number | undefined {
+    const { filter, index } = this.summary;
+    if (!mayContain(filter, hash)) return undefined;
+    const block = countBelow(index, this.entries, key);
+    const at = this.entries[block];
+    return at === undefined || (this.countOf(block) === 1 && compareKey(index, at, key) !== 0) ? undefined : block;
+  }
+
+  private countOf(block: number): number {
+    return this.summary.index.readUInt16LE(this.fieldAt(block, INDEX_VALUE.count));
+  }
+
+  private fieldAt(block: number, field: number): number {
+    return valueStart(this.summary.index, this.entries[block] as number) + field;
+  }
+}

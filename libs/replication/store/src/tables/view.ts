@@ -1,0 +1,84 @@
+import type { Entry, KeyRange } from '@synod/runtime';
+import { checkKey } from '../memtable-transaction';
+import { hashKey } from './bloom-filter';
+import { MergingCursor } from './merging-cursor';
+import type { Pacer } from './pacer';
+import { copyKey, copyValue, type Cursor, NONE, type Span } from './record';
+import type { Run } from './run';
+import type { SkipList } from './skip-list';
+
+/** Contents of a store at one moment. */
+export class View {
+  /** Moment of the first memtable, which is the only one that can still change. */
+  private readonly mark: number;
+
+  /** Both lists are sorted from the newest to the oldest. */
+  constructor(
+    private readonly memtables: readonly SkipList[],
+    private readonly runs: readonly Run[],
+  ) {
+    this.mark = memtables[0]?.mark ?? 0;
+  }
+
+  get(key: Uint8Array): Buffer | undefined {
+    checkKey(key);
+    for (let age = 0; age < this.memtables.length; age++) {
+      const memtable = this.memtables[age] as SkipList;
+      const value = memtable.get(key, age === 0 ? this.mark : memtable.mark);
+      if (value !== undefined) return value ?? undefined;
+    }
+    const hash = hashKey(key, 0, key.length);
+    for (const run of this.runs) {
+      const value = run.tableWith(key)?.get(key, hash);
+      if (value !== undefined) return value ?? undefined;
+    }
+    return undefined;
+  }
+
+  /** Returns a cursor over the newest record of each key, removals included. */
+  cursor(span: Span): Cursor {
+    const inMemory = this.memtables.map((memtable, age) =>
+      memtable.cursor(span, age === 0 ? this.mark : memtable.mark),
+    );
+    return new MergingCursor([...inMemory, ...this.runs.map((run) => run.cursor(span))], span);
+  }
+}
+
+/** Entries of a range. `for … of` reads them without a break. `for await` lets other work run now and then. */
+export class RangeRead implements Iterable<Entry>, AsyncIterable<Entry> {
+  private readonly span: Span;
+  private readonly limit: number;
+
+  /** @param held returns the view, or throws if its files may be gone */
+  constructor(
+    { start, end, reverse, limit = Infinity }: KeyRange,
+    private readonly held: () => View,
+    private readonly pacer: Pacer,
+  ) {
+    // The caller may reuse its buffers while the read lasts.
+    this.span = { start: Buffer.from(start), end: Buffer.from(end), reverse };
+    this.limit = limit;
+  }
+
+  *[Symbol.iterator](): Iterator<Entry> {
+    for (const entry of this.steps()) if (entry !== undefined) yield entry;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncIterator<Entry> {
+    for (const entry of this.steps()) {
+      if (this.pacer.count(entry?.value.length ?? 0)) await this.pacer.pause();
+      if (entry !== undefined) yield entry;
+    }
+  }
+
+  /** Yields each entry, and undefined for each removed key. */
+  private *steps(): Generator<Entry | undefined> {
+    if (this.limit <= 0) return;
+    for (let cursor = this.held().cursor(this.span), left = this.limit; cursor.at !== NONE; cursor.next()) {
+      const value = copyValue(cursor.bytes, cursor.at);
+      yield value === null ? undefined : { key: copyKey(cursor.bytes, cursor.at), value };
+      if (value !== null && --left === 0) return;
+      this.held();
+    }
+  }
+}
