@@ -34,5 +34,6 @@ export { ReplicaHost } from './replica-host';
 export { groupKeyOf, slotPrefix, stateRange, writeGroupState, type GroupState } from './disk/group-states';
 export { writeBootstrapLog } from './disk/bootstrap-log';
 export { readOfflineGroup, type OfflineGroup, type OfflineGroupOptions } from './disk/offline-group';
+export { StoppedLog, survivingLog, type SurvivingLog } from './disk/stopped-logs';
 export type { Identity } from './peers/peer-link';
 export { peerProtocol } from './peers/peer-codec';

@@ -62,7 +62,7 @@ export async function replay(options: ReplayOptions): Promise<ReplayEnd> {
   for (const [index, segment] of segments.entries()) {
     const expected = oldest + index;
     if (segment.number !== expected) throw missing(folder, expected, segments[0]?.number ?? expected);
-    const file = await disk.open(segment.name);
+    const file = await disk.open(segment.name, { readOnly: true });
     try {
       end = await replaySegment(options, await SegmentReader.of(file, segment.number), segment, end);
     } finally {
@@ -106,7 +106,7 @@ async function neededSegments(
 }
 
 async function headerOf(disk: Disk, name: string): Promise<SegmentHeader | undefined> {
-  const file = await disk.open(name);
+  const file = await disk.open(name, { readOnly: true });
   try {
     return parseSegmentHeader(await file.read(0, SEGMENT_HEADER_BYTES));
   } finally {
