@@ -24,7 +24,8 @@ groups:
           summary: '{{ $value }} shards have no leader. Their keys are unavailable.'
           action: >-
             Run `synod shards` to find the replicas of these shards. Start their nodes, or mend the network between
-            them. A shard needs a majority of its replicas.
+            them. A shard needs a majority of its replicas. If their disks are lost, save the others with
+            `synod backup save FOLDER --data-dir DIR`.
 
       - alert: SynodNodeDown
         expr: up{job="synod"} == 0

@@ -132,6 +132,11 @@ export class StorageNode {
     return this.hosting ? this.replicas.replication.backlog.bytes : 0;
   }
 
+  /** Number of this node's shards that have been without a leader for longer than an election. */
+  get vacantCount(): number {
+    return this.vacancies.count();
+  }
+
   /** Reason why this node is not ready; undefined if the node is ready. */
   get obstacle(): string | undefined {
     if (this.withdrawal.obstacle !== undefined) return this.withdrawal.obstacle;

@@ -26,9 +26,13 @@ import { NodeStorage } from './disk/node-storage';
 import { recoverDisk } from './health/disk-recovery';
 import { StorageNode } from './node';
 import { exposeNode } from './node-metrics';
+import { OutageLog } from './rescue/outage-log';
 import { storageService } from './service';
 
 export { revertFolder } from './older-formats/revert-folder';
+// `synod backup save --data-dir` reads the folders of stopped nodes.
+export { type Rescue, rescue, type RescuedShard, shardsText } from './rescue/rescue';
+export { StoppedFolders } from './rescue/stopped-folders';
 
 const SERVICE = 'storage-shard';
 /** Maximum time for calls in progress to finish when the service stops. */
@@ -134,6 +138,8 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
 
   // `start` waits until the cluster is created, without a time limit. Meanwhile, the service runs and reports that it is not ready.
   node.start().catch(failed);
+  const outages = new OutageLog({ ...ports, coordination }, () => node.vacantCount);
+  outages.start();
   const health = setInterval(() => {
     const serving = node.obstacle === undefined;
     if (serving === clientServer.health.isServing()) return;
@@ -145,6 +151,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   return {
     stop: async () => {
       clearInterval(health);
+      outages.stop();
       vitals.stop();
       await node.resign();
       // Stop the client server first, so that no new requests arrive. Close the log last.

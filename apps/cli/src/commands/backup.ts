@@ -1,21 +1,37 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { SingleBar } from 'cli-progress';
-import { Command } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { isShardCount } from '@synod/consistent-hashing';
 import { type Manifest, type OnProgress, restoreBackup, saveBackup, totalsOf, verifyBackup } from '@synod/backup';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { type ErrorKind, openDisk, SynodError } from '@synod/runtime';
+import { type Disk, type ErrorKind, openDisk, SynodError } from '@synod/runtime';
+import { UsageError } from '@synod/service-kit';
+import type { FolderOptions } from '../backup-of-folders';
+import { repeated } from '../security/repeated';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { countText, durationText, sizeText } from '../units';
 
 /** Kinds of error that only interrupt a restore. Running the same command again resumes the restore. */
 const INTERRUPTIONS: readonly ErrorKind[] = ['unavailable', 'overloaded', 'outcome-unknown', 'no-space'];
 
+type SaveOptions = EndpointOptions & Partial<FolderOptions> & { readonly json?: boolean };
+
 export function backupCommand(): Command {
   const backup = new Command('backup').description('Save the store to a folder, and restore it into a new cluster.');
   withEndpoints(backup.command('save'))
     .description('Save all keys as they are at one moment. Clients can continue to write.')
     .argument('<folder>', 'a new or empty folder')
+    .optionsGroup('After a disaster, without a cluster:')
+    .addOption(
+      new Option('--data-dir <folder>', 'data folder of a stopped storage node; give every folder that is left')
+        .argParser(repeated)
+        .conflicts(['endpoints', 'certsDir', 'user', 'credentials', 'cacert', 'cert', 'key']),
+    )
+    .option('--allow-missing-shards', 'leave out the shards that none of the folders has')
+    .option('--allow-partial-transactions', 'keep all writes, even if an older copy lacks part of a transaction')
+    .option('--shards <count>', 'number of shards of the lost cluster, if the keys do not show it', shardCount)
+    .option('--json', 'print the report as one JSON object')
     .action(save);
   backup
     .command('verify')
@@ -29,14 +45,42 @@ export function backupCommand(): Command {
   return backup;
 }
 
-async function save(folder: string, options: EndpointOptions): Promise<void> {
+async function save(folder: string, { dataDir, ...options }: SaveOptions): Promise<void> {
+  if (dataDir !== undefined) return saveStopped(folder, { ...options, dataDir });
+  const { allowMissingShards, allowPartialTransactions, shards, json } = options;
+  if ((allowMissingShards ?? allowPartialTransactions ?? shards ?? json) !== undefined)
+    throw new UsageError('--allow-missing-shards, --allow-partial-transactions, --shards and --json need a --data-dir');
   const manifest = await withClient(options, async (client) => {
-    // The backup contains the data of all users, without encryption.
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    await openDisk(path.dirname(path.resolve(folder))).syncDirectory('');
-    return withBar((onProgress) => saveBackup(client, openDisk(folder), { onProgress }));
+    const disk = await createBackupFolder(folder);
+    return withBar((onProgress) => saveBackup(client, disk, { onProgress }));
   });
   process.stdout.write(`Saved ${summaryOf(manifest)}.\n`);
+}
+
+async function saveStopped(folder: string, options: SaveOptions & FolderOptions): Promise<void> {
+  // Only this command needs the code of the storage nodes.
+  const { reportObject, reportText, saveFolders } = await import('../backup-of-folders.js');
+  const warnings: string[] = [];
+  const warn = (warning: string): void => void warnings.push(warning);
+  const saved = await withBar((onProgress) =>
+    saveFolders(folder, options, { create: () => createBackupFolder(folder), warn, onProgress }),
+  ).finally(() => {
+    for (const warning of warnings) process.stderr.write(`warning: ${warning.replaceAll(/\p{Cc}/gu, ' ')}\n`);
+  });
+  if (options.json === true) process.stdout.write(`${JSON.stringify({ ...reportObject(saved), warnings })}\n`);
+  else process.stdout.write(`${reportText(saved.rescued)}Saved ${summaryOf(saved.manifest)}.\n`);
+}
+
+async function createBackupFolder(folder: string): Promise<Disk> {
+  // The backup contains the data of all users, without encryption.
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await openDisk(path.dirname(path.resolve(folder))).syncDirectory('');
+  return openDisk(folder);
+}
+
+function shardCount(given: string): number {
+  if (/^\d+$/.test(given) && isShardCount(Number(given))) return Number(given);
+  throw new InvalidArgumentError('expected a power of two up to 16384');
 }
 
 async function verify(folder: string): Promise<void> {
@@ -69,7 +113,9 @@ function explainInterruption(error: unknown): never {
 function summaryOf(manifest: Manifest): string {
   const { keyCount, bytes } = totalsOf(manifest);
   const time = new Date(Number(manifest.timestamp >> LOGICAL_BITS)).toISOString();
-  return `${countText(keyCount, 'key')} (${sizeText(bytes)}) of cluster ${manifest.clusterId} as of ${time}`;
+  const missingCount = manifest.fromFolders?.missingShards.length ?? 0;
+  const without = missingCount === 0 ? '' : `, without ${countText(missingCount, 'shard')}`;
+  return `${countText(keyCount, 'key')} (${sizeText(bytes)}) of cluster ${manifest.clusterId} as of ${time}${without}`;
 }
 
 /** Shows the progress of `work` and the time left, if stderr is a terminal. */

@@ -12,6 +12,8 @@ const EXPIRY_DAYS = { warning: 30, problem: 7 };
 /** Warning threshold for clock skew. It allows for a busy node, whose `Date` header may be a second or two old. */
 const SKEW_MS = 3_000;
 
+const RESCUE = `stop the storage nodes and run "${SYNOD} backup save FOLDER --data-dir DIR"; see "Disaster recovery" in docs/operations.md.`;
+
 /** Required services, each with the consequence for clients if none of its nodes is running. */
 const NEEDED: readonly (readonly [Service, string])[] = [
   ['txn-coordinator', 'transactions over several shards fail'],
@@ -44,7 +46,7 @@ function coordinationService({ coordination, nodes }: Facts): Finding[] {
         problem(
           'unreachable',
           `No consensus member answers (${coordination.reason}).`,
-          `Start the cluster (on this machine: "${SYNOD} up"), or correct --endpoints and --certs-dir.`,
+          `Start the cluster (on this machine: "${SYNOD} up"), or correct --endpoints and --certs-dir. If the disks of the members are lost for good, ${RESCUE}`,
         ),
       ];
     case 'failed':
@@ -63,7 +65,7 @@ function coordinationService({ coordination, nodes }: Facts): Finding[] {
         problem(
           'no-majority',
           'The consensus members have no majority, so reads, writes and jobs have stopped.',
-          `${remedy} If they run, check that they reach each other's peer ports. If their disks are lost, see "Lost quorum" in docs/operations.md.`,
+          `${remedy} If they run, check that they reach each other's peer ports. If their disks are lost, see "Lost quorum" in docs/operations.md. To keep the sharded store in that case, ${RESCUE}`,
         ),
       ];
     }
@@ -109,7 +111,7 @@ function shards(store: StoreState): Finding[] {
       problem(
         'shards-unavailable',
         `${part(lost)} have no majority, so their keys cannot be read or written.`,
-        `Start their storage nodes with the old data folders; "${SYNOD} shards" names them. If the disks are lost, restore a backup.`,
+        `Start their storage nodes with the old data folders; "${SYNOD} shards" names them. If the disks are lost for good, ${RESCUE}`,
       ),
     thin.length > 0 &&
       problem(

@@ -10,6 +10,7 @@ import {
 } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { StorageNodeOptions } from '../node-options';
+import { RESCUE_ADVICE } from '../rescue/outage-log';
 import { nodeAt } from './node-target';
 
 const PING = { timeoutUs: 1_000_000, tryTimeoutUs: 1_000_000, idempotent: true };
@@ -102,7 +103,7 @@ export class Admission {
 export function otherCluster(nodeId: string, ofFolder: string, ofService: string): SynodError {
   return new SynodError(
     'failed-precondition',
-    `the data folder of ${nodeId} belongs to cluster ${ofFolder}, the coordination service to ${ofService}; correct --consensus, or use an empty --data-dir`,
+    `the data folder of ${nodeId} belongs to cluster ${ofFolder}, the coordination service to ${ofService}; correct --consensus, or use an empty --data-dir. If the folder's cluster is lost, ${RESCUE_ADVICE}`,
   );
 }
 

@@ -3,6 +3,7 @@ import { type CorruptFolder, notRepaired } from '@synod/membership';
 import { type Coordination, isSameFolder, type NodeFolder } from '@synod/metadata';
 import { type Disk, SynodError } from '@synod/runtime';
 import { replay } from '@synod/wal';
+import { RESCUE_ADVICE } from '../rescue/outage-log';
 import { otherCluster } from './admission';
 
 export const WAL_FOLDER = 'wal';
@@ -64,14 +65,11 @@ async function waitForMajorities(
     const members = routing.reportOf(shard)?.members ?? [];
     if (!members.some((member) => isSameFolder(member, self))) continue;
     if (members.every((member) => member.learner || isSameFolder(member, self)))
-      throw new SynodError(
-        'failed-precondition',
-        `no other node has shard ${shard}; see "The disk of a storage node" in docs/operations.md`,
-      );
+      throw new SynodError('failed-precondition', `no other node has shard ${shard}; ${RESCUE_ADVICE}`);
     while (!(await hasMajority(router, shard))) {
       ports.log.error(
         'the data folder is corrupt, and stays untouched until its shards have a majority without this node',
-        { shard },
+        { shard, advice: `if no majority returns, ${RESCUE_ADVICE}` },
       );
       await new Promise<void>((resolve) => ports.timers.after(RETRY_US, resolve));
     }

@@ -104,6 +104,10 @@ export function isUnordered(command: Uint8Array): boolean {
   return (command[0] ?? 0) <= UNORDERED_KIND.resolve;
 }
 
+export function isResolve(command: Uint8Array): boolean {
+  return command[0] === KIND.resolve;
+}
+
 /** Returns the part of an encoded `mutate` command that contains the mutations. */
 export function encodedMutationsOf(command: Uint8Array): Uint8Array {
   return command.subarray(MUTATIONS_OFFSET);

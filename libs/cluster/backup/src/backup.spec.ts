@@ -1,10 +1,11 @@
 import { MemoryCluster } from '@synod/client/testing';
 import { LOGICAL_BITS } from '@synod/metadata';
-import { writeManifest } from './manifest';
+import { readManifest, writeManifest } from './manifest';
 import { PartWriter } from './part';
 import type { OnProgress } from './progress';
 import { restoreBackup } from './restore';
-import { saveBackup } from './save';
+import { MARKER_KEY } from './restore-marker';
+import { saveBackup, saveRows } from './save';
 import { MemoryFolder } from './testing/memory-folder';
 
 const pairs = (count: number): Record<string, string> =>
@@ -167,5 +168,38 @@ describe('a restore', () => {
     const insert = jest.spyOn(target.client.kv, 'insert').mockResolvedValue(true);
     expect(await target.restore(folder)).toMatchObject({ expired: 2 - ttlsMs.length });
     expect(insert.mock.calls.map(([, , ttlMs]) => ttlMs)).toEqual(ttlsMs);
+  });
+});
+
+describe('saving rows without a cluster', () => {
+  const origin = { clusterId: 'c1', timestamp: 7n, fromFolders: { missingShards: [3] } };
+
+  async function* pagesOf(...keys: string[]): AsyncGenerator<{ key: Buffer; value: Buffer }[]> {
+    for (const key of keys) yield [{ key: Buffer.from(key), value: Buffer.from('v') }];
+  }
+
+  it('the rows make an ordinary backup, which remembers the missing shards', async () => {
+    const [folder, target] = [new MemoryFolder(), storeOf(2)];
+    await saveRows(folder, origin, pagesOf('a', 'b'));
+    expect(await readManifest(folder)).toMatchObject(origin);
+    await target.restore(folder);
+    expect(await target.contents()).toEqual({ a: 'v', b: 'v' });
+  });
+
+  it('the rows of a partly restored store are refused', async () => {
+    const folder = new MemoryFolder();
+    await expect(saveRows(folder, origin, pagesOf('a', MARKER_KEY))).rejects.toThrow('only partly restored');
+    expect(await folder.list()).toEqual([]);
+  });
+
+  it('a restore does not continue with other rows of the same timestamp', async () => {
+    const [first, second, target] = [new MemoryFolder(), new MemoryFolder(), storeOf(2)];
+    await saveRows(first, origin, pagesOf('a'));
+    await saveRows(second, origin, pagesOf('b'));
+    const stop: OnProgress = ({ phase }) => {
+      if (phase === 'restoring') throw new Error('stopped');
+    };
+    await expect(target.restore(first, stop)).rejects.toThrow('stopped');
+    await expect(target.restore(second)).rejects.toThrow('the restore of another backup is unfinished');
   });
 });

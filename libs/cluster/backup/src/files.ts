@@ -14,7 +14,7 @@ export async function writeFile(folder: Disk, name: string, bytes: Buffer): Prom
 
 /** Returns the contents of a file; undefined if the file does not exist. */
 export async function readFile(folder: Disk, name: string): Promise<Buffer | undefined> {
-  const file = await folder.open(name).catch((error: unknown) => {
+  const file = await folder.open(name, { readOnly: true }).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   });
   if (file === undefined) return undefined;

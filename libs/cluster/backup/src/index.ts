@@ -1,4 +1,4 @@
-export { saveBackup } from './save';
+export { checkEmpty, saveBackup, saveRows } from './save';
 export { verifyBackup } from './verify';
 export { restoreBackup, type Restored } from './restore';
 export { type Manifest, totalsOf } from './manifest';

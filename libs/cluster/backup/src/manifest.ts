@@ -6,8 +6,10 @@ import type { Part } from './part';
 /** Table of contents of a backup. */
 export interface Manifest {
   readonly clusterId: string;
-  /** Timestamp of the saved snapshot. */
+  /** Timestamp of the saved snapshot. In a backup from data folders, the highest timestamp in the folders. */
   readonly timestamp: bigint;
+  /** Present if the backup was saved from the data folders of stopped nodes. */
+  readonly fromFolders?: { readonly missingShards: readonly number[] } | undefined;
   readonly parts: readonly Part[];
 }
 
@@ -18,6 +20,7 @@ const envelopeSchema = z.object({ format: z.int(), sha256: z.string(), backup: z
 const manifestSchema = z.object({
   clusterId: z.string(),
   timestamp: z.string().regex(/^\d+$/).transform(BigInt),
+  fromFolders: z.object({ missingShards: z.array(z.int()) }).optional(),
   parts: z.array(z.object({ file: z.string(), keyCount: z.int(), bytes: z.int(), sha256: z.string() })),
 });
 

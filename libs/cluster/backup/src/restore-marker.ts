@@ -1,5 +1,6 @@
 import type { KeyValueClient } from '@synod/client';
 import { SynodError } from '@synod/runtime';
+import { sha256 } from './files';
 import type { Manifest } from './manifest';
 
 /** Marker key that exists in the store only while a restore is unfinished. */
@@ -16,9 +17,11 @@ export class RestoreMarker {
 
   constructor(
     private readonly kv: KeyValueClient,
-    { clusterId, timestamp }: Manifest,
+    { clusterId, timestamp, fromFolders, parts }: Manifest,
   ) {
-    this.label = `cluster ${clusterId}, timestamp ${timestamp}, part `;
+    // Different sets of folders can give different backups with the same timestamp.
+    const contents = fromFolders === undefined ? '' : `contents ${sha256(JSON.stringify(parts)).slice(0, 16)}, `;
+    this.label = `cluster ${clusterId}, timestamp ${timestamp}, ${contents}part `;
   }
 
   /**

@@ -3,7 +3,7 @@ import type { Row } from '@synod/messages';
 import { type Disk, successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { type Manifest, writeManifest } from './manifest';
-import { PartWriter } from './part';
+import { PartWriter, type SavedRow } from './part';
 import type { OnProgress } from './progress';
 import { MARKER_KEY } from './restore-marker';
 import { inWorkers } from './workers';
@@ -28,8 +28,7 @@ const UNBOUNDED: Buffer = Buffer.alloc(0);
  * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the store is only partly restored
  */
 export async function saveBackup(client: SynodClient, folder: Disk, options: SaveOptions = {}): Promise<Manifest> {
-  if ((await folder.list('')).length > 0)
-    throw new SynodError('already-exists', 'the folder is not empty; name a new folder for each backup');
+  await checkEmpty(folder);
   const { clusterId } = await client.routing.ready();
   const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
   // The client holds the snapshot, so the backup may take longer than the retention time.
@@ -46,6 +45,44 @@ export async function saveBackup(client: SynodClient, folder: Disk, options: Sav
   const manifest = { clusterId, timestamp, parts: writer.parts };
   await writeManifest(folder, manifest);
   return manifest;
+}
+
+/**
+ * Saves rows that were read without a cluster into an empty folder. After a failure, tries to leave the folder empty.
+ * @param pages rows in any order, each key once
+ * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the rows are those of a partly restored store
+ */
+export async function saveRows(
+  folder: Disk,
+  origin: Omit<Manifest, 'parts'>,
+  pages: AsyncIterable<readonly SavedRow[]>,
+): Promise<Manifest> {
+  await checkEmpty(folder);
+  const writer = new PartWriter(folder, PART_BYTES);
+  const marker = Buffer.from(MARKER_KEY);
+  try {
+    for await (const rows of pages) {
+      if (rows.some(({ key }) => marker.equals(key)))
+        throw new SynodError(
+          'failed-precondition',
+          'the store was only partly restored; restore its backup again instead',
+        );
+      await writer.add(rows);
+    }
+    await writer.flush();
+  } catch (error) {
+    await Promise.allSettled(writer.parts.map(({ file }) => folder.remove(file)));
+    throw error;
+  }
+  const manifest = { ...origin, parts: writer.parts };
+  await writeManifest(folder, manifest);
+  return manifest;
+}
+
+/** @throws {SynodError} `already-exists` if the folder contains anything */
+export async function checkEmpty(folder: Disk): Promise<void> {
+  if ((await folder.list('')).length > 0)
+    throw new SynodError('already-exists', 'the folder is not empty; name a new folder for each backup');
 }
 
 async function copyShards(

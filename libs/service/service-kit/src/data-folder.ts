@@ -352,7 +352,11 @@ function checkOwner(folder: string, found: Version, wanted: Owner): void {
   }
 }
 
-async function readVersion(folder: string): Promise<Version | undefined> {
+/**
+ * Returns the `VERSION` file of a folder; undefined if there is none. Takes no lock.
+ * @throws {SynodError} `corrupt` if the file is damaged
+ */
+export async function readVersion(folder: string): Promise<Version | undefined> {
   let text: string;
   try {
     text = await readFile(path.join(folder, FILE), 'utf8');

@@ -25,7 +25,15 @@ export { UsageError } from './usage-error';
 // Parts of a running service.
 export { countedRefusals, openTls, type NodeTls } from './node-tls';
 export { nodeTracing } from './node-tracing';
-export { createFolder, DataFolder, FIXTURES, isDataFolder, processUsing, type Version } from './data-folder';
+export {
+  createFolder,
+  DataFolder,
+  FIXTURES,
+  isDataFolder,
+  processUsing,
+  readVersion,
+  type Version,
+} from './data-folder';
 export { exposeSpace, timedDisk } from './disk-metrics';
 export { Metrics } from './metrics';
 export type { LogFormat } from './log-format';

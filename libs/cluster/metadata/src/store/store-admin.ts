@@ -64,7 +64,7 @@ export class StoreAdmin {
       if (stuck.length > 0) {
         const down = new Set(stuck.flat().flatMap((voter) => (roster.isUp(voter) ? [] : voter.nodeId)));
         refuse(
-          `cannot remove ${nodeId}: ${stuck.length} of its shards have no majority to rebuild from; start ${[...down].sort().join(' or ')} with the old data folder, or use \`synod backup restore\` on a new cluster`,
+          `cannot remove ${nodeId}: ${stuck.length} of its shards have no majority to rebuild from; start ${[...down].sort().join(' or ')} with the old data folder, or move the data to a new cluster with \`synod backup save FOLDER --data-dir DIR\` and \`synod backup restore\``,
         );
       }
       if (node.state === 'active' || held.length > 0) checkEnoughRemain(state, node, 'remove');

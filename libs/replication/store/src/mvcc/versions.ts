@@ -212,6 +212,17 @@ export class Versions {
     });
   }
 
+  /** Yields the keys that were written or deleted after `timestamp`, in order. Reads the newest version of every key. */
+  async *keysChangedAfter(store: PointStore, timestamp: bigint): AsyncGenerator<Buffer> {
+    const snapshot = store.snapshot();
+    try {
+      for await (const { key, value: row } of snapshot.range(this.keys.newestRange(Buffer.alloc(0), undefined)))
+        if (row.readBigInt64BE() > timestamp) yield this.keys.keyOfNewest(key);
+    } finally {
+      snapshot.release();
+    }
+  }
+
   /**
    * Divides a key range into pieces of similar size, counting keys and their newest values. Reads only the first rows of the range, and
    * uses the store's size estimates for the rest.
