@@ -1,4 +1,5 @@
 import { runBackupSeed } from './backup/backup-area';
+import { RESCUE_STATES } from './backup/rescue-run';
 import { runClusterSeed } from './cluster-area';
 import { runConsensusSeed } from './consensus/consensus-area';
 import { FORGETTING_STATES, forgettingScenario } from './forgetting/forgetting-scenario';
@@ -33,7 +34,7 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   },
   backup: {
     runSeed: runBackupSeed,
-    rareStates: ['expiry-met-lock', 'restore-skipped-parts'],
+    rareStates: ['expiry-met-lock', 'restore-skipped-parts', ...RESCUE_STATES],
     rareStatesFromSeeds: 100,
   },
   forgetting: {

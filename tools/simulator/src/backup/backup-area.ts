@@ -11,6 +11,7 @@ import { SimulatedCluster } from '../simulated-cluster';
 import { Bank } from '../workload/bank';
 import { type ClientHost, pause, type Tally } from '../workload/workload';
 import { ExpiringKeys } from './expiring-keys';
+import { RescueRun } from './rescue-run';
 import { SavedCounters } from './saved-counters';
 
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
@@ -22,10 +23,10 @@ const ACKNOWLEDGED_MIN = 100;
 
 /**
  * Simulates disaster recovery: takes a backup under faults, destroys the cluster, and restores into a new cluster at the same addresses.
- * The restore is interrupted along the way, and the old clients keep running. Never rejects.
+ * The restore is interrupted along the way, and the old clients keep running. Two seeds in five run a `RescueRun` instead. Never rejects.
  */
 export function runBackupSeed(options: SeedOptions): Promise<SeedResult> {
-  return runSeed(() => new BackupArea(options));
+  return runSeed(() => ([2, 4].includes(options.seed % 5) ? new RescueRun(options) : new BackupArea(options)));
 }
 
 class BackupArea {

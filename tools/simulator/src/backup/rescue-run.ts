@@ -1,0 +1,182 @@
+import { shardOf } from '@synod/consistent-hashing';
+import { StoreAdmin } from '@synod/metadata';
+import { STORE_VERSION, SynodError } from '@synod/runtime';
+import { drawFaultPlan, Draws, Nemesis, World } from '@synod/simulation';
+import type { StoppedFolder } from '../../../../apps/storage-shard/src/rescue/best-copies';
+import { type Rescue, rescue } from '../../../../apps/storage-shard/src/rescue/rescue';
+import { Broken } from '../broken';
+import { DATAGRAM_PROTOCOLS } from '../cluster-area';
+import { drawLogLimits } from '../log-limits';
+import type { SeedFault, SeedResult } from '../seed-result';
+import { SeedRun, type SeedOptions } from '../seed-run';
+import { SimulatedCluster } from '../simulated-cluster';
+import type { ClientHost, Tally } from '../workload/workload';
+import { Journals } from './journals';
+
+/** Maximum time between the start of the faults and the stop of the last storage node. */
+const WORK_US = 4_000_000;
+const ACKNOWLEDGED_MIN = 40;
+
+/** Rare states that the runs with a rescue must reach. */
+export const RESCUE_STATES: readonly string[] = [
+  'rescue-complete',
+  'rescue-committed-in-doubt',
+  'rescue-rolled-back',
+  'rescue-left-out-shard',
+  'rescue-unconfirmed-entries',
+];
+
+/**
+ * Simulates the loss of a cluster under load and faults. The storage nodes stop at different times, and some of their disks are lost. The
+ * rest is read as `synod backup save --data-dir` reads it.
+ */
+export class RescueRun {
+  private readonly world: World;
+  private readonly draws: Draws;
+  private readonly cluster: SimulatedCluster;
+  private readonly nemesis: Nemesis;
+  private readonly run: SeedRun<ClientHost>;
+  private readonly tally: Tally = { acknowledged: 0, unknown: 0, failed: 0 };
+  private readonly journals: Journals;
+  /** Names of the storage machines whose node has stopped for good. */
+  private readonly stopped = new Set<string>();
+  /** Folder of each such machine that has started again, to run the rescue instead of a node. */
+  private readonly folders = new Map<string, StoppedFolder>();
+  private hasShortRetention = false;
+
+  constructor(options: SeedOptions) {
+    const { seed } = options;
+    this.draws = new Draws(seed, 'plan', 'rescue');
+    const storage = this.draws.pick([3, 3, 5]);
+    const storageNames = Array.from({ length: storage }, (_, index) => `storage-${index + 1}`);
+    const servers = [...storageNames, 'coordinator-1', 'coordinator-2'];
+    const plan = drawFaultPlan(seed, { servers, horizonUs: WORK_US, datagramProtocols: DATAGRAM_PROTOCOLS });
+    this.world = new World({ ...options, shape: plan.shape });
+    this.cluster = new SimulatedCluster(this.world, {
+      consensus: 1,
+      storage,
+      coordinators: 2,
+      clients: 2,
+      shards: this.draws.pick([2, 4, 8]),
+      logLimits: drawLogLimits(seed),
+      sessionRetentionMs: 600_000,
+      // Store version 3 does not list the participants of a commit.
+      initialStoreVersion: this.draws.chance(1, 4) ? 3 : STORE_VERSION,
+    });
+    this.cluster.prepareStorage = async (node) => {
+      const { nodeId, incarnation, ports, store } = node;
+      if (!this.stopped.has(nodeId)) return node;
+      this.folders.set(nodeId, { name: nodeId, nodeId, incarnation, disk: ports.disk, store });
+      return new Promise<never>(() => undefined);
+    };
+    this.nemesis = new Nemesis(this.world, plan, { leader: () => this.cluster.storage[0]?.name });
+    const context = { world: this.world, tally: this.tally };
+    this.journals = new Journals(context);
+    this.run = new SeedRun({
+      ...context,
+      nemesis: this.nemesis,
+      workloads: [this.journals],
+      thinkUsMax: 30_000,
+      patienceUs: 60_000_000,
+      acknowledgedMin: ACKNOWLEDGED_MIN,
+      excuse: () => undefined,
+    });
+  }
+
+  async go(): Promise<void> {
+    const { cluster, run } = this;
+    cluster.start();
+    await run.until('cluster-bootstrapped', () => cluster.healthy);
+    if (this.draws.chance(1, 3)) await run.finished('retention-set', () => this.shortenRetention());
+    run.startClients(cluster.clients.map(({ host }) => host));
+    await run.until('seed-floor', () => this.tally.acknowledged >= ACKNOWLEDGED_MIN);
+    await this.stopUnderFaults();
+    const folders = await this.survivingFolders();
+    await run.finished('rescue-finishes', () => this.rescue(folders));
+    run.checkHistories();
+  }
+
+  result(fault: SeedFault | undefined, cpuSeconds: number): SeedResult {
+    const states = Object.fromEntries(this.world.probes.counts());
+    return this.run.result(fault, { cpuSeconds, leaderChanges: this.cluster.watcher.leaderChanges, states });
+  }
+
+  private async shortenRetention(): Promise<void> {
+    const member = this.cluster.consensus[0]?.host;
+    if (member === undefined) throw new Error('the consensus member is not running');
+    this.hasShortRetention = true;
+    await new StoreAdmin(member.coordination).changeSettings({ retentionMs: this.draws.pick([1_000, 2_000]) });
+  }
+
+  /** Stops most storage nodes at one moment, and the others earlier. */
+  private async stopUnderFaults(): Promise<void> {
+    const { world, cluster, nemesis, draws } = this;
+    nemesis.start();
+    cluster.turbulent = draws.chance(1, 2);
+    const lastUs = draws.below(WORK_US);
+    for (const node of cluster.storage) {
+      const crash = draws.pick(['power', 'process'] as const);
+      world.after(draws.chance(1, 3) ? draws.below(lastUs + 1) : lastUs, () => {
+        this.stopped.add(node.name);
+        node.kill(crash);
+      });
+    }
+    await this.run.until('nodes-stopped', () => this.stopped.size === cluster.storage.length);
+    nemesis.heal();
+    cluster.turbulent = false;
+  }
+
+  private async survivingFolders(): Promise<StoppedFolder[]> {
+    const left = [...this.cluster.storage];
+    const count = this.draws.pick([1, 1, 2, left.length - 2, left.length]);
+    while (left.length > count) left.splice(this.draws.below(left.length), 1);
+    for (const node of left) node.kill('process');
+    this.folders.clear();
+    for (const node of left) node.start();
+    await this.run.until('folders-opened', () => left.every(({ name }) => this.folders.has(name)));
+    return left.flatMap(({ name }) => this.folders.get(name) ?? []);
+  }
+
+  private async rescue(folders: readonly StoppedFolder[]): Promise<void> {
+    const { shards: shardCount, storage } = this.cluster.shape;
+    const warn = (warning: string): never => {
+      throw new Broken('invariant', 'crash-is-no-damage', warning);
+    };
+    const rescued = await rescue(folders, { shardCount, allowMissingShards: true, warn }).catch((error: unknown) =>
+      this.checkRefusal(error, folders),
+    );
+    if (rescued === undefined) return;
+    const rows = new Map<string, string>();
+    for await (const page of rescued.pages())
+      for (const { key, value } of page.rows) rows.set(key.toString(), value.toString());
+    const shardFor = (key: string) =>
+      rescued.shards.find(({ shard }) => shard === shardOf(Buffer.from(key), shardCount));
+    const isWhole = rescued.shards.filter(({ isComplete }) => isComplete).length === shardCount;
+    if (folders.length === storage && (!isWhole || rescued.rolledBackToTs !== undefined))
+      throw new Broken('invariant', 'all-folders-lose-nothing', 'the rescue had all folders, and is not complete');
+    this.journals.rescued = {
+      rows,
+      isSaved: (key) => shardFor(key) !== undefined,
+      isComplete: (key) => shardFor(key)?.isComplete === true && shardFor(key)?.rolledBackKeyCount === 0,
+    };
+    this.noteStates(rescued, isWhole);
+  }
+
+  /** Accepts a refusal only if folders are lost, and either nothing is left or the versions for a rollback may be collected. */
+  private checkRefusal(error: unknown, folders: readonly StoppedFolder[]): undefined {
+    const { storage } = this.cluster.shape;
+    if (!(error instanceof SynodError) || folders.length === storage) throw error;
+    const isEmpty = storage > 3 && error.message.includes('no readable copy of any shard');
+    if (!isEmpty && !(this.hasShortRetention && error.message.includes('--allow-partial-transactions'))) throw error;
+    this.world.probes.sometimes('rescue-refused');
+  }
+
+  private noteStates({ shards, missingShards, inDoubt }: Rescue, isWhole: boolean): void {
+    const { probes } = this.world;
+    if (isWhole) probes.sometimes('rescue-complete');
+    if (inDoubt.committed > 0) probes.sometimes('rescue-committed-in-doubt');
+    if (shards.some(({ rolledBackKeyCount }) => rolledBackKeyCount > 0)) probes.sometimes('rescue-rolled-back');
+    if (missingShards.length > 0) probes.sometimes('rescue-left-out-shard');
+    if (shards.some(({ unconfirmed }) => unconfirmed > 0)) probes.sometimes('rescue-unconfirmed-entries');
+  }
+}
