@@ -67,7 +67,10 @@ export class ConsensusNode {
       stateMachine: machine,
       prefix: STORE_PREFIX,
       leadershipChanged: (leads) => (leads ? tasks.lead() : tasks.resign()),
-      configurationChanged: () => this.membership.updatePeers(),
+      configurationChanged: () => {
+        this.membership.updatePeers();
+        this.rejoin.start();
+      },
       removed: () => this.removed(),
     });
     const strict = options.strictReconfigCheck ?? true;
@@ -108,10 +111,8 @@ export class ConsensusNode {
     const self = { service: 'consensus', nodeId, incarnation, peerAddress, ...options.advertised } as const;
     this.registration = new Registration({ ...ports, coordination }, self);
     this.directory = new NodeDirectory({ ...ports, coordination }, 'consensus');
-    this.rejoin = new Rejoin(
-      ports,
-      () => membership.members.find((member) => member.incarnation === incarnation),
-      ({ replicaId }) => this.changeMembers('MemberPromote', { kind: 'promote', replicaId }),
+    this.rejoin = new Rejoin(ports, incarnation, membership, (action, operation) =>
+      this.changeMembers(action, operation),
     );
     tasks.add(this.timestamps, this.rejoin);
   }

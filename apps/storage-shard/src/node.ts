@@ -80,7 +80,7 @@ export class StorageNode {
     this.mover = new Mover(options, this.routing, this.replicas, this.digests);
     const sizes = new ShardSizes(options, this.replicas);
     this.tasks.add(this.mover, throttle, new Reconciler(options, this.routing, this.replicas));
-    this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes, this.digests));
+    this.tasks.add(sizes, new Reporter(options, this.routing, this.replicas, sizes, this.digests, this.mover));
     this.tasks.add(new UpgradeFence(options, this.routing, this.replicas));
     this.tasks.add(new PeerAddresses(this.routing, this.replicas));
     this.tasks.add(

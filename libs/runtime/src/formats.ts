@@ -25,8 +25,8 @@ export const FORMATS = {
   firstSnapshot: 1,
   /** Manifest and parts of a store backup. */
   backup: 1,
-  /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. */
-  consensusPeers: 2,
+  /** Messages, log entries and snapshots between consensus members. 2: the `separate` command. 3: joint configurations. */
+  consensusPeers: 3,
   /** Session between a MapReduce master and a worker. Both sides must have the same number. */
   workerSession: 2,
 } as const;

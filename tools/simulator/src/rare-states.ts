@@ -57,6 +57,8 @@ export const ELASTIC_STATES: readonly string[] = [
   'node-is-a-member-twice',
   'paxos.snapshot-installed',
   'paxos.prepared-again',
+  'paxos.joint-left',
+  'paxos.elected-in-joint',
   'digests-equal',
   'versions-collected',
   'records-collected',
@@ -66,7 +68,13 @@ export const ELASTIC_STATES: readonly string[] = [
 export const CONSENSUS_STATES: readonly string[] = [
   // Excluded: promises of more than one page, and votes that do not fit into a message. They need values so large that
   // every run would be slow. The simulation in libs/algorithms/paxos covers them.
-  ...PAXOS_STATES.filter((state) => state !== 'paxos.promise-paged' && state !== 'paxos.vote-withheld'),
+  // Only shards rebuild a voter in place, and only they pass through joint configurations often enough to lose a leader there.
+  ...PAXOS_STATES.filter(
+    (state) =>
+      !['paxos.promise-paged', 'paxos.vote-withheld', 'paxos.rebuild-requested', 'paxos.elected-in-joint'].includes(
+        state,
+      ),
+  ),
   'member-add',
   'member-promote',
   'member-remove',

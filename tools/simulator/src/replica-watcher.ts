@@ -2,16 +2,17 @@ import { createHash } from 'node:crypto';
 import { invariant } from '@synod/invariant';
 import {
   type Ballot,
+  changeIn,
   compareBallots,
   type Delivery,
   type Envelope,
   NO_BALLOT,
   type ReplicaRecord,
   fencingBallotOf,
-  type Value,
   type Vote,
 } from '@synod/paxos';
-import type { Member, RecoveredState, ReplicationObserver } from '@synod/groups';
+import type { GroupMember, Member, RecoveredState, ReplicationObserver } from '@synod/groups';
+import { type ClusterFacts, ToleranceCheck } from './tolerance-check';
 
 /** Paxos promises and votes that a replica has sent. The replica must still have them after a crash. */
 interface Vouched {
@@ -21,8 +22,6 @@ interface Vouched {
 
 /** Listener through which an additional checker observes the logs of the Paxos groups. */
 export interface LogListener {
-  /** Observes a value that a leader asks a member to vote for. */
-  proposed(group: string, value: Value): void;
   /** Observes a vote after the voter has synced it to disk. */
   voted(group: string, by: Member, vote: Pick<Vote, 'instance' | 'ballot'>): void;
   /** Observes each log entry once, when the first replica applies the entry. */
@@ -37,6 +36,7 @@ export interface LogListener {
  *   fencing ballot.
  * - `acked-is-durable`: after a restart, a node still has all promises and votes that it sent, except votes truncated from the log.
  * - `truncated-is-applied`: after a crash, the store contains everything that was truncated from the log.
+ * - `tolerance-never-drops`: see `ToleranceCheck`.
  */
 export class ReplicaWatcher implements ReplicationObserver {
   private readonly canonical = new Map<string, string>();
@@ -44,8 +44,13 @@ export class ReplicaWatcher implements ReplicationObserver {
   private readonly leaders = new Map<string, string>();
   /** Highest ballot of any applied value, by group. */
   private readonly terms = new Map<string, Ballot>();
+  private readonly tolerance: ToleranceCheck;
   leaderChanges = 0;
   listener: LogListener | undefined;
+
+  constructor(facts: ClusterFacts = { isDestroyed: () => false, mayShrink: () => false }) {
+    this.tolerance = new ToleranceCheck(facts);
+  }
 
   vouched(group: string, from: Member, { message }: Envelope): void {
     const sent = this.sentBy(group, from);
@@ -66,10 +71,6 @@ export class ReplicaWatcher implements ReplicationObserver {
     }
   }
 
-  sentNow(group: string, { message }: Envelope): void {
-    if (message.kind === 'accept') this.listener?.proposed(group, message.value);
-  }
-
   applied(group: string, by: Member, delivery: Delivery): void {
     const { instance, value, commands } = delivery;
     const hash = createHash('sha1').update(`${commands.length} take effect `);
@@ -81,6 +82,8 @@ export class ReplicaWatcher implements ReplicationObserver {
       this.canonical.set(place, digest);
       this.appliedFirst(group, delivery);
       this.listener?.chosen(group, by, delivery);
+      const configuration = changeIn<GroupMember>(value);
+      if (configuration !== undefined) this.tolerance.chosen(group, configuration);
     } else invariant(known === digest, 'one-command-per-instance', () => `${place} differs on ${by.nodeId}`);
   }
 
@@ -96,6 +99,7 @@ export class ReplicaWatcher implements ReplicationObserver {
 
   recovered(group: string, by: Member, records: readonly ReplicaRecord[], rebuilt: RecoveredState): void {
     const { promised, appliedThrough } = rebuilt;
+    this.tolerance.started(group, rebuilt.configuration);
     const beginsBehind = Math.max(rebuilt.truncatedThrough, rebuilt.snapshotThrough);
     const sent = this.sentBy(group, by);
     const votes = new Map<number, Ballot>();

@@ -4,7 +4,7 @@ import { EtcdCoordination, type EtcdOptions, StoreAdmin } from '@synod/metadata'
 import { type LogLimits } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
-import type { StoreReader } from '@synod/runtime';
+import { type StoreReader, STORE_VERSION, storeSupports } from '@synod/runtime';
 import { Passwords } from '../../../apps/consensus/src/auth/passwords';
 import { ClusterPlanner } from '../../../apps/consensus/src/leader/cluster-planner';
 import { ConsensusNode } from '../../../apps/consensus/src/node';
@@ -60,7 +60,9 @@ const named = (service: string, count: number): string[] =>
 
 /** Simulated cluster and its clients. The consensus members, storage nodes and coordinators run production code on simulated machines. */
 export class SimulatedCluster {
-  watcher = new ReplicaWatcher();
+  watcher = this.newWatcher();
+  /** Whether the operator has asked for fewer replicas. */
+  shrinks = false;
   readonly consensus: readonly SimNode<ConsensusNode>[];
   readonly storage: SimNode<StorageNode>[] = [];
   readonly coordinators: readonly SimNode<CoordinatorNode>[];
@@ -131,10 +133,19 @@ export class SimulatedCluster {
     return `${name}-disk${this.disksLost.get(name) ?? ''}`;
   }
 
+  private newWatcher(): ReplicaWatcher {
+    return new ReplicaWatcher({
+      isDestroyed: ({ nodeId = '', incarnation }) =>
+        this.disksLost.has(nodeId) && incarnation !== this.incarnationOf(nodeId),
+      mayShrink: () =>
+        this.shrinks || !storeSupports(this.shape.initialStoreVersion ?? STORE_VERSION, 'joint-configurations'),
+    });
+  }
+
   /** Destroys all servers with their disks, and starts a new cluster at the same addresses. The clients keep running. */
   replace(changes: Pick<ClusterShape, 'shards'>): void {
     this.shape = { ...this.shape, ...changes };
-    this.watcher = Object.assign(new ReplicaWatcher(), { leaderChanges: this.watcher.leaderChanges });
+    this.watcher = Object.assign(this.newWatcher(), { leaderChanges: this.watcher.leaderChanges });
     this.joined.clear();
     for (const node of this.servers) {
       node.kill('process');

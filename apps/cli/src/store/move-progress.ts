@@ -28,7 +28,7 @@ export function summarizeMoves(store: StoreState): MoveSummary[] {
       ({ nodeId, incarnation }) => nodeId === move.to && incarnation === ordered?.add?.incarnation,
     );
     if (added === undefined) return { ...move, phase: 'waiting', bytes, sentBytes: 0 };
-    if (!added.learner) return { ...move, phase: 'removing', bytes, sentBytes: bytes };
+    if (!added.learner || report?.comparing === true) return { ...move, phase: 'removing', bytes, sentBytes: bytes };
     return { ...move, phase: 'copying', bytes, sentBytes: Math.min(bytes, report?.sentBytes ?? 0) };
   });
 }

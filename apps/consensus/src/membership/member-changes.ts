@@ -111,8 +111,8 @@ function take(
 }
 
 /**
- * Removes a member that has lost its disk, and adds a new replica for the same node. The new replica begins as a learner. Invariant
- * `replica-id-never-reused`: a node with an empty disk never votes under its old replica id.
+ * Lists a new replica in place of a member that has lost its disk. The new replica begins as a learner; see `nextStep` for the old one.
+ * Invariant `replica-id-never-reused`: a node with an empty disk never votes under its old replica id.
  * @throws {EtcdError} `member-exists` if the old member is still connected
  */
 function replaceLost(

@@ -1,18 +1,26 @@
 import type { GroupConfiguration, GroupMember, NodeId, ReconfigurableGroup, ReplicaHost } from '@synod/groups';
+import { leaderView } from '@synod/membership';
+import { afterJoint, hasQuorum, isJoint } from '@synod/paxos';
 import { failure } from '../leader/failure';
 import { EtcdError } from '../state/errors';
 import type { InitialMember } from './bootstrap';
-import { nextConfiguration, type MemberOperation } from './member-changes';
+import type { MemberOperation } from './member-changes';
 import { memberNumber } from './member-ids';
+import { listedMembers, nextStep } from './replacements';
 
 /** Maximum number of attempts at a membership change. An attempt fails if it loses a race with a concurrent change. */
 const CONFLICTS_MAX = 5;
+/** First version of the peer protocol whose members know joint configurations. */
+const JOINT_PEER_VERSION = 3;
 
 export interface MembershipOptions {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly initialMembers: readonly InitialMember[];
-  readonly group: Pick<ReconfigurableGroup<unknown>, 'configuration' | 'status' | 'progressOf' | 'change'>;
+  readonly group: Pick<
+    ReconfigurableGroup<unknown>,
+    'configuration' | 'status' | 'progressOf' | 'change' | 'established'
+  >;
   readonly replicas: Pick<ReplicaHost, 'isResponsive' | 'setPeer' | 'forgetPeer' | 'versionOf'>;
   /** Whether to reject changes that could leave the cluster without a quorum (etcd: strict-reconfig-check). */
   readonly strict: boolean;
@@ -22,6 +30,8 @@ export interface MembershipOptions {
 export class Membership {
   /** Peer addresses of the members, by node id. */
   readonly addresses: Map<NodeId, string>;
+  /** Cache for `members`, which every client call reads. */
+  private listed: { readonly configuration: GroupConfiguration; readonly members: readonly GroupMember[] } | undefined;
 
   constructor(private readonly options: MembershipOptions) {
     this.addresses = new Map(options.initialMembers.map(({ nodeId, address }) => [nodeId, address]));
@@ -31,15 +41,21 @@ export class Membership {
     return this.options.group.configuration;
   }
 
+  /** Members as etcd's API shows them, one for each node. */
   get members(): readonly GroupMember[] {
-    return this.configuration.members;
+    const { configuration } = this;
+    if (this.listed?.configuration !== configuration)
+      this.listed = { configuration, members: listedMembers(configuration) };
+    return this.listed.members;
   }
 
   /** Whether the other members can form a majority without this member. */
   get canBeSpared(): boolean {
-    const voters = this.members.filter(({ learner }) => !learner);
-    const others = voters.filter(({ nodeId }) => nodeId !== this.options.nodeId && this.isHeard(nodeId));
-    return others.length > voters.length / 2;
+    const { nodeId: self, replicas } = this.options;
+    return hasQuorum(
+      this.configuration,
+      ({ nodeId = self, incarnation }) => nodeId !== self && replicas.isResponsive(nodeId, incarnation),
+    );
   }
 
   /** Position of this member in the list of members, counted from 0; -1 if this member was removed. */
@@ -98,25 +114,23 @@ export class Membership {
    * @throws {SynodError} `outcome-unknown` if the change may have taken effect; any other kind means that it did not
    */
   async change(operation: MemberOperation): Promise<GroupConfiguration> {
-    const { group, nodeId: self, strict } = this.options;
-    for (let attempt = 0; attempt < CONFLICTS_MAX; attempt++) {
-      const { configuration } = group;
-      const { chosenThrough, replicaId: own } = group.status();
-      const next = nextConfiguration(
-        {
-          configuration,
-          addressOf: (member) => this.peerAddress(member),
-          isConnected: ({ nodeId }) => nodeId === self || this.isHeard(nodeId),
-          chosenThrough,
-          progressOf: (replicaId) => (replicaId === own ? chosenThrough : group.progressOf(replicaId)),
-          strict,
-        },
-        operation,
-      );
-      if (next === configuration) return configuration;
+    const { group, replicas, strict } = this.options;
+    for (let conflicts = 0; conflicts < CONFLICTS_MAX;) {
+      if (isJoint(group.configuration) && !(await group.established()))
+        throw failure({ kind: 'not-leader', leader: undefined });
+      const view = {
+        ...leaderView(group, replicas),
+        addressOf: (member: GroupMember) => this.peerAddress(member),
+        strict,
+      };
+      // A member that is down may have any release. Decision 0016 explains why it can still read the log.
+      const { next, isLast } = nextStep(view, operation, this.allSpeak(JOINT_PEER_VERSION, true) ? 'joint' : 'single');
+      if (next === view.configuration) return next;
       const result = await group.change(next);
-      if (result.kind === 'changed') return next;
-      if (result.kind !== 'conflict') throw failure(result);
+      if (result.kind === 'conflict') conflicts++;
+      else if (result.kind !== 'changed') throw failure(result);
+      else if (isJoint(next)) return group.established().then(() => afterJoint(next));
+      else if (isLast) return next;
     }
     throw new EtcdError('too-many-requests');
   }

@@ -1,13 +1,14 @@
 import type { etcdserverpb } from '@synod/messages';
-import type { GroupConfiguration, GroupMember } from '@synod/groups';
+import type { GroupMember } from '@synod/groups';
 import { parseAddress, type ServiceHandlers } from '@synod/rpc';
 import type { MemberOperation } from '../membership/member-changes';
+import { listedMembers } from '../membership/replacements';
 import { EtcdError } from '../state/errors';
 import type { ServedMember } from './member';
 
 export function clusterService(member: ServedMember): ServiceHandlers<'etcdserverpb.Cluster'> {
-  const change = async (operation: MemberOperation): Promise<GroupConfiguration> =>
-    member.host.changeMembers(operation);
+  const change = async (operation: MemberOperation): Promise<GroupMember[]> =>
+    listedMembers(await member.host.changeMembers(operation));
   /**
    * Changes the cluster membership of one existing member.
    * @param number etcd id of the member to change
@@ -21,7 +22,7 @@ export function clusterService(member: ServedMember): ServiceHandlers<'etcdserve
     if (member.find(number) === undefined) await member.host.readBarrier();
     const found = member.find(number);
     if (found === undefined) throw new EtcdError('member-not-found');
-    const { members } = await change(operation(found.replicaId));
+    const members = await change(operation(found.replicaId));
     return { header: member.header(), members: members.map((each) => encodeMember(member, each)) };
   };
   return {
@@ -32,7 +33,7 @@ export function clusterService(member: ServedMember): ServiceHandlers<'etcdserve
       }),
     MemberAdd: ({ peerURLs, isLearner: learner }, context) =>
       member.answer(context, async () => {
-        const { members } = await change({ kind: 'add', address: addressIn(peerURLs), learner });
+        const members = await change({ kind: 'add', address: addressIn(peerURLs), learner });
         const added = members.at(-1);
         if (added === undefined) throw new EtcdError('member-not-found');
         return {

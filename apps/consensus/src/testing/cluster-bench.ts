@@ -21,6 +21,7 @@ class SharedLog {
 /** Simulated member's view of the shared log. The member applies new entries immediately unless it is `paused`. */
 class MemberGroup implements Group<ApplyResult> {
   readonly bootstrap = { group: 'consensus', members: [] };
+  readonly awaitsRebuild = false;
   paused = false;
   /** If true, the next proposal is appended to the log, but its proposer gets the result `unknown`. */
   loseNextAnswer = false;

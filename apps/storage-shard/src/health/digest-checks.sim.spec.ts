@@ -29,20 +29,23 @@ function pad(bench: MoveBench, count: number): void {
 }
 
 const wrong = (bench: MoveBench): string[] =>
-  bench.voters.filter((name) => bench.rowCount(name, Buffer.of(...prefixOf(0), STRAY)) > 0);
+  bench.report.members
+    .map(({ nodeId }) => nodeId)
+    .sort()
+    .filter((name) => bench.rowCount(name, Buffer.of(...prefixOf(0), STRAY)) > 0);
 const stalemates = (bench: MoveBench): number => bench.world.probes.counts().get('digests-no-majority') ?? 0;
 
 describe('a wrong row of a leader', () => {
-  it.each(['s1', 's3', 's4'])('is erased together with its copy, if %s finishes the move', async (leader) => {
+  it.each(['s1', 's3'])('is erased together with its copy, if %s finishes the move', async (leader) => {
     const bench = await ledByS1(1);
     pad(bench, 1);
     plant(bench, 's1');
     bench.order('s2', 's4');
-    await bench.until(() => bench.voters.includes('s4'));
+    await bench.until(() => wrong(bench).includes('s4'));
     expect(wrong(bench)).toEqual(['s1', 's4']);
     void bench.node('s1').host?.groups.get(0)?.transferLeadership(leader);
     await bench.pass(PERIOD_SECONDS);
-    expect([bench.voters, wrong(bench)]).toEqual([['s2', 's3'], []]);
+    expect([bench.voters, wrong(bench)]).toEqual([['s1', 's2', 's3'], []]);
   });
 
   it('stops no repair, and the last right replica is neither outvoted nor moved away', async () => {
@@ -55,7 +58,7 @@ describe('a wrong row of a leader', () => {
     expect(wrong(bench)).toEqual(['s1', 's4', 's5']);
     bench.node('s3').kill('process');
     await bench.pass(5);
-    expect(bench.voters).toEqual(['s1', 's3', 's4', 's5']);
+    expect(bench.voters).toEqual(['s1', 's3', 's4']);
     expect(stalemates(bench)).toBeGreaterThan(0);
   });
 
@@ -88,8 +91,8 @@ it.each(['move', 'repair'])(
     for (const node of bench.nodes) node.start();
     await bench.ready();
     plant(bench, 's1');
-    await bench.until(() => bench.voters.length === 2);
-    expect(bench.voters).toEqual(['s3', 's4']);
+    await bench.until(() => wrong(bench).length === 0);
+    expect([bench.voters, stalemates(bench)]).toEqual([['s1', 's3', 's4'], 0]);
   },
 );
 
@@ -102,7 +105,7 @@ it('no replica is outvoted until the upgrade is finalized', async () => {
   expect(bench.voters).toEqual(['s1', 's2', 's3']);
   expect(stalemates(bench)).toBeGreaterThan(0);
   bench.set({});
-  await bench.until(() => !bench.voters.includes('s3'));
+  await bench.until(() => wrong(bench).length === 0);
 });
 
 it('a new leader continues the pass of its predecessor', async () => {
@@ -123,7 +126,8 @@ it('a new leader continues the pass of its predecessor', async () => {
     await nextPart(from);
     await bench.settle(bench.node(from).host!.groups.get(0)!.transferLeadership(to));
   }
-  expect(bench.voters).toContain('s3');
+  const outvoted = (): number => bench.world.probes.counts().get('digests-outvoted') ?? 0;
+  expect(outvoted()).toBe(0);
   await nextPart('s1');
-  expect(bench.voters).toEqual(['s1', 's2']);
+  expect(outvoted()).toBe(1);
 });

@@ -56,7 +56,7 @@ export class DigestChecks implements BackgroundTask {
     },
     private readonly periodUs = CHECK_PERIOD_US,
   ) {
-    this.exchange = new DigestExchange(ports, node);
+    this.exchange = new DigestExchange(ports, node, (shard) => this.moving.has(shard));
   }
 
   start(): void {

@@ -29,6 +29,8 @@ export class DigestExchange {
   constructor(
     ports: ClientPorts,
     private readonly node: { readonly replicas: ShardReplicas; readonly routing: Routing },
+    /** Reports whether a shard's learner counts as a voter here, because it is about to replace one. */
+    private readonly includesLearner: (shard: ShardId) => boolean,
   ) {
     this.nodes = new FailoverClient<StorageRequest, StorageResponse>(ports, storageProtocol());
   }
@@ -40,7 +42,7 @@ export class DigestExchange {
   async collect(shard: ShardId, start: Buffer): Promise<PartDigests | undefined> {
     const { groups, hosts } = this.node.replicas;
     const group = groups.get(shard);
-    const voters = group?.configuration.members.filter(({ learner }) => !learner) ?? [];
+    const voters = group?.configuration.members.filter(({ learner }) => !learner || this.includesLearner(shard)) ?? [];
     if (group === undefined || voters.length < 2) return undefined;
     const proposed = await group.propose(digestCommand(start));
     if (proposed.kind !== 'applied') return undefined;

@@ -1,8 +1,9 @@
 import type { Routing } from '@synod/client';
 import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
-import { isReady, leaderView, quorumOf, type Standing, withoutMember } from '@synod/membership';
+import { isReady, leaderView, type Standing, withChanged, withoutMember } from '@synod/membership';
 import type { StorageRequest, StorageResponse } from '@synod/messages';
 import type { Registration } from '@synod/metadata';
+import { hasQuorum } from '@synod/paxos';
 import { SynodError } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import { successors } from '../replicas/next-action';
@@ -35,10 +36,10 @@ export class Withdrawal implements BackgroundTask, Standing {
    */
   get canBeSpared(): boolean {
     if (this.node.routing.find('storage-shard', this.node.nodeId)?.corrupt !== true) return false;
-    return [...this.node.replicas.groups.values()].every((group) => {
-      const { length } = votersOf(group);
-      return length === 1 || this.responsiveOthers(group).length > length / 2;
-    });
+    return [...this.node.replicas.groups.values()].every(
+      (group) =>
+        votersOf(group).length === 1 || hasQuorum(group.configuration, (voter) => this.isResponsiveOther(voter)),
+    );
   }
 
   /** Number of corrupt peers that must restart before this node does. Corrupt nodes restart in the order of their node ids. */
@@ -64,14 +65,30 @@ export class Withdrawal implements BackgroundTask, Standing {
   }
 
   /**
-   * Removes a replica from a shard that this node leads. The leader does not remove its own replica, but transfers leadership instead.
-   * @throws {SynodError} `unavailable` if the replica is still a member; the caller must retry
+   * Discards the rows of a replica, in a shard that this node leads. For its own replica, the leader transfers leadership instead.
+   * @throws {SynodError} `unavailable` if the replica may still use its rows; the caller must retry
    */
   async expel({ shard, replicaId }: StorageRequest & { kind: 'expel' }): Promise<StorageResponse> {
     const group = this.node.replicas.groups.get(shard);
     if (group?.status().replicaId === replicaId) await this.stepDown(group);
-    else if (group?.status().role === 'leader' && (await this.remove(group, replicaId))) return { kind: 'expelled' };
+    else if (group?.status().role === 'leader' && (await this.discard(group, replicaId))) return { kind: 'expelled' };
     throw new SynodError('unavailable', `${this.node.nodeId} cannot remove replica ${replicaId} of shard ${shard} now`);
+  }
+
+  /**
+   * Makes a voter replace its rows by this leader's snapshot. The voter keeps its vote, so the shard tolerates as many failures as before
+   * (invariant `tolerance-never-drops`). A learner is removed instead, and so is a voter below store version 4.
+   */
+  private async discard(group: ShardGroup, replicaId: number): Promise<boolean> {
+    const { configuration } = group;
+    const voter = votersOf(group).find((member) => member.replicaId === replicaId);
+    if (voter === undefined || !this.node.routing.store.supports('joint-configurations'))
+      return this.remove(group, replicaId);
+    const marked = withChanged(configuration, { ...voter, rebuildAfter: group.status().chosenThrough });
+    if ((await group.change(marked)).kind !== 'changed') return false;
+    // The voter stops at the first change. It needs a snapshot from later in the log, even if the shard is idle.
+    await group.change(withChanged(marked, voter));
+    return true;
   }
 
   /**
@@ -83,9 +100,7 @@ export class Withdrawal implements BackgroundTask, Standing {
     // Unlike a move, this removal skips the demotion. A crash can make the other voters forget the removal, so they must be a majority
     // of the present voters too.
     const view = leaderView(group, this.node.replicas.replication);
-    const voters = votersOf(group);
-    const others = voters.filter((voter) => voter.replicaId !== replicaId && isReady(view, voter));
-    if (others.length < quorumOf(voters.length)) return false;
+    if (!hasQuorum(group.configuration, (voter) => voter.replicaId !== replicaId && isReady(view, voter))) return false;
     return (await group.change(withoutMember(group.configuration, replicaId))).kind === 'changed';
   }
 
@@ -97,10 +112,11 @@ export class Withdrawal implements BackgroundTask, Standing {
   }
 
   private responsiveOthers(group: ShardGroup): NodeId[] {
-    const { nodeId: self, replicas } = this.node;
-    return votersOf(group).flatMap(({ nodeId = self, incarnation }) =>
-      nodeId !== self && replicas.replication.isResponsive(nodeId, incarnation) ? nodeId : [],
-    );
+    return votersOf(group).flatMap((voter) => (this.isResponsiveOther(voter) ? (voter.nodeId ?? []) : []));
+  }
+
+  private isResponsiveOther({ nodeId = this.node.nodeId, incarnation }: GroupMember): boolean {
+    return nodeId !== this.node.nodeId && this.node.replicas.replication.isResponsive(nodeId, incarnation);
   }
 }
 

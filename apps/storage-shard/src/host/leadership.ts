@@ -29,6 +29,11 @@ export class Leadership {
     return this.leading;
   }
 
+  /** Whether this replica's rows are known to be wrong. */
+  get awaitsRebuild(): boolean {
+    return this.group?.awaitsRebuild === true;
+  }
+
   /** Last log position that this replica has applied. */
   get appliedThrough(): number {
     return this.group?.status().appliedThrough ?? 0;

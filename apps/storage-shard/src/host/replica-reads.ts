@@ -70,6 +70,7 @@ export class ReplicaReads {
   }
 
   private ageUs(): number {
+    if (this.leadership.awaitsRebuild) return Infinity;
     const { next } = this;
     if (typeof next === 'object' && this.leadership.appliedThrough >= next.instance) {
       this.currentAtUs = next.askedUs;

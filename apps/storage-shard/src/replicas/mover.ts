@@ -9,6 +9,7 @@ import type { DigestChecks } from '../health/digest-checks';
 import type { StorageNodeOptions } from '../node-options';
 import { nextAction, successors } from './next-action';
 import type { ShardReplicas } from './shard-replicas';
+import { nextSingleAction } from './single-steps';
 
 type Group = ReconfigurableGroup<unknown>;
 
@@ -29,6 +30,8 @@ const TRANSFER_RETRY_US = 10_000_000;
 export class Mover implements BackgroundTask {
   /** Shards with a comparison, a member change or a leadership transfer in progress. */
   private readonly busy = new Set<ShardId>();
+  /** Shards whose replicas are being compared. */
+  private readonly comparing = new Set<ShardId>();
   /** Earliest time of the next leadership transfer, for each shard that this node leads. */
   private readonly yieldAtUs = new Map<ShardId, number>();
   private cancelWatch: Cancel | undefined;
@@ -55,6 +58,11 @@ export class Mover implements BackgroundTask {
     }
   }
 
+  /** Reports whether a shard's move has finished copying, and now compares the replicas. */
+  compares(shard: ShardId): boolean {
+    return this.comparing.has(shard);
+  }
+
   leadershipChanged(shard: ShardId, leads: boolean): void {
     if (leads) this.yieldAtUs.set(shard, this.options.ports.clock.monotonicUs() + TENURE_MIN_US);
     else this.yieldAtUs.delete(shard);
@@ -78,12 +86,14 @@ export class Mover implements BackgroundTask {
   private advance(shard: ShardId, group: Group): Promise<unknown> | undefined {
     const step = this.dueStep(shard, group);
     if (step === undefined) return this.yieldToWanted(shard, group);
-    // The report must never lag by more than one change. Otherwise clients could lose track of all members.
+    // The report must never lag by more than one step. Otherwise clients could lose track of all members. A reported configuration is also
+    // established, so no crash can undo a demotion after the erasure.
     if (this.routing.reportOf(shard)?.version !== group.configuration.version) return undefined;
-    // A leader of the previous release could not continue a move that has removed a voter before the promotion.
+    // A leader that knows only store version 2 could not continue a move that has removed a voter before the promotion.
     const lost =
       step.kind === 'promote' && !this.routing.store.supports('repair-before-promotion') ? [] : this.lostVoters(group);
-    const action = nextAction(leaderView(group, this.replicas.replication), group.status(), step, lost);
+    const decide = this.routing.store.supports('joint-configurations') ? nextAction : nextSingleAction;
+    const action = decide(leaderView(group, this.replicas.replication), group.status(), step, lost);
     this.pollLater();
     switch (action.kind) {
       case 'wait':
@@ -98,13 +108,13 @@ export class Mover implements BackgroundTask {
   }
 
   private async change(group: Group, next: GroupConfiguration): Promise<void> {
-    // The flush makes the previous change durable, so that no crash can undo a demotion after the erasure.
+    // The flush makes the previous change durable on this node, even if other replicas have established it.
     await this.options.store.flush();
     await group.change(next);
   }
 
   /**
-   * Checks that all voters have equal data, and then changes the shard's members. Gives up if a voter is lost during the check, or if the
+   * Checks that all replicas have equal data, and then changes the shard's members. Gives up if a voter is lost during the check, or if the
    * leader, the member list or the planned move changes.
    */
   private async changeIfEqual(shard: ShardId, group: Group, leaving: number, next: GroupConfiguration): Promise<void> {
@@ -114,7 +124,9 @@ export class Mover implements BackgroundTask {
       group.configuration.version + 1 === next.version &&
       this.routing.store.targetOf(shard)?.move?.remove === leaving &&
       this.lostVoters(group).length === 0;
+    this.comparing.add(shard);
     if (await this.digests.proveEqual(shard, leaving, isWanted)) await this.change(group, next);
+    this.comparing.delete(shard);
     if (!this.stopped) this.pollLater();
   }
 

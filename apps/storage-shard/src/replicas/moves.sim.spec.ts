@@ -1,3 +1,4 @@
+import { slotPrefix } from '@synod/groups';
 import { SynodError } from '@synod/runtime';
 import { recoverDisk } from '../health/disk-recovery';
 import { prefixOf } from '../shard-groups';
@@ -14,9 +15,68 @@ async function filled(seed: number, values = 6): Promise<MoveBench> {
   return bench;
 }
 
+/** Starts to replace the lost voter s3 by s4, under the leader s1. Returns when s1 has proposed the change that takes the vote from s3. */
+async function repairing(seed: number): Promise<MoveBench> {
+  const bench = await filled(seed);
+  await bench.elect('s1');
+  bench.lose('s3');
+  const change = jest.spyOn(bench.node('s1').host!.groups.get(0)!, 'change');
+  bench.order('s3', 's4');
+  await bench.until(() => change.mock.calls.length === 2);
+  return bench;
+}
+
+// Invariant `tolerance-never-drops`.
+describe('a repair', () => {
+  /** Waits until a node knows a version of the shard's members. Version 2 is the joint configuration, and version 3 ends it. */
+  const reach = (bench: MoveBench, name: string, version: number): Promise<void> =>
+    bench.until(() => bench.node(name).host!.groups.get(0)!.configuration.version >= version);
+
+  it.each(['s1', 's2'].flatMap((second) => [1, 2, 3].map((version) => [second, version] as const)))(
+    'survives the loss of %s at version %i of the members, if the first lost voter returns',
+    async (second, version) => {
+      const bench = await repairing(40);
+      await reach(bench, 's1', version);
+      await bench.pass(0.0005);
+      bench.lose(second);
+      bench.aim({});
+      bench.node('s3').start();
+      await bench.until(() => bench.nodes.some(({ name, host }) => name !== second && host?.replicas.leads(0)));
+      await bench.pass(5);
+      await bench.write(1);
+      await bench.expectReadable();
+    },
+  );
+
+  // Invariant `reported-is-established`.
+  it('is reported only when the shard would survive the loss of its leader and a power cut', async () => {
+    const bench = await repairing(41);
+    for (const name of ['s2', 's4']) bench.stalled.add(name);
+    await reach(bench, 's4', 3);
+    await bench.pass(2);
+    expect(bench.voters).toEqual(['s1', 's2', 's3']);
+    bench.stalled.clear();
+    await bench.until(() => bench.voters.includes('s4'));
+    bench.lose('s1');
+    for (const node of ['s2', 's4'].map((name) => bench.node(name))) {
+      // A crash returns the store to a random recent state. Choose the oldest.
+      jest.spyOn(node.store['fate'], 'pick').mockImplementationOnce(([flushed]) => flushed);
+      node.kill('power');
+      node.start();
+    }
+    await bench.until(() => bench.report.leader !== 's1');
+    await bench.expectReadable();
+  });
+});
+
 describe('a moving shard', () => {
-  it('passes through learner, voter and learner, and never has fewer than three voters', async () => {
+  it.each([
+    [4, ['s1 s2 s3', 's1 s2 s3 s4?', 's1 s2? s3 s4', 's1 s3 s4']],
+    [3, ['s1 s2 s3', 's1 s2 s3 s4?', 's1 s2 s3 s4', 's1 s2? s3 s4', 's1 s3 s4']],
+  ])('never has fewer than three voters, in store version %i', async (storeVersion, reports) => {
     const bench = await filled(1);
+    bench.set({ storeVersion });
+    await bench.pass(0.1);
     const seen = new Set<string>();
     const move = bench.order('s2', 's4');
     await bench.until(() => {
@@ -28,7 +88,7 @@ describe('a moving shard', () => {
       );
       return bench.isDone(move);
     });
-    expect([...seen]).toEqual(['s1 s2 s3', 's1 s2 s3 s4?', 's1 s2 s3 s4', 's1 s2? s3 s4', 's1 s3 s4']);
+    expect([...seen]).toEqual(reports);
     await bench.expectOn('s1', 's3', 's4');
   });
 
@@ -229,8 +289,28 @@ describe('a moving shard', () => {
 });
 
 describe('a damaged replica', () => {
-  it('is expelled from three voters, but not from two', async () => {
+  it('keeps its vote while it is rebuilt, so the shard survives the loss of the leader meanwhile', async () => {
+    const bench = await filled(32);
+    await bench.elect('s1');
+    bench.aim({});
+    bench.storeOf('s3').transaction((tx) => tx.put(Buffer.of(...slotPrefix(prefixOf(0), 0), 0xff), Buffer.of(1)));
+    const group = bench.node('s3').host!.groups.get(0)!;
+    void bench
+      .node('s1')
+      .host!.handle({ kind: 'expel', shard: 0, replicaId: group.status().replicaId })
+      .catch(() => undefined);
+    await bench.until(() => group.awaitsRebuild);
+    bench.lose('s1');
+    await bench.write(1);
+    await bench.move('s1', 's4');
+    bench.node('s1').start();
+    await bench.expectOn('s2', 's3', 's4');
+  });
+
+  it('is expelled from three voters, but not from two, in store version 3', async () => {
     const bench = await filled(30, 1);
+    bench.set({ storeVersion: 3 });
+    await bench.pass(0.1);
     const { leader, members } = bench.report;
     const [first, second] = members.filter(({ nodeId }) => nodeId !== leader);
     const expel = (replicaId: number) =>

@@ -6,15 +6,23 @@ import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { DigestChecks } from '../health/digest-checks';
 import type { StorageNodeOptions } from '../node-options';
+import type { Mover } from './mover';
 import type { ShardReplicas } from './shard-replicas';
 import type { ShardSizes } from './shard-sizes';
 
 /** Minimum change in a shard's size that triggers a new report. Reports are expensive, because they go to every client. */
 const SIZE_STEP = { share: 0.1, bytes: 4 << 10 };
 
-/** Task that publishes the members, leader and size of each shard that this node leads. Skips unchanged shards. */
+/**
+ * Task that publishes the members, leader and size of each shard that this node leads. Skips unchanged shards.
+ *
+ * Invariant `reported-is-established`: new members are published only once they are established. A report therefore never lists a joint
+ * configuration, and never promises more fault tolerance than the shard has.
+ */
 export class Reporter implements BackgroundTask {
   private readonly publishing = new Set<ShardId>();
+  /** Shards whose new members are not established yet. */
+  private readonly waiting = new Set<ShardId>();
 
   constructor(
     private readonly options: Pick<StorageNodeOptions, 'nodeId' | 'coordination' | 'ports' | 'failed'>,
@@ -22,6 +30,7 @@ export class Reporter implements BackgroundTask {
     private readonly replicas: ShardReplicas,
     private readonly sizes: ShardSizes,
     private readonly digests: DigestChecks,
+    private readonly mover: Pick<Mover, 'compares'>,
   ) {}
 
   tick(): void {
@@ -41,8 +50,11 @@ export class Reporter implements BackgroundTask {
     if (group === undefined || !this.replicas.leads(shard) || this.publishing.has(shard)) return;
     const published = this.routing.reportOf(shard);
     if (published === undefined || !this.routing.store.ready) return;
-    const { version, highestId } = group.configuration;
-    const members = group.configuration.members as readonly ShardMember[];
+    if (group.configuration.version < published.version) return;
+    if (!group.isEstablished) void this.updateOnceEstablished(shard, group);
+    const configuration = group.isEstablished ? group.configuration : published;
+    const { version, highestId } = configuration;
+    const members = configuration.members as readonly ShardMember[];
     const learner = members.find((member) => member.learner);
     const sentBytes = learner && this.replicas.replication.snapshotBytesSent(group.bootstrap.group, learner.replicaId);
     const bytes = Math.max(this.sizes.of(shard) ?? published.bytes, sentBytes ?? 0);
@@ -55,9 +67,18 @@ export class Reporter implements BackgroundTask {
       leader: this.options.nodeId,
       bytes,
       sentBytes,
+      comparing: this.mover.compares(shard) || undefined,
       verifiedThrough,
     };
     if (supersedes(report, published)) this.publish(group, report).catch(this.options.failed);
+  }
+
+  private async updateOnceEstablished(shard: ShardId, group: ReconfigurableGroup<unknown>): Promise<void> {
+    if (this.waiting.has(shard)) return;
+    this.waiting.add(shard);
+    const isEstablished = await group.established();
+    this.waiting.delete(shard);
+    if (isEstablished) this.update(shard);
   }
 
   /** Writes a shard's report to the coordination store by compare-and-set. If the write fails, the next tick retries it. */
@@ -90,6 +111,6 @@ export class Reporter implements BackgroundTask {
 function supersedes(report: ShardReport, published: ShardReport): boolean {
   if (report.version !== published.version) return report.version > published.version;
   if (report.leader !== published.leader || report.sentBytes !== published.sentBytes) return true;
-  if (report.verifiedThrough !== published.verifiedThrough) return true;
+  if (report.verifiedThrough !== published.verifiedThrough || report.comparing !== published.comparing) return true;
   return Math.abs(report.bytes - published.bytes) > Math.max(SIZE_STEP.bytes, SIZE_STEP.share * published.bytes);
 }

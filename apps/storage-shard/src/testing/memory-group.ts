@@ -42,6 +42,7 @@ export class MemoryGroup<R> {
     const { nodeId } = replica;
     return {
       bootstrap: { group: this.name, members: [] },
+      awaitsRebuild: false,
       status: () => this.status(nodeId),
       propose: (command) => this.propose(nodeId, command),
       proposeAll: (commands) => this.proposeAll(nodeId, commands),

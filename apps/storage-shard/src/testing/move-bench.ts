@@ -144,6 +144,11 @@ export class MoveBench extends StorageCluster {
     expect(this.nodes.filter(({ host }) => host?.groups.has(0)).map(({ name }) => name)).toEqual(names);
     expect(this.nodes.map(({ name }) => name).filter((name) => this.rowCount(name, prefixOf(0)) > 0)).toEqual(names);
     expect(new Set(names.map((name) => stateDigest(this.storeOf(name), groupOf(0), prefixOf(0)))).size).toBe(1);
+    await this.expectReadable();
+  }
+
+  /** Checks that shard 0 returns every write. */
+  async expectReadable(): Promise<void> {
     const answer = await this.ask(readOf(0, this.written, await this.now()));
     expect(answer.kind === 'read' && answer.values.map(({ value }) => value?.toString().trim())).toEqual(this.written);
     expect([...this.refusals]).toEqual([]);

@@ -1,13 +1,20 @@
-import { changeIn, changeTo, initialConfiguration, mayFollow, voters, type Configuration } from './configuration';
+import {
+  afterJoint,
+  changeIn,
+  changeTo,
+  hasQuorum,
+  initialConfiguration,
+  mayFollow,
+  voters,
+  type Configuration,
+} from './configuration';
+import { successor } from './testing/format';
 import { NO_OP } from './value';
 
 const initial = initialConfiguration([1, 2, 3].map((replicaId) => ({ replicaId })));
 
-/** Builds the next configuration from a list of member ids, such as `1,2,4?`. A `?` marks a learner. */
 function after(text: string, before: Configuration = initial): Configuration {
-  const members = text.split(',').map((word) => ({ replicaId: parseInt(word), learner: word.endsWith('?') }));
-  const highestId = Math.max(before.highestId, ...members.map(({ replicaId }) => replicaId));
-  return { version: before.version + 1, members, highestId };
+  return successor(before, text);
 }
 
 describe('a configuration change', () => {
@@ -58,16 +65,54 @@ it('voters() leaves out learners', () => {
   expect(voters(after('1,2,4?'))).toEqual([1, 2]);
 });
 
-// This rule makes it safe to change one voter at a time; see decision 0010.
-it('every quorum of a configuration shares a member with every quorum of the next one', () => {
-  const subsets = (ids: readonly number[]): number[][] =>
-    ids.reduce<number[][]>((sets, id) => [...sets, ...sets.map((set) => [...set, id])], [[]]);
-  const quorums = (ids: readonly number[]): number[][] => subsets(ids).filter((set) => set.length > ids.length / 2);
-  for (let size = 1; size <= 6; size++) {
-    const before = Array.from({ length: size }, (_, index) => index);
-    const grown = [...before, size];
-    for (const quorum of quorums(before)) {
-      for (const other of quorums(grown)) expect(quorum.some((id) => other.includes(id))).toBe(true);
-    }
-  }
+// Ongaro, "Consensus: Bridging Theory and Practice", §4.3.
+describe('a joint configuration', () => {
+  const learning = after('1,2,3,4?');
+  const joint = after('1,2,3-,4+', learning);
+
+  it.each(['1,2,3-,4+', '1,2,3!,4+', '1-,2-,3-,4+,5+,6+'])('(%s) may follow (1,2,3,4?)', (text) => {
+    expect(mayFollow(after(text, learning), learning)).toBe(true);
+  });
+
+  it.each([
+    ['drops an old voter at once', '1,2-,4+'],
+    ['counts a learner among the old voters', '1,2,3-,4'],
+    ['has no new voters', '1-,2-,3!,4?'],
+    ['marks a learner', '1,2,3-,4?+'],
+  ])('is rejected if it %s', (_, text) => {
+    expect(mayFollow(after(text, learning), learning)).toBe(false);
+  });
+
+  it('ends with its new voters', () => {
+    expect(afterJoint(joint)).toEqual(after('1,2,3?,4', joint));
+    expect(afterJoint(after('1,2,3!,4+', learning))).toEqual(after('1,2,4', joint));
+    expect(mayFollow(afterJoint(joint), joint)).toBe(true);
+  });
+
+  it.each(['1,2,3,4', '1,2,3,4?', '1,2', '1,2,3-,4+'])('is not followed by (%s)', (text) => {
+    expect(mayFollow(after(text, joint), joint)).toBe(false);
+  });
+});
+
+// Invariant `adjacent-quorums-overlap`, on which the proof in decision 0010 rests.
+it('every quorum of a configuration shares a member with every quorum of each configuration that may follow', () => {
+  const ids = [1, 2, 3, 4];
+  const lists = ids.reduce<string[][]>(
+    (shorter, id) => shorter.flatMap((list) => ['', '?', '+', '-'].map((mark) => [...list, `${id}${mark}`])),
+    [[]],
+  );
+  const all = lists.map((list) => {
+    const configuration = after(list.join());
+    const sets = Array.from({ length: 2 ** ids.length }, (_, bits) => bits);
+    const quorums = sets.filter((bits) =>
+      hasQuorum(configuration, ({ replicaId }) => (bits & (1 << (replicaId - 1))) !== 0),
+    );
+    return { list, configuration, quorums };
+  });
+  const pairs = all.flatMap((a) =>
+    all.filter((b) => mayFollow({ ...b.configuration, version: 2 }, a.configuration)).map((b) => [a, b] as const),
+  );
+  const disjoint = pairs.filter(([a, b]) => a.quorums.some((one) => b.quorums.some((other) => (one & other) === 0)));
+  expect(pairs.length).toBeGreaterThan(300);
+  expect(disjoint.map(([a, b]) => `${a.list.join()} to ${b.list.join()}`)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import type { ReplicaId } from './ballot';
+import type { Instance, ReplicaId } from './ballot';
 import type { Value } from './messages';
 
 /** Fields of a member that the Paxos protocol needs. Hosts can add more. */
@@ -6,6 +6,18 @@ export interface ConfiguredMember {
   readonly replicaId: ReplicaId;
   /** Whether the member is a learner. A learner receives all values but never votes. */
   readonly learner: boolean;
+  /**
+   * Change of this voter in a joint configuration. Absent for all other members.
+   * - `promoted`: votes only among the new voters.
+   * - `demoted`: votes only among the old voters, and then becomes a learner.
+   * - `removed`: votes only among the old voters, and then leaves the group.
+   */
+  readonly joint?: 'promoted' | 'demoted' | 'removed';
+  /**
+   * Marks the member's state as wrong. The member keeps voting, because votes depend only on its log. But it neither delivers nor leads
+   * until it has installed a snapshot that is newer than this instance (invariant `wrong-state-never-leads`).
+   */
+  readonly rebuildAfter?: Instance;
 }
 
 /** Group membership. Each configuration governs the log instances up to the next configuration change. */
@@ -55,25 +67,75 @@ export function changeIn<M extends ConfiguredMember = ConfiguredMember>(value: V
 }
 
 /**
- * Reports whether the configuration `next` may directly follow `current`. Their voters may differ by at most one member, so that old and
- * new quorums always overlap (invariant `one-voter-at-a-time`). Decision 0010 has the proof.
+ * Reports whether the configuration `next` may directly follow `current`. Every quorum of one must overlap every quorum of the other
+ * (invariant `adjacent-quorums-overlap`). Decision 0010 has the proof.
  */
 export function mayFollow(next: Configuration, current: Configuration): boolean {
-  const before = new Map(current.members.map((member) => [member.replicaId, member]));
+  const before = new Set(current.members.map(({ replicaId }) => replicaId));
   const ids = new Set(next.members.map(({ replicaId }) => replicaId));
   const fresh = next.members.filter(({ replicaId }) => !before.has(replicaId));
-  const gained = voters(next).filter((id) => before.get(id)?.learner !== false);
-  const lost = voters(current).filter((id) => !voters(next).includes(id));
   return (
     next.version === current.version + 1 &&
     ids.size === next.members.length &&
-    voters(next).length > 0 &&
-    gained.length + lost.length <= 1 &&
+    next.members.every(({ learner, joint }) => !learner || joint === undefined) &&
+    newVoters(next).length > 0 &&
+    quorumsOverlap(next, current) &&
     fresh.every(({ replicaId }) => replicaId > current.highestId && replicaId <= next.highestId) &&
     next.highestId >= current.highestId
   );
 }
 
+/** Reports whether a change is one of the three safe kinds: it enters a joint configuration, leaves one, or changes at most one voter. */
+function quorumsOverlap(next: Configuration, current: Configuration): boolean {
+  if (isJoint(current)) return !isJoint(next) && differenceCount(voters(next), newVoters(current)) === 0;
+  if (isJoint(next)) return differenceCount(oldVoters(next), voters(current)) === 0;
+  return differenceCount(voters(next), voters(current)) <= 1;
+}
+
+function differenceCount(a: readonly ReplicaId[], b: readonly ReplicaId[]): number {
+  return a.filter((id) => !b.includes(id)).length + b.filter((id) => !a.includes(id)).length;
+}
+
+/**
+ * Reports whether a configuration is joint: a quorum needs a majority of the old voters and a majority of the new voters.
+ * Source: Ongaro, "Consensus: Bridging Theory and Practice", §4.3 (Raft).
+ */
+export function isJoint({ members }: Configuration): boolean {
+  return members.some(({ joint }) => joint !== undefined);
+}
+
+/** Returns the configuration that follows a joint configuration. Only the new voters vote in it. */
+export function afterJoint<M extends ConfiguredMember>(configuration: Configuration<M>): Configuration<M> {
+  const members = configuration.members
+    .filter(({ joint }) => joint !== 'removed')
+    .map(({ joint, ...member }) => ({ ...member, learner: member.learner || joint === 'demoted' }) as M);
+  return { version: configuration.version + 1, members, highestId: configuration.highestId };
+}
+
+/** Returns the ids of all members that vote. In a joint configuration, these are the old and the new voters. */
 export function voters({ members }: Configuration): ReplicaId[] {
   return members.filter(({ learner }) => !learner).map(({ replicaId }) => replicaId);
+}
+
+/** Returns the voters from before a joint configuration. For any other configuration, returns all voters. */
+export function oldVoters({ members }: Configuration): ReplicaId[] {
+  return members.filter(({ learner, joint }) => !learner && joint !== 'promoted').map(({ replicaId }) => replicaId);
+}
+
+/** Returns the voters that remain after a joint configuration. For any other configuration, returns all voters. */
+export function newVoters({ members }: Configuration): ReplicaId[] {
+  return members
+    .filter(({ learner, joint }) => !learner && (joint === undefined || joint === 'promoted'))
+    .map(({ replicaId }) => replicaId);
+}
+
+/** Reports whether the members that satisfy `counts` form a quorum. */
+export function hasQuorum<M extends ConfiguredMember>(
+  configuration: Configuration<M>,
+  counts: (member: M) => boolean,
+): boolean {
+  const counted = configuration.members.filter(counts).map(({ replicaId }) => replicaId);
+  return [oldVoters(configuration), newVoters(configuration)].every(
+    (ids) => 2 * ids.filter((id) => counted.includes(id)).length > ids.length,
+  );
 }

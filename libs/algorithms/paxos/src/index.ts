@@ -5,9 +5,14 @@ export { NO_OP, commandBytes } from './value';
 export { valueWithin } from './packed-value';
 export { fencingBallotOf } from './fencing';
 export {
+  afterJoint,
   changeIn,
+  hasQuorum,
   initialConfiguration,
+  isJoint,
   mayFollow,
+  newVoters,
+  oldVoters,
   voters,
   type Configuration,
   type ConfiguredMember,

@@ -4,7 +4,7 @@ import { compareBallots, type Ballot, type Instance, type ReplicaId } from './ba
 import { LeadershipTransfer, takeOverMessage } from './leadership-transfer';
 import { LeaderLease } from './leader-lease';
 import type { Learner } from './learner';
-import { changeIn, mayFollow, voters } from './configuration';
+import { afterJoint, changeIn, changeTo, mayFollow, voters } from './configuration';
 import { withFencingBallot } from './fencing';
 import { NO_ANSWERS, type Answers, type Members } from './members';
 import type { Membership } from './membership';
@@ -62,6 +62,8 @@ const LARGE_VALUE_PATIENCE = 3;
  *
  * A configuration change waits until all earlier instances are delivered. Later instances wait for the change (invariant
  * `change-is-a-barrier`). After some changes, the replica must run phase 1 again; see `isPrepared`.
+ *
+ * The leader ends a joint configuration by itself, even if an earlier leader began it; see `leaveJoint`.
  */
 export class Leadership {
   readonly kind = 'leading';
@@ -95,6 +97,8 @@ export class Leadership {
   private readonly floor: Instance;
   /** Age of the pending request to remove a voter, in ticks. */
   private removalTicks = 0;
+  /** Time for which this leader has tried to leave the current joint configuration, in ticks. */
+  private jointTicks = 0;
   /** First log instance available for this leader's own proposals. */
   private readonly firstOwnInstance: Instance;
 
@@ -140,8 +144,9 @@ export class Leadership {
   }
 
   get needsTicks(): boolean {
-    const { requests } = this.parts;
+    const { requests, membership } = this.parts;
     return (
+      membership.current.isJoint ||
       this.pendingTransfer !== undefined ||
       this.awaitsMajority ||
       requests.hasProposals ||
@@ -202,6 +207,7 @@ export class Leadership {
     }
     if (this.diskIsStuck()) return false;
     this.rejectStalledRemoval();
+    if (this.recovered && this.parts.membership.current.isJoint) this.jointTicks++;
     this.reads.tick();
     this.urgentThrough = Math.max(this.urgentThrough, this.parts.learner.chosenThrough);
     if (this.pendingTransfer?.tick() === true) this.pendingTransfer = undefined;
@@ -288,11 +294,13 @@ export class Leadership {
 
   /** Whether the leader may delay announcing the last chosen instance, to piggyback the announcement on its next accept message. */
   private get announcementMayWait(): boolean {
-    const { messaging, requests } = this.parts;
+    const { messaging, requests, membership } = this.parts;
     if (this.announcedThrough < 0) return false;
     if (this.proposals.size > 0) return true;
     if (messaging === 'eager' || this.announcedThrough < this.urgentThrough) return false;
-    // A follower's read, a leadership transfer and a queued removal of a voter all wait for followers to catch up.
+    // A follower's read, a leadership transfer, a queued removal of a voter and the end of a joint configuration all wait for followers to
+    // catch up.
+    if (membership.current.isJoint) return false;
     return !this.reads.inFlight && this.pendingTransfer === undefined && !requests.hasProposals;
   }
 
@@ -330,6 +338,7 @@ export class Leadership {
   private changeDelivered(before: Members): void {
     const { membership, outbox } = this.parts;
     this.changeAt = undefined;
+    this.jointTicks = 0;
     outbox.reached('paxos.configuration-changed');
     this.announce(before.others.filter((id) => !membership.current.has(id)));
   }
@@ -350,13 +359,33 @@ export class Leadership {
         this.open(withFencingBallot([], this.ballot), undefined);
         continue;
       }
-      const waiting = this.recovered && this.pendingTransfer === undefined ? requests.firstProposal : undefined;
-      if (waiting === undefined || !membership.mayLead) return;
+      if (!this.recovered || this.pendingTransfer !== undefined || !membership.mayLead) return;
+      if (membership.current.isJoint && this.leaveJoint()) return;
+      const waiting = requests.firstProposal;
+      if (waiting === undefined) return;
       if (this.changeMustWait(waiting.value) || this.removalMustWait(waiting.value)) return;
       requests.takeProposal();
       this.openWaiting(waiting);
     }
     if (this.changeAt !== undefined && requests.hasProposals) this.parts.outbox.reached('paxos.change-waited');
+  }
+
+  /**
+   * Proposes the configuration that ends the joint configuration, as soon as a majority of the new voters has caught up. Client proposals
+   * wait meanwhile, because the voters might otherwise never catch up. A voter may need a snapshot, so clients get every second election
+   * timeout.
+   * @returns true if client proposals must wait
+   */
+  private leaveJoint(): boolean {
+    const { membership, limits, outbox } = this.parts;
+    const next = afterJoint(membership.configuration);
+    const value = changeTo(next);
+    if (this.changeMustWait(value) || this.removalMustWait(value))
+      return Math.floor(this.jointTicks / limits.electionTicks) % 2 === 0;
+    outbox.reached('paxos.joint-left');
+    this.preparedVersion = next.version;
+    this.open(value, undefined);
+    return true;
   }
 
   /** Reports whether a value must wait before it is proposed. A configuration change waits until all in-flight proposals are delivered. */
@@ -460,6 +489,7 @@ export class Leadership {
   private reportRareStates(floor: Instance): void {
     const { learner, outbox } = this.parts;
     const { lastFound, carried } = this.found;
+    if (this.parts.membership.current.isJoint) outbox.reached('paxos.elected-in-joint');
     if (floor > learner.knownThrough) outbox.reached('paxos.leader-behind-its-quorum');
     if (lastFound <= floor) return;
     if (carried.size > 0) outbox.reached('paxos.vote-carried');

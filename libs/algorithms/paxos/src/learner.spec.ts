@@ -14,7 +14,7 @@ describe('a learner', () => {
     acceptor = new Acceptor(2, 1_000, outbox);
     learner = new Learner(
       2,
-      { delivered: () => undefined },
+      { delivered: () => undefined, awaitsRebuild: false },
       acceptor,
       { pageBytes: 40, tailInstances: 2, tailBytes: 1_000 },
       outbox,

@@ -48,7 +48,7 @@ export class Learner {
 
   constructor(
     private readonly self: ReplicaId,
-    private readonly membership: Pick<Membership, 'delivered'>,
+    private readonly membership: Pick<Membership, 'delivered' | 'awaitsRebuild'>,
     private readonly acceptor: Pick<Acceptor, 'voteAt' | 'promised' | 'forget'>,
     private readonly limits: TailLimits,
     private readonly outbox: Outbox,
@@ -106,13 +106,13 @@ export class Learner {
 
   /** Finds newly chosen values, and delivers those that are already on disk. */
   advance(): void {
-    for (let next = this.knownThrough_ + 1; ; next++) {
+    for (let next = this.knownThrough_ + 1; !this.membership.awaitsRebuild; next++) {
       const value = this.values.get(next) ?? this.announcedValue(next);
       if (value === undefined) break;
       this.values.set(next, value);
       this.knownThrough_ = next;
     }
-    while (this.chosenThrough_ < this.knownThrough_) {
+    while (this.chosenThrough_ < this.knownThrough_ && !this.membership.awaitsRebuild) {
       const instance = this.chosenThrough_ + 1;
       const value = this.values.get(instance);
       invariant(value !== undefined, 'chosen-once-in-order', () => `${instance} has no value`);

@@ -19,6 +19,13 @@ describe('Members', () => {
     }
   });
 
+  it('needs a majority of the old voters and of the new voters in a joint configuration', () => {
+    const members = new Members(1, [1, 2, 3, 4], [], { before: [1, 2, 3], after: [1, 2, 4] });
+    const isQuorum = (ids: string): boolean =>
+      members.isQuorum(Array.from(ids).reduce((answers, id) => members.with(answers, Number(id)), NO_ANSWERS));
+    expect(['12', '13', '14', '23', '24', '34', '134', '234'].filter(isQuorum)).toEqual(['12', '134', '234']);
+  });
+
   it('counts each voter once, and nobody else', () => {
     const members = new Members(1, [1, 2, 3]);
     expect(members.isQuorum(members.with(members.with(NO_ANSWERS, 2), 2))).toBe(false);

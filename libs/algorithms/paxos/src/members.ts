@@ -9,16 +9,41 @@ export const NO_ANSWERS: Answers = 0;
 /** Maximum number of voters in a group. Sets of voters are stored as integer bit masks. */
 const MEMBERS_MAX = 31;
 
+/** Voters of which a quorum needs a majority. */
+class Electorate {
+  private readonly majority: number;
+
+  /** @param outsiders voters of the group that do not belong to this electorate */
+  constructor(
+    size: number,
+    private readonly outsiders: Answers,
+  ) {
+    this.majority = Math.floor(size / 2) + 1;
+  }
+
+  hasMajority(answers: Answers): boolean {
+    let count = 0;
+    for (let rest = answers & ~this.outsiders; rest !== 0; rest &= rest - 1) count++;
+    return count >= this.majority;
+  }
+}
+
 /**
  * Members of a group at one instance of the log. Decides which answers form a quorum.
  * Source: Lamport, "Paxos Made Simple", §2.2: any two majorities share an acceptor.
+ *
+ * In a joint configuration, a quorum needs a majority of the old voters and a majority of the new voters (invariant
+ * `joint-needs-both-majorities`). Every phase of the protocol counts through `isQuorum`.
  *
  * The members can differ between instances. Count the answers for an instance with the `Members` of that instance; see `Membership`.
  */
 export class Members {
   /** All members except this replica. Includes learners. */
   readonly others: readonly ReplicaId[];
-  private readonly majority: number;
+  /** Whether the configuration is joint. */
+  readonly isJoint: boolean;
+  private readonly before: Electorate;
+  private readonly after: Electorate;
   private readonly bits = new Map<ReplicaId, Answers>();
 
   constructor(
@@ -27,6 +52,11 @@ export class Members {
     readonly voterIds: readonly ReplicaId[],
     /** Ids of the learners. They receive all values but count in no quorum (invariant `learners-never-count`). */
     private readonly learners: readonly ReplicaId[] = [],
+    /** Old and new voters. They differ from `voterIds` only in a joint configuration. */
+    { before, after }: Readonly<Record<'before' | 'after', readonly ReplicaId[]>> = {
+      before: voterIds,
+      after: voterIds,
+    },
   ) {
     voterIds.forEach((id, index) => this.bits.set(id, 1 << index));
     invariant(this.bits.size === voterIds.length && voterIds.length <= MEMBERS_MAX, 'members-are-distinct', () =>
@@ -34,7 +64,9 @@ export class Members {
     );
     invariant(!learners.some((id) => this.bits.has(id)), 'learners-never-count', () => learners.join());
     this.others = [...voterIds, ...learners].filter((id) => id !== self);
-    this.majority = Math.floor(voterIds.length / 2) + 1;
+    this.isJoint = Math.min(before.length, after.length) < voterIds.length;
+    this.before = this.electorateOf(before);
+    this.after = this.electorateOf(after);
   }
 
   has(id: ReplicaId): boolean {
@@ -55,13 +87,19 @@ export class Members {
   }
 
   isQuorum(answers: Answers): boolean {
-    let count = 0;
-    for (let rest = answers; rest !== 0; rest &= rest - 1) count++;
-    return count >= this.majority;
+    return this.before.hasMajority(answers) && this.after.hasMajority(answers);
   }
 
   /** Returns the next peer after `id` in round-robin order, for retrying an unanswered request. */
   nextOther(id: ReplicaId): ReplicaId | undefined {
     return this.others[(this.others.indexOf(id) + 1) % this.others.length];
+  }
+
+  private electorateOf(ids: readonly ReplicaId[]): Electorate {
+    const outsiders = this.voterIds.filter((id) => !ids.includes(id));
+    return new Electorate(
+      ids.length,
+      outsiders.reduce((answers, id) => this.with(answers, id), NO_ANSWERS),
+    );
   }
 }

@@ -55,6 +55,6 @@ describe('Membership', () => {
   it('throws if the log changes two voters at once', () => {
     const membership = new Membership(1, { members: [1, 2, 3] });
     const lone = { version: 1, members: initial.members.slice(0, 1), highestId: 3 };
-    expect(() => membership.delivered(1, changeTo(lone))).toThrow('one-voter-at-a-time');
+    expect(() => membership.delivered(1, changeTo(lone))).toThrow('adjacent-quorums-overlap');
   });
 });

@@ -1,6 +1,14 @@
 import { invariant } from '@synod/invariant';
 import type { Instance, ReplicaId } from './ballot';
-import { changeIn, initialConfiguration, mayFollow, voters, type Configuration } from './configuration';
+import {
+  changeIn,
+  initialConfiguration,
+  mayFollow,
+  newVoters,
+  oldVoters,
+  voters,
+  type Configuration,
+} from './configuration';
 import { Members } from './members';
 import type { Value } from './messages';
 import type { ReplicaOptions } from './options';
@@ -20,6 +28,9 @@ export class Membership {
    * group. It has joined once it has applied the log up to that configuration.
    */
   private joining: boolean;
+  /** Last instance of the latest installed snapshot, or 0 if there is none. */
+  private snapshotThrough: Instance = 0;
+  private awaitsRebuild_ = false;
 
   constructor(
     private readonly self: ReplicaId,
@@ -44,9 +55,14 @@ export class Membership {
     return this.configuration_.version;
   }
 
+  /** Whether the group has marked this replica's state as wrong, and no snapshot has replaced the state yet. */
+  get awaitsRebuild(): boolean {
+    return this.awaitsRebuild_;
+  }
+
   /** Whether this replica is eligible for leadership. Its own log must list it as a voter. */
   get mayLead(): boolean {
-    return !this.joining && this.members.isVoter(this.self);
+    return !this.joining && !this.awaitsRebuild_ && this.members.isVoter(this.self);
   }
 
   /**
@@ -72,12 +88,19 @@ export class Membership {
     );
     invariant(
       mayFollow(next, this.configuration_),
-      'one-voter-at-a-time',
+      'adjacent-quorums-overlap',
       () => `instance ${instance}: ${JSON.stringify(this.configuration_)} to ${JSON.stringify(next)}`,
     );
     this.configuration_ = next;
     this.joining = false;
     this.members = this.membersOf(next);
+    this.checkRebuild();
+  }
+
+  /** Records the last instance of the latest installed snapshot. */
+  holdsSnapshot(through: Instance): void {
+    this.snapshotThrough = through;
+    this.checkRebuild();
   }
 
   /** Adopts the configuration of an installed snapshot, unless this replica already has a newer one. */
@@ -93,6 +116,11 @@ export class Membership {
     this.members = this.membersOf(configuration);
   }
 
+  private checkRebuild(): void {
+    const own = this.configuration_.members.find(({ replicaId }) => replicaId === this.self);
+    this.awaitsRebuild_ = this.snapshotThrough <= (own?.rebuildAfter ?? -1);
+  }
+
   private membersOf(configuration: Configuration): Members {
     const all = configuration.members.map(({ replicaId }) => replicaId);
     const voting = voters(configuration);
@@ -100,6 +128,7 @@ export class Membership {
       this.self,
       voting,
       all.filter((id) => !voting.includes(id)),
+      { before: oldVoters(configuration), after: newVoters(configuration) },
     );
   }
 }

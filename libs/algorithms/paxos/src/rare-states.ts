@@ -46,6 +46,10 @@ export const RARE_STATES = [
   'paxos.change-waited',
   /** A voter's removal was delayed until the remaining voters had caught up. */
   'paxos.removal-waited',
+  /** A leader proposed the configuration that ends a joint configuration. */
+  'paxos.joint-left',
+  /** A replica became the leader while the configuration was joint. */
+  'paxos.elected-in-joint',
   /** A candidate or leader ran phase 1 again because the configuration had changed. */
   'paxos.prepared-again',
   /** A leader removed itself from the group. */
@@ -60,6 +64,8 @@ export const RARE_STATES = [
   'paxos.snapshot-needed',
   /** A replica caught up by installing a peer's snapshot. */
   'paxos.snapshot-installed',
+  /** A replica asked for the leader's snapshot, because the group had marked its state as wrong. */
+  'paxos.rebuild-requested',
   /** An accept message arrived for an instance that the acceptor had already truncated. */
   'paxos.accept-below-truncation',
   /** A lagging replica stopped voting because its stored votes had reached the size limit. */

@@ -199,6 +199,16 @@ describe('the simulation catches', () => {
     expect(['delivered-is-chosen', 'one-command-per-instance']).toContain(hunt((options) => new Replica(options)));
   });
 
+  it.each(['before', 'after'] as const)(
+    'a joint configuration that counts only the voters from %s the change',
+    (side) => {
+      jest.spyOn(Members.prototype, 'isQuorum').mockImplementation(function (this: Members, answers) {
+        return this[side].hasMajority(answers);
+      });
+      expect(['delivered-is-chosen', 'one-command-per-instance']).toContain(hunt((options) => new Replica(options)));
+    },
+  );
+
   it('a lease that is not checked after a pause', () => {
     jest.spyOn(LeaderLease.prototype, 'endUs').mockImplementation(function (this: LeaderLease, nowUs) {
       const { held } = this as unknown as { held?: { untilUs: number } };

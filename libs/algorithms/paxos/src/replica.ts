@@ -61,6 +61,8 @@ export class Replica {
   private nowUs: number | undefined;
   /** Leases that the previous leader released when transferring leadership to this replica. */
   private released: ReleasedLeases | undefined;
+  /** Number of ticks for which this replica has waited for a rebuild. */
+  private rebuildTicks = 0;
 
   constructor(options: ReplicaOptions) {
     const { self, members, configuration, joining, leases, messaging = 'eager', ...limits } = options;
@@ -92,6 +94,7 @@ export class Replica {
    */
   restored(appliedThrough: Instance, snapshotThrough: Instance = 0, term: Ballot = NO_BALLOT): void {
     this.learner.restored(appliedThrough, snapshotThrough, term);
+    this.membership.holdsSnapshot(snapshotThrough);
   }
 
   /**
@@ -221,6 +224,11 @@ export class Replica {
     return this.current.kind === 'leading' && this.current.recovered;
   }
 
+  /** Whether the group has marked this replica's state as wrong. The host must not serve or send that state. */
+  get awaitsRebuild(): boolean {
+    return this.membership.awaitsRebuild;
+  }
+
   /** Whether the host must send a `time` input before the other inputs of each event-loop turn. */
   get needsTime(): boolean {
     return this.grants.needsTime;
@@ -228,7 +236,7 @@ export class Replica {
 
   /** Whether this replica is waiting for a message that could be lost. While this is false, the host can skip ticks. */
   get needsTicks(): boolean {
-    if (this.isBehind) return true;
+    if (this.isBehind || this.awaitsRebuild) return true;
     return this.current.kind === 'leading' ? this.current.needsTicks : this.current.kind !== 'follower';
   }
 
@@ -389,7 +397,7 @@ export class Replica {
 
   /** Requests a snapshot, because a peer has deleted values that this replica needs. */
   private receiveNeedsSnapshot(from: ReplicaId, truncatedThrough: Instance): void {
-    if (truncatedThrough <= this.learner.knownThrough) return;
+    if (truncatedThrough <= this.learner.knownThrough || this.awaitsRebuild) return;
     this.outbox.needsSnapshot(from);
     this.outbox.reached('paxos.snapshot-needed');
   }
@@ -568,13 +576,23 @@ export class Replica {
   private installed(through: Instance, term: Ballot, configuration: Configuration): void {
     if (!this.learner.installed(through, term)) return;
     this.membership.installed(configuration);
+    this.membership.holdsSnapshot(through);
     this.outbox.reached('paxos.snapshot-installed');
     // The snapshot may contain values that were chosen with higher ballots. This leader must not announce such values, so it steps down.
     if (this.current.kind === 'leading' && through > this.current.catchUpThrough) this.stepDown();
   }
 
+  /** Asks for the leader's snapshot, once per retransmission interval. Any other member's state may be wrong too. */
+  private requestRebuild(): void {
+    if (this.leader === undefined || !this.catchUp.isBehind(this.chosenThrough)) return;
+    if (this.rebuildTicks++ % this.limits.retransmitTicks !== 0) return;
+    this.outbox.needsSnapshot(this.leader.replica);
+    this.outbox.reached('paxos.rebuild-requested');
+  }
+
   private tick(): void {
     this.catchUp.tick();
+    if (this.awaitsRebuild) this.requestRebuild();
     switch (this.current.kind) {
       case 'follower':
         return;
@@ -595,7 +613,7 @@ export class Replica {
     this.learner.advance();
     if (this.current.kind === 'leading') this.current.endStep(this.nowUs);
     if (this.roleConfigurationVersion !== this.membership.version) this.configurationChanged();
-    this.catchUp.request(this.learner.knownThrough);
+    if (!this.awaitsRebuild) this.catchUp.request(this.learner.knownThrough);
     const ballot = this.watermarkReplyDue;
     if (ballot === undefined || this.catchUp.isBehind(this.chosenThrough)) return;
     this.outbox.sendNow(ballot.replica, { kind: 'chosen-reply', ballot, chosenThrough: this.chosenThrough });

@@ -132,7 +132,7 @@ export interface GroupStatus {
   readonly truncatedThrough: Instance;
   /** Last instance in the latest snapshot that this replica has installed; 0 if the replica has applied the whole log itself. */
   readonly snapshotThrough: Instance;
-  /** Group members that have been assigned to a node. */
+  /** Group members that have been assigned to a node. If a node has lost its disk and has two members, only the newer one is listed. */
   readonly members: readonly Member[];
 }
 
@@ -142,6 +142,8 @@ export const VALUE_BYTES_MAX = 1 << 20;
 /** Replica of a group on this node. */
 export interface Group<R> {
   readonly bootstrap: GroupBootstrap;
+  /** Whether the group has marked this replica's state as wrong, and the leader's snapshot has not replaced the state yet. */
+  readonly awaitsRebuild: boolean;
   status(): GroupStatus;
   /** Proposes a command. Commands proposed in one event-loop turn share a log instance, up to `VALUE_BYTES_MAX`. The promise never rejects. */
   propose(command: Uint8Array): Promise<ProposeResult<R>>;
@@ -165,8 +167,18 @@ export interface ReconfigurableGroup<R> extends Group<R> {
   readonly isLearner: boolean;
   /** Same as `readBarrier`, but always asks a majority and never trusts a lease. The result therefore depends on no clock. */
   quorumBarrier(): Promise<BarrierResult>;
-  /** Proposes the next configuration. Each change may add or remove one voter (decision 0010). The promise never rejects. */
+  /**
+   * Proposes the next configuration. It may add or remove one voter, or be a joint configuration, which the leader then ends by itself
+   * (decision 0010). The promise never rejects.
+   */
   change(next: GroupConfiguration): Promise<ChangeResult>;
+  /**
+   * Whether this leader knows that the configuration is established: it is not joint, and a quorum would remember it after a crash. Until
+   * then, the group may still need a quorum of the previous configuration.
+   */
+  readonly isEstablished: boolean;
+  /** Waits until the configuration is established. Resolves to false if this replica does not lead, or stops leading first. */
+  established(): Promise<boolean>;
   /** Returns the last log instance that a member is known to have. Returns undefined if this replica does not lead. */
   progressOf(replicaId: ReplicaId): Instance | undefined;
 }

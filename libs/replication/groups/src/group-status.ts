@@ -43,7 +43,8 @@ export class HostedGroupStatus implements GroupStatus {
   }
 
   get members(): readonly Member[] {
-    return this.configuration.members.filter(isTaken);
+    const taken = this.configuration.members.filter(isTaken);
+    return taken.filter((member) => taken.findLast(({ nodeId }) => nodeId === member.nodeId) === member);
   }
 }
 

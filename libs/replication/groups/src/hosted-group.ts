@@ -15,6 +15,7 @@ import type {
   ReconfigurableGroup,
   TransferResult,
 } from './api';
+import { ConfigurationDurability } from './configuration-durability';
 import { HostedGroupStatus } from './group-status';
 import { otherSlot, slotPrefix, type GroupState } from './disk/group-states';
 import type { ReplicationSpans } from './replication-spans';
@@ -63,6 +64,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
    * fetch later.
    */
   awaitsArchive = false;
+  readonly durability: ConfigurationDurability;
   private readonly suspendDetector: SuspendDetector;
   private led = false;
   private reportedConfiguration: GroupConfiguration;
@@ -78,6 +80,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     private readonly clock: Clock,
     private readonly spans: ReplicationSpans | undefined,
   ) {
+    this.durability = new ConfigurationDurability(self.replicaId, replica);
     this.suspendDetector = new SuspendDetector(clock);
     this.reportedConfiguration = this.configuration;
   }
@@ -92,6 +95,18 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
 
   get isLearner(): boolean {
     return this.memberOf(this.self.replicaId)?.learner === true;
+  }
+
+  get awaitsRebuild(): boolean {
+    return this.replica.awaitsRebuild;
+  }
+
+  get isEstablished(): boolean {
+    return this.durability.isEstablished;
+  }
+
+  established(): Promise<boolean> {
+    return this.stopped ? Promise.resolve(false) : this.durability.established();
   }
 
   /** Key prefix for the data of the next snapshot. */
@@ -250,8 +265,10 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
       if (this.suspendDetector.hasSuspended()) this.inputs.unshift({ kind: 'clock-unreliable' });
       this.inputs.unshift({ kind: 'time', nowUs: this.clock.monotonicUs() });
     }
+    const before = this.replica.chosenThrough;
     const effects = this.inputs.map((input) => this.replica.step(input));
     this.inputs.length = 0;
+    this.durability.stepped(before);
     return effects;
   }
 
@@ -341,6 +358,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     for (const resolve of this.readers) resolve(this.notLeader());
     for (const resolve of this.changes.values()) resolve({ kind: 'unknown' });
     this.changes.clear();
+    this.durability.wakeWaiters();
     for (const resolve of this.transfers.values()) resolve({ kind: 'not-transferred' });
     this.transfers.clear();
     this.proposals.clear();

@@ -8,7 +8,7 @@ import {
   type ReplicaRecord,
 } from '@synod/paxos';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
-import type { GroupId, Member } from './api';
+import type { GroupId, Member, GroupConfiguration } from './api';
 import type { Identity, PeerProtocol } from './peers/peer-link';
 import type { PeerRelease } from './peers/peer-messages';
 
@@ -83,14 +83,13 @@ export interface RecoveredState {
   /** Last applied instance, according to the store. */
   readonly appliedThrough: Instance;
   readonly snapshotThrough: Instance;
+  readonly configuration: GroupConfiguration;
 }
 
 /** Callbacks for the checkers of the simulation. */
 export interface ReplicationObserver {
   /** Called for each outgoing message that may be sent only after its log record is durable, such as a vote. */
   vouched(group: GroupId, from: Member, envelope: Envelope): void;
-  /** Called for each outgoing message that does not wait for the disk, such as a proposal. */
-  sentNow?(group: GroupId, envelope: Envelope): void;
   applied(group: GroupId, by: Member, delivery: Delivery): void;
   /** Called at a restart, before the replica starts. */
   recovered(group: GroupId, by: Member, records: readonly ReplicaRecord[], rebuilt: RecoveredState): void;

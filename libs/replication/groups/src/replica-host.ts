@@ -92,8 +92,8 @@ export class ReplicaHost {
       (id) => {
         const group = this.groups_.get(id);
         if (group === undefined) return undefined;
-        const { options, bootstrap, configuration } = group;
-        return { prefix: options.prefix, initialMembers: bootstrap.members, configuration };
+        const { options, bootstrap, configuration, awaitsRebuild } = group;
+        return { prefix: options.prefix, initialMembers: bootstrap.members, configuration, awaitsRebuild };
       },
       (error) => this.fail(error),
     );
@@ -217,7 +217,7 @@ export class ReplicaHost {
     });
     for (const record of recovered?.records ?? []) replica.restore(record);
     const { promised, truncatedThrough } = replica;
-    const rebuilt = { promised, truncatedThrough, appliedThrough, snapshotThrough };
+    const rebuilt = { promised, truncatedThrough, appliedThrough, snapshotThrough, configuration };
     this.options.observer?.recovered(group, self, recovered?.records ?? [], rebuilt);
     if (truncatedThrough > appliedThrough) throw lostStoreError(group, rebuilt);
     replica.restored(appliedThrough, snapshotThrough, term);
@@ -302,7 +302,10 @@ export class ReplicaHost {
     const applied = [...this.groups_.values()].map((group) => ({ group, through: group.state.appliedThrough }));
     await this.options.store.flush();
     if (this.stopped) return;
-    for (const { group, through } of applied) group.flushed(through);
+    for (const { group, through } of applied) {
+      group.flushed(through);
+      if (group.durability.flushed(through)) this.reportProgress(group);
+    }
     await this.log.truncate(this.groups_);
   }
 
@@ -331,10 +334,7 @@ export class ReplicaHost {
     const vouching: { group: HostedGroup<unknown>; envelope: Envelope }[] = [];
     for (const { group, effects } of stepped) {
       for (const effect of effects) {
-        for (const envelope of effect.sendNow) {
-          this.options.observer?.sentNow?.(group.bootstrap.group, envelope);
-          this.send(group, envelope);
-        }
+        for (const envelope of effect.sendNow) this.send(group, envelope);
         for (const record of effect.persist) records.push({ group: group.bootstrap.group, record });
         for (const envelope of effect.send) vouching.push({ group, envelope });
         for (const from of effect.needsSnapshot) this.fetchSnapshot(group, from);
@@ -414,7 +414,14 @@ export class ReplicaHost {
   private send(group: HostedGroup<unknown>, { to, message }: Envelope): void {
     const from = group.self.replicaId;
     if (to === from) group.push({ kind: 'receive', from, message });
-    else this.peers.send(group, { to, message });
+    else this.peers.send(group, { to, message: group.durability.withDurableProgress(message) });
+  }
+
+  /** Tells the leader how far a follower has got, without waiting for the leader to ask again. */
+  private reportProgress(group: HostedGroup<unknown>): void {
+    const { leaderBallot: ballot, chosenThrough } = group.replica;
+    if (ballot === undefined || ballot.replica === group.self.replicaId || group.isStopped) return;
+    this.send(group, { to: ballot.replica, message: { kind: 'chosen-reply', ballot, chosenThrough } });
   }
 
   private reportLeadership(group: HostedGroup<unknown>): void {
@@ -436,9 +443,7 @@ export class ReplicaHost {
     this.options.ports.log.info('members of group changed', {
       group: group.bootstrap.group,
       version: configuration.version,
-      members: configuration.members
-        .map(({ replicaId, nodeId, learner }) => `${replicaId}:${nodeId ?? '?'}${learner ? ' (learner)' : ''}`)
-        .join(),
+      members: configuration.members.map(memberText).join(),
     });
     group.options.configurationChanged?.(configuration);
     if (group.memberOf(group.self.replicaId) === undefined) this.destroy(group);
@@ -528,6 +533,11 @@ export class ReplicaHost {
     this.snapshotInstalls.stop();
     this.options.failed(error);
   }
+}
+
+function memberText({ replicaId, nodeId = '?', learner, joint }: GroupMember): string {
+  const role = learner ? ' (learner)' : joint && ` (being ${joint})`;
+  return `${replicaId}:${nodeId}${role ?? ''}`;
 }
 
 /** Returns the newest configuration in `entries`, which must include a configuration change. */

@@ -1,5 +1,5 @@
 // Changes of a group's members.
-export { withChanged, withMember, withoutMember } from './changes/member-changes';
+export { withChanged, withMember, withoutMember, withReplaced } from './changes/member-changes';
 export {
   hasCaughtUp,
   isInSync,

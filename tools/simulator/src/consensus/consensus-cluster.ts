@@ -35,7 +35,14 @@ const AUDIT_PERIOD_US = 2_000_000;
  * Simulated consensus service: production hosts on simulated machines. Some machines are idle until a member is added.
  */
 export class ConsensusCluster {
-  readonly watcher = new ReplicaWatcher();
+  readonly watcher = new ReplicaWatcher({
+    isDestroyed: ({ replicaId }) => this.machines.some(({ lostReplica }) => lostReplica === replicaId),
+    mayShrink: (leaving) =>
+      this.machines.some(
+        ({ name, address, removalAsked }) =>
+          removalAsked && leaving.some((voter) => voter.nodeId === name || voter.address === address),
+      ),
+  });
   readonly machines: readonly Machine[];
   readonly clients: readonly SimNode<MemberClient>[];
   private readonly initialMachines: readonly Machine[];

@@ -1,4 +1,5 @@
 import type { GroupMember } from '@synod/groups';
+import type { StoreState } from '@synod/metadata';
 import type { SimNode } from '@synod/simulation';
 import type { StorageNode } from '../../../../apps/storage-shard/src/node';
 import type { SimulatedCluster } from '../simulated-cluster';
@@ -41,16 +42,20 @@ export class Fleet {
   }
 
   /**
-   * Reports whether the cluster can safely lose a machine's data now. While lost data is being rebuilt, only the machine that lost it may
-   * lose data again.
+   * Reports whether an operator would expect the cluster to survive the loss of a machine's data. While lost data is being rebuilt, only
+   * the machine that lost it may lose data again.
+   *
+   * The operator judges by the shards' reports, and by its own actions: the disks that it has replaced, the machines that it has switched
+   * off, and the number of replicas that it has asked for.
+   * @param status state of the store, as `synod status` reads it
    */
-  toleratesLossOf({ name }: Machine): boolean {
-    const shards = this.members.possibleConfigurations().map(({ members }) => members);
+  toleratesLossOf({ name }: Machine, status: StoreState): boolean {
+    const shards = status.shards.map(({ report }) => report.members);
     const lost = shards.flat().filter((member) => !this.exists(member));
     const keepsTwo = shards.every(
       (members) => members.filter(({ nodeId, learner }) => nodeId !== name && !learner).length >= 2,
     );
-    return this.members.votersMin >= 3 && keepsTwo && lost.every(({ nodeId }) => nodeId === name);
+    return !this.cluster.shrinks && keepsTwo && lost.every(({ nodeId }) => nodeId === name);
   }
 
   /** Reports whether a member's data still exists: its machine is in service, and its disk has not been replaced. */

@@ -1,4 +1,4 @@
-import type { SettingsChange } from '@synod/metadata';
+import { readStoreState, type SettingsChange } from '@synod/metadata';
 import { Draws } from '@synod/simulation';
 import { type ClientHost, endOfFailure, pause, sleep, type Workload } from '../workload/workload';
 import type { Fleet, Machine } from './fleet';
@@ -45,7 +45,7 @@ export class HastyOperator implements Workload {
 
   async step(host: ClientHost): Promise<void> {
     const action = this.draws.pick(this.actions);
-    const machines = this.candidatesFor(action);
+    const machines = await this.candidatesFor(action, host);
     if (machines.length === 0) return;
     await this.perform(action, this.draws.pick(machines), host).then(
       () => this.fleet.cluster.world.probes.sometimes(`operator-${action}`),
@@ -71,7 +71,7 @@ export class HastyOperator implements Workload {
     return [];
   }
 
-  private candidatesFor(action: Action): readonly Machine[] {
+  private async candidatesFor(action: Action, host: ClientHost): Promise<readonly Machine[]> {
     const { fleet } = this;
     switch (action) {
       case 'join':
@@ -80,12 +80,20 @@ export class HastyOperator implements Workload {
         return [...this.leaving];
       case 'lose-disk':
       case 'lose-node':
-        return fleet.present.filter((machine) => fleet.toleratesLossOf(machine));
+        return (await this.dispensable(host)).filter((machine) => fleet.present.includes(machine));
       case 'shrink':
-        return fleet.cluster.storage.every((machine) => fleet.toleratesLossOf(machine)) ? fleet.present : [];
+        return (await this.dispensable(host)).length === fleet.cluster.storage.length ? fleet.present : [];
       default:
         return fleet.present;
     }
+  }
+
+  /** Reads the status, and returns the machines whose data the cluster should be able to lose. Returns none if the status is unavailable. */
+  private async dispensable(host: ClientHost): Promise<Machine[]> {
+    const { fleet } = this;
+    const status = await readStoreState(host.coordination).catch(endOfFailure);
+    if (typeof status === 'string') return [];
+    return fleet.cluster.storage.filter((machine) => fleet.toleratesLossOf(machine, status));
   }
 
   private async perform(action: Action, machine: Machine, host: ClientHost): Promise<void> {
@@ -117,11 +125,15 @@ export class HastyOperator implements Workload {
         return this.changeBriefly(host, { paused: true });
       case 'shrink':
         fleet.members.votersMin = 1;
+        fleet.cluster.shrinks = true;
         return this.changeBriefly(host, { replicas: 1 });
     }
   }
 
-  /** Replaces a machine's disk again, right after the first replica on the new disk has become a voter. */
+  /**
+   * Replaces a machine's disk again, right after the first replica on the new disk has become a voter. The shards' logs only time this
+   * fault. The status decides whether it happens.
+   */
   private async loseNewDisk(machine: Machine, host: ClientHost): Promise<void> {
     const { fleet } = this;
     const promoted = await new Promise<boolean>((resolve) => {
@@ -134,7 +146,7 @@ export class HastyOperator implements Workload {
       });
     });
     await sleep(host, 0); // A process must not be killed from one of its own events.
-    if (!promoted || !fleet.toleratesLossOf(machine)) return;
+    if (!promoted || !(await this.dispensable(host)).includes(machine)) return;
     fleet.cluster.world.probes.sometimes('replacement-lost');
     fleet.replaceDisk(machine);
   }

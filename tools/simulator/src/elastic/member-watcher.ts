@@ -1,10 +1,11 @@
 import type { GroupConfiguration, GroupId, GroupMember, Member } from '@synod/groups';
 import { invariant } from '@synod/invariant';
-import { changeIn, type Delivery, formatBallot, type Value, type Vote, voters } from '@synod/paxos';
+import { changeIn, type Delivery, formatBallot, type Vote, voters } from '@synod/paxos';
 import type { Cancel } from '@synod/runtime';
 import type { World } from '@synod/simulation';
 import type { LogListener } from '../replica-watcher';
 import { checkShardDigests } from '../state-check';
+import { membersText, voterSets } from '../tolerance-check';
 
 /** Membership change that a shard's Paxos group has just chosen. */
 export interface MemberChange {
@@ -16,14 +17,13 @@ export interface MemberChange {
 /**
  * Tracks each shard's membership by reading the shard's log, and checks these invariants:
  *
- * - `chosen-by-a-majority`: a majority of the current voters has voted for each log entry, in one ballot.
+ * - `chosen-by-a-majority`: a majority of the current voters has voted for each log entry, in one ballot. A joint configuration needs a
+ *   majority of its old voters and of its new voters.
  * - `one-move-at-a-time`: a shard has at most one learner.
- * - `lost-voter-leaves-first`: after a promotion that raises the quorum size, no node has two voters. (A node that lost its disk could
- *   otherwise have one voter on the lost disk and another on the new disk.)
+ * - `lost-voter-leaves-first`: no node has two voters that count in one majority. (A node that lost its disk could otherwise have one voter
+ *   on the lost disk and another on the new disk.)
  * - `never-below-wanted-voters`: a voter leaves only if enough voters remain.
  * - `demoted-before-erased`: replicas join and leave as learners.
- *
- * The last two invariants allow one exception: a voter whose disk is lost may be removed directly, so that a learner can replace it.
  */
 export class MemberWatcher implements LogListener {
   /** Newest chosen configuration of each shard. A shard is checked only after it has an entry here. */
@@ -34,8 +34,6 @@ export class MemberWatcher implements LogListener {
   private hasGrown = false;
   /** Number of learners that have become voters. */
   promotions = 0;
-  /** Proposed configurations of each shard. A proposal may already be chosen, although no replica has learned the result yet. */
-  private readonly proposals = new Map<GroupId, GroupConfiguration[]>();
   /** Votes for each log position. */
   private readonly votes = new Map<string, { readonly replicaId: number; readonly ballot: string }[]>();
   private readonly listeners = new Set<(change: MemberChange) => void>();
@@ -47,16 +45,6 @@ export class MemberWatcher implements LogListener {
     return () => void this.listeners.delete(listener);
   }
 
-  /** Returns the configurations that shards have, or may get from a proposal that is still open. */
-  possibleConfigurations(): GroupConfiguration[] {
-    return [...this.configurations].flatMap(([group, chosen]) => [chosen, ...this.openProposals(group)]);
-  }
-
-  proposed(group: GroupId, value: Value): void {
-    const proposal = changeIn<GroupMember>(value);
-    if (proposal !== undefined) this.proposals.set(group, [...this.openProposals(group), proposal]);
-  }
-
   voted(group: GroupId, { replicaId }: Member, { instance, ballot }: Pick<Vote, 'instance' | 'ballot'>): void {
     const place = `${group}/${instance}`;
     this.votes.set(place, [...(this.votes.get(place) ?? []), { replicaId, ballot: formatBallot(ballot) }]);
@@ -65,7 +53,7 @@ export class MemberWatcher implements LogListener {
   chosen(group: GroupId, leader: Member, { instance, value }: Delivery): void {
     const before = this.configurations.get(group);
     if (before === undefined) return;
-    this.checkMajority(`${group}/${instance}`, voters(before));
+    this.checkMajority(`${group}/${instance}`, before);
     const after = changeIn<GroupMember>(value);
     if (after === undefined || after.version <= before.version) return;
     checkShardDigests(this.world); // The removal of an odd replica would otherwise be reported as a wrong move.
@@ -78,19 +66,17 @@ export class MemberWatcher implements LogListener {
     for (const listener of this.listeners) listener({ leader, members: [...before.members, ...after.members] });
   }
 
-  private openProposals(group: GroupId): GroupConfiguration[] {
-    const chosenVersion = this.configurations.get(group)?.version ?? 0;
-    return (this.proposals.get(group) ?? []).filter(({ version }) => version > chosenVersion);
-  }
-
-  private checkMajority(place: string, voterIds: readonly number[]): void {
+  private checkMajority(place: string, configuration: GroupConfiguration): void {
     const votes = this.votes.get(place) ?? [];
-    const countIn = (ballot: string): number =>
-      voterIds.filter((id) => votes.some((vote) => vote.replicaId === id && vote.ballot === ballot)).length;
+    const hasMajority = (set: readonly GroupMember[], ballot: string): boolean =>
+      2 *
+        set.filter(({ replicaId }) => votes.some((vote) => vote.replicaId === replicaId && vote.ballot === ballot))
+          .length >
+      set.length;
     invariant(
-      votes.some(({ ballot }) => 2 * countIn(ballot) > voterIds.length),
+      votes.some(({ ballot }) => voterSets(configuration).every((set) => hasMajority(set, ballot))),
       'chosen-by-a-majority',
-      () => `${place} has the voters ${voterIds.join()} and the votes ${JSON.stringify(votes)}`,
+      () => `${place} has the members ${membersText(configuration)} and the votes ${JSON.stringify(votes)}`,
     );
   }
 
@@ -99,26 +85,9 @@ export class MemberWatcher implements LogListener {
     const voterCount = voters(after).length;
     const gained = voterCount - voters(before).length;
     invariant(after.members.length - voterCount <= 1, 'one-move-at-a-time', detail);
-    const nodeCount = new Set(after.members.map(({ nodeId }) => nodeId)).size;
-    if (gained > 0 && voterCount % 2 === 0) invariant(nodeCount === voterCount, 'lost-voter-leaves-first', detail);
-    if (gained < 0 && this.makesWay(before, after)) return;
+    for (const set of voterSets(after))
+      invariant(new Set(set.map(({ nodeId }) => nodeId)).size === set.length, 'lost-voter-leaves-first', detail);
     invariant(gained >= 0 || voterCount >= this.votersMin || !this.hasGrown, 'never-below-wanted-voters', detail);
     invariant(gained === 0 || after.members.length === before.members.length, 'demoted-before-erased', detail);
   }
-
-  /**
-   * Reports whether a membership change removes a voter so that a learner can replace it. Always false if the shard had an even number of
-   * voters.
-   */
-  private makesWay(before: GroupConfiguration, after: GroupConfiguration): boolean {
-    const left = before.members.find(({ replicaId }) => after.members.every((each) => each.replicaId !== replicaId));
-    const hasLearner = after.members.some(({ learner }) => learner);
-    return left !== undefined && hasLearner && voters(before).length % 2 === 1;
-  }
-}
-
-export function membersText({ members }: GroupConfiguration): string {
-  return members
-    .map(({ replicaId, incarnation, learner }) => `${replicaId}:${incarnation}${learner ? ' (learner)' : ''}`)
-    .join();
 }

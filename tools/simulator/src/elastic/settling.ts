@@ -3,9 +3,9 @@ import { DEFAULT_SETTINGS, readStoreState, remainingMoves, type StoreState } fro
 import { prefixEnd } from '@synod/runtime';
 import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
 import { Broken } from '../broken';
+import { membersText } from '../tolerance-check';
 import { type ClientHost, endOfFailure, sleep } from '../workload/workload';
 import type { Fleet, Machine } from './fleet';
-import { membersText } from './member-watcher';
 
 const POLL_US = 250_000;
 /**

@@ -98,7 +98,6 @@ class StrayRow {
         members.some(({ learner, incarnation }) => !learner && incarnation === cluster.incarnationOf(name)),
       );
     cluster.watcher.listener = {
-      proposed: () => undefined,
       voted: () => undefined,
       chosen: (group, _, { value }) => {
         const after = changeIn<GroupMember>(value);

@@ -162,7 +162,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
       self.late = [instance, value];`,
     killedBy: [
       'configuration-follows-the-log',
-      'one-voter-at-a-time',
+      'adjacent-quorums-overlap',
       'removed-is-not-needed',
       'one-command-per-instance',
       'replicas-agree',
@@ -181,7 +181,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     killedBy: [
       'acked-is-durable',
       'configuration-follows-the-log',
-      'one-voter-at-a-time',
+      'adjacent-quorums-overlap',
       'one-command-per-instance',
       'replicas-agree',
       ...HISTORIES,

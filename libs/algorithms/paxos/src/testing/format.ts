@@ -1,5 +1,5 @@
 import { formatBallot } from '../ballot';
-import { changeIn, type Configuration } from '../configuration';
+import { changeIn, type Configuration, type ConfiguredMember } from '../configuration';
 import type { Delivery, Effects } from '../effects';
 import { isFenced, fencingBallotOf } from '../fencing';
 import type { Envelope, Message, ReleasedLeases, Value } from '../messages';
@@ -23,9 +23,33 @@ function formatDelivery({ instance, value, term }: Delivery): string {
   return `${instance}=${formatValue(value)}${isFenced(value, term) ? ' fenced' : ''}`;
 }
 
-/** Formats a configuration for a trace: `members-2(1,2,3,4?)` is version 2, and replica 4 is a learner. */
+/** Formats a configuration for a trace: `members-2(1,2,3,4?)` is version 2, and replica 4 is a learner. See `parseMembers` for all marks. */
 export function formatConfiguration({ version, members }: Configuration): string {
-  return `members-${version}(${members.map(({ replicaId, learner }) => `${replicaId}${learner ? '?' : ''}`).join()})`;
+  return `members-${version}(${members.map(formatMember).join()})`;
+}
+
+const JOINT_MARKS = { promoted: '+', demoted: '-', removed: '!' } as const;
+
+function formatMember({ replicaId, learner, joint }: ConfiguredMember): string {
+  return `${replicaId}${learner ? '?' : ''}${joint === undefined ? '' : JOINT_MARKS[joint]}`;
+}
+
+/**
+ * Parses a list of members, such as `1,2,3-,4+,5?`. A `?` marks a learner. In a joint configuration, `+` marks a promoted voter, `-` a
+ * demoted voter, and `!` a removed voter.
+ */
+function parseMembers(text: string): ConfiguredMember[] {
+  return text.split(',').map((word) => {
+    const joint = (['promoted', 'demoted', 'removed'] as const).find((change) => word.endsWith(JOINT_MARKS[change]));
+    return { replicaId: parseInt(word), learner: word.includes('?'), ...(joint && { joint }) };
+  });
+}
+
+/** Builds the configuration after `current` from a list of members; see `parseMembers`. */
+export function successor(current: Configuration | undefined, text: string): Configuration {
+  const members = parseMembers(text.replace(/[()]/g, ''));
+  const highestId = Math.max(current?.highestId ?? 0, ...members.map(({ replicaId }) => replicaId));
+  return { version: (current?.version ?? 0) + 1, members, highestId };
 }
 
 export function formatMessage(message: Message): string {

@@ -4,6 +4,7 @@ import type { Message, Value } from '../messages';
 import type { ReplicaOptions } from '../options';
 import type { ReplicaRecord } from '../records';
 import { Replica } from '../replica';
+import { successor } from './format';
 import { value } from './values';
 
 interface Flying {
@@ -66,13 +67,14 @@ export class Group {
    * Starts a new replica with a copy of another replica's configuration.
    * @param from id of the replica to copy from
    */
-  join(from: ReplicaId): void {
+  join(from: ReplicaId, limits: Partial<ReplicaOptions> = {}): void {
     const self = this.replicas.length + 1;
     const replica = new Replica({
       self,
       members: this.replicas.map((_, index) => index + 1),
       configuration: this.replica(from).configuration,
       joining: true,
+      ...limits,
     });
     replica.restored(0);
     this.replicas.push(replica);
@@ -89,6 +91,21 @@ export class Group {
     };
     this.step(id, { kind: 'change', token, configuration });
     return token;
+  }
+
+  /** Proposes a configuration, given as a list of members such as `1,2,3-,4+`; see `successor`. Returns the token of the proposal. */
+  changeTo(id: ReplicaId, members: string): number {
+    const token = this.nextToken++;
+    this.step(id, { kind: 'change', token, configuration: successor(this.replica(id).configuration, members) });
+    return token;
+  }
+
+  /** Marks the state of replica `wrong` as wrong. */
+  rebuild(leader: ReplicaId, wrong: ReplicaId): void {
+    const { configuration, chosenThrough: rebuildAfter } = this.replica(leader);
+    const members = configuration.members.map((each) => (each.replicaId === wrong ? { ...each, rebuildAfter } : each));
+    const next = { ...configuration, version: configuration.version + 1, members };
+    this.step(leader, { kind: 'change', token: this.nextToken++, configuration: next });
   }
 
   transfer(id: ReplicaId, to: ReplicaId): number {

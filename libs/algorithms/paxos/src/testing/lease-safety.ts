@@ -1,9 +1,10 @@
 import { invariant } from '@synod/invariant';
 import { compareBallots, formatBallot, type Ballot, type ReplicaId } from '../ballot';
-import { voters, type Configuration } from '../configuration';
+import type { Configuration } from '../configuration';
 import type { Effects } from '../effects';
 import type { Envelope, Message } from '../messages';
 import type { LeaseTerms } from '../options';
+import { isQuorumOf } from './quorum';
 
 /** Lease that an acceptor has granted to a leader. */
 interface ConfirmedLease {
@@ -30,11 +31,10 @@ export class LeaseSafety {
 
   /** Checks that no newer leader can exist while a leader uses its lease. */
   leased(ballot: Ballot, configuration: Configuration): void {
-    const voting = voters(configuration);
     for (const { ballot: later, by } of this.promises.values()) {
       if (compareBallots(later, ballot) <= 0) continue;
       invariant(
-        voting.filter((id) => by.has(id)).length * 2 <= voting.length,
+        !isQuorumOf(configuration, by),
         'lease-outlives-no-leader',
         () => `${formatBallot(later)} may lead, and a read was answered by the lease of ${formatBallot(ballot)}`,
       );

@@ -1,6 +1,6 @@
 import { invariant } from '@synod/invariant';
 import { compareBallots, formatBallot, NO_BALLOT, type Ballot, type Instance, type ReplicaId } from '../ballot';
-import { changeIn, initialConfiguration, voters, type Configuration } from '../configuration';
+import { changeIn, initialConfiguration, type Configuration } from '../configuration';
 import type { Delivery, Effects } from '../effects';
 import { fencingBallotOf } from '../fencing';
 import type { Envelope, Value } from '../messages';
@@ -8,6 +8,7 @@ import type { ReplicaRecord } from '../records';
 import { survivingEntries } from '../disaster-recovery';
 import { sameValue } from '../value';
 import type { LeaseSafety } from './lease-safety';
+import { isQuorumOf } from './quorum';
 import type { SimNode } from './sim-node';
 
 interface PendingRequest {
@@ -145,8 +146,7 @@ export class Safety {
   private isQuorum(instance: Instance, by: ReadonlySet<ReplicaId>): boolean {
     const known =
       this.configurations.filter(({ first }) => first <= instance).at(-1)?.configuration ?? this.configuration;
-    const voting = voters(known);
-    return voting.filter((id) => by.has(id)).length > voting.length / 2;
+    return isQuorumOf(known, by);
   }
 
   private change(instance: Instance, value: Value): void {

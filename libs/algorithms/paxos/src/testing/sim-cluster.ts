@@ -1,5 +1,5 @@
 import { compareBallots, type ReplicaId } from '../ballot';
-import { changeTo, type Configuration } from '../configuration';
+import { changeTo, isJoint, type Configuration, type ConfiguredMember } from '../configuration';
 import type { Effects, Input } from '../effects';
 import { leaseTerms } from '../leader-lease';
 import type { Envelope, Value } from '../messages';
@@ -274,7 +274,7 @@ export class SimCluster implements NodeWorld {
   /** Proposes a configuration change. Sometimes proposes a second change before the first is chosen. */
   private change(node: SimNode): void {
     for (let count = this.random.chance(0.2) ? 2 : 1; count > 0; count--) {
-      const next = node.replica === undefined ? undefined : this.nextConfiguration(node.replica.configuration);
+      const next = node.replica === undefined ? undefined : this.nextConfiguration(node.id, node.replica);
       if (next === undefined) return;
       const token = this.nextToken++;
       const configuration = { ...next, token }; // Makes each proposal unique.
@@ -283,8 +283,9 @@ export class SimCluster implements NodeWorld {
     }
   }
 
-  private nextConfiguration({ version, members, highestId }: Configuration): Configuration | undefined {
+  private nextConfiguration(leader: ReplicaId, { configuration, chosenThrough }: Replica): Configuration | undefined {
     const { random } = this;
+    const { version, members, highestId } = configuration;
     const at = random.below(members.length);
     const chosen = members[at];
     const others = members.filter((_, index) => index !== at);
@@ -294,16 +295,38 @@ export class SimCluster implements NodeWorld {
       return { version: version + 1, members: after, highestId: highest };
     };
     const mayGo = chosen?.learner === true || members.filter(({ learner }) => !learner).length > VOTERS_MIN;
-    switch (random.below(4)) {
+    // As in the store, the change after a rebuild only clears the mark.
+    if (members.some(({ rebuildAfter }) => rebuildAfter !== undefined))
+      return next(members.map(({ rebuildAfter: _, ...member }) => member));
+    switch (random.below(8)) {
       case 0:
         return room ? next([...members, joins], highestId + 1) : undefined;
       case 1:
         return chosen?.learner === true ? next([...others, { ...chosen, learner: false }]) : undefined;
       case 2:
         return mayGo ? next(others) : undefined;
-      default: // A replica that lost its disk is replaced by a learner.
+      case 3: // A replica that lost its disk is replaced by a learner.
         return mayGo && room ? next([...others, { ...joins, learner: true }], highestId + 1) : undefined;
+      case 4:
+        if (chosen === undefined || chosen.replicaId === leader) return undefined;
+        return next([...others, { ...chosen, rebuildAfter: chosenThrough }]);
+      default: {
+        const hasLearner = members.some(({ learner }) => learner);
+        if (hasLearner) return next(this.exchanged(members));
+        return room ? next([...members, { ...joins, learner: true }], highestId + 1) : undefined;
+      }
     }
+  }
+
+  /** Returns the members of a joint configuration that promotes all learners. Up to as many voters leave, and at least one. */
+  private exchanged(members: readonly ConfiguredMember[]): ConfiguredMember[] {
+    const { random } = this;
+    const voters = members.filter(({ learner }) => !learner);
+    const leaving = members.filter(({ learner }) => learner).map(() => random.pick(voters));
+    return members.map((member) => {
+      if (member.learner) return { ...member, learner: false, joint: 'promoted' };
+      return leaving.includes(member) ? { ...member, joint: random.chance(0.7) ? 'demoted' : 'removed' } : member;
+    });
   }
 
   /** Announces this replica's leadership to all other nodes. Announcements may be delayed. */
@@ -396,6 +419,7 @@ export class SimCluster implements NodeWorld {
   private converged(): boolean {
     const members = this.nodes.filter((node) => this.isMember(node));
     const through = new Set(members.map((node) => node.applied));
+    if (isJoint(this.safety.configuration)) return false;
     return through.size === 1 && members.every((node) => node.replica?.needsTicks === false && !node.writing);
   }
 

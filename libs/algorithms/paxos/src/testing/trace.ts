@@ -5,7 +5,7 @@ import type { Envelope } from '../messages';
 import type { LeaseTerms, ReplicaLimits } from '../options';
 import type { ReplicaRecord } from '../records';
 import { Replica } from '../replica';
-import { formatConfiguration, formatEffects, formatRecord } from './format';
+import { formatConfiguration, formatEffects, formatRecord, successor } from './format';
 import { ballot, value } from './values';
 
 interface Node {
@@ -314,20 +314,6 @@ function emptyNode(): Node {
     unsynced: [],
     slowDisk: false,
     nowUs: 0,
-  };
-}
-
-/** Builds the next configuration from a list of member ids, such as `(1,2,4?)`. A `?` marks a learner. */
-function successor(current: Configuration | undefined, text: string): Configuration {
-  const members = text
-    .replace(/[()]/g, '')
-    .split(',')
-    .map((word) => ({ replicaId: Number(word.replace('?', '')), learner: word.endsWith('?') }));
-  const ids = members.map(({ replicaId }) => replicaId);
-  return {
-    version: (current?.version ?? 0) + 1,
-    members,
-    highestId: Math.max(current?.highestId ?? 0, ...ids),
   };
 }
 

@@ -3,7 +3,8 @@ import type { NodeFolder, ShardMove } from './records';
 /** One membership change of a shard. A new replica always joins as a learner. */
 export type MoveStep =
   | ({ readonly kind: 'add' } & NodeFolder)
-  | { readonly kind: 'promote'; readonly replicaId: number }
+  /** `replaces` is the voter that gives up its vote in the same step, if any. */
+  | { readonly kind: 'promote'; readonly replicaId: number; readonly replaces: number | undefined }
   | { readonly kind: 'remove'; readonly replicaId: number };
 
 /** Members of a shard, as recorded in the shard's log or in its leader's report. */
@@ -13,7 +14,7 @@ interface Configuration {
 }
 
 /**
- * Returns the next step of a replica move: add a learner, promote the learner, or remove the old replica. The step follows from the version
+ * Returns the next step of a replica move: add a learner, promote the learner in place of the old voter, or remove the old replica. The step follows from the version
  * of the shard's configuration, so a new leader can resume the move. Any unrelated membership change cancels the move (invariant
  * `one-move-at-a-time`).
  * @returns undefined if the move is finished or does not match the configuration
@@ -24,15 +25,17 @@ export function nextStep({ version, members }: Configuration, move: ShardMove | 
   const stepsDone = version - move.version;
   const leaving = members.find(({ replicaId }) => replicaId === remove);
   const removal = leaving && ({ kind: 'remove', replicaId: leaving.replicaId } as const);
-  // The removal of a voter takes two versions, because the leader first demotes the voter to a learner.
+  // A voter is a learner two versions after the step began: after a joint configuration and its end, or after a promotion and a demotion.
+  // Without a replacement, the demotion alone takes one version.
   const removesAt = (step: number): boolean =>
     stepsDone === step || (stepsDone === step + 1 && leaving?.learner === true);
   if (add === undefined) return removesAt(0) ? removal : undefined;
   const added = members.find((member) => isSameFolder(member, add));
   if (added === undefined) return stepsDone === 0 ? { kind: 'add', ...add } : undefined;
-  // The leader may remove a lost voter just before the promotion. The move then ends with the promotion.
+  // Below store version 4, the leader may remove a lost voter just before the promotion. The move then ends with the promotion.
+  const replaces = stepsDone === 1 ? leaving?.replicaId : undefined;
   if (added.learner)
-    return stepsDone === 1 || stepsDone === 2 ? { kind: 'promote', replicaId: added.replicaId } : undefined;
+    return stepsDone === 1 || stepsDone === 2 ? { kind: 'promote', replicaId: added.replicaId, replaces } : undefined;
   return removesAt(2) ? removal : undefined;
 }
 

@@ -22,6 +22,18 @@ const led = ({ shards }: ModelStore) => tally(shards.map(({ report }) => report.
 const moves = ({ shards }: ModelStore) => shards.flatMap(({ target }) => target?.move ?? []);
 const fewestVoters = ({ shards }: ModelStore) => Math.min(...shards.map(({ report }) => votersOf(report).length));
 
+/** Promotes the learner of each shard without demoting a voter, as a leader does below store version 4. */
+function promoteInSingleStep(store: ModelStore): void {
+  store.shards = store.shards.map(({ report, target }) => ({
+    report: {
+      ...report,
+      version: report.version + 1,
+      members: report.members.map((member) => ({ ...member, learner: false })),
+    },
+    target,
+  }));
+}
+
 describe('a new node', () => {
   it('gets its share of replicas and leaders, a few copies at a time', () => {
     const store = aStore(3);
@@ -74,10 +86,9 @@ describe('a new node', () => {
     expect(held(store)).toEqual({ s1: 32, s2: 32, s3: 32 });
   });
 
-  it('replaces no voter if it stops right after its promotion', () => {
+  it('replaces no voter if it stops before its promotion', () => {
     const store = aStore(3);
     store.start(aStorageNode('s4'));
-    store.step();
     store.step();
     store.stop('s4');
     store.settle();
@@ -149,12 +160,12 @@ describe('a lost replica', () => {
     expect(members(store).filter(({ nodeId }) => nodeId === 's2')).toEqual(Array(32).fill(rebuilt));
   });
 
-  it('leaves in place of a running voter that waits for its comparison', () => {
+  it('leaves in place of a running voter that waits for its comparison, below store version 4', () => {
     const store = aStore(3, 1);
     store.start(aStorageNode('s4'));
     store.mark('s1', { state: 'draining' });
     store.step();
-    store.step();
+    promoteInSingleStep(store);
     store.start(aStorageNode('s2', { incarnation: 'second' }));
     store.plan();
     expect(moves(store)).toMatchObject([{ remove: members(store).find(({ nodeId }) => nodeId === 's2')?.replicaId }]);
@@ -164,7 +175,10 @@ describe('a lost replica', () => {
     const store = aStore(3);
     store.start(aStorageNode('s4'));
     store.step();
-    store.step();
+    store.shards = store.shards.map(({ report, target }) => ({
+      report: { ...report, comparing: target?.move && true },
+      target,
+    }));
     const { report } = store.shards[31]!;
     store.shards[31] = { report: { ...report, members: report.members.slice(0, 2) }, target: undefined };
     store.plan();

@@ -165,7 +165,9 @@ function startMoves(gaps: readonly Gap[], roster: Roster, replicas: number): Map
   const isRepair = ({ voters }: Gap): boolean => voters.filter((voter) => !roster.isLost(voter)).length < replicas;
   const waiting = working.filter(({ running, missing, surplus }) => !running && missing.length + surplus.length > 0);
   // The comparison at the end of a move can wait for an operator. Such a move must not hold up a repair.
-  const ending = new Set(working.filter(({ report, running }) => nextStep(report, running)?.kind === 'remove'));
+  const isEnding = ({ report, running }: Gap): boolean =>
+    report.comparing === true || nextStep(report, running)?.kind === 'remove';
+  const ending = new Set(working.filter(isEnding));
   for (const gap of working) if (!ending.has(gap)) count(gap, gap.running);
   const started = new Map<Gap, ShardMove>();
   const start = (gap: Gap): void => {

@@ -64,6 +64,8 @@ export interface ShardReport {
   readonly bytes: number;
   /** Bytes sent to the learner so far. Absent if no replica is being copied. */
   readonly sentBytes?: number | undefined;
+  /** Whether a move compares the replicas, before a voter leaves. */
+  readonly comparing?: boolean | undefined;
   /**
    * Log position of the newest verified snapshot, if any. A snapshot is verified once a replica has installed it and then has the same
    * state hash as all voters.
@@ -172,6 +174,7 @@ export const reportCodec: MetadataCodec<ShardReport> = codec(
     leader: name,
     bytes: count,
     sentBytes: count.optional(),
+    comparing: z.boolean().optional(),
     verifiedThrough: count.optional(),
   }),
 );

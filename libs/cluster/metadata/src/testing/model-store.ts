@@ -102,7 +102,9 @@ function afterStep(report: ShardReport, step: MoveStep): ShardReport {
     case 'promote':
       return {
         ...next,
-        members: members.map((each) => (each.replicaId === step.replicaId ? { ...each, learner: false } : each)),
+        // A replacement takes two versions. No report shows the joint configuration between them.
+        version: next.version + Number(step.replaces !== undefined),
+        members: members.map((each) => ({ ...each, learner: each.replicaId === step.replaces })),
       };
     case 'remove':
       return { ...next, members: members.filter(({ replicaId }) => replicaId !== step.replicaId) };

@@ -32,6 +32,8 @@ export interface ServedGroup {
   /** Initial members of the group, used until the first membership change writes a configuration to the store. */
   readonly initialMembers: readonly Member[];
   readonly configuration: GroupConfiguration;
+  /** Whether the state is known to be wrong. */
+  readonly awaitsRebuild: boolean;
 }
 
 /** Snapshot that another member is fetching from this node. */
@@ -112,6 +114,7 @@ export class SnapshotServer {
     if (clusterId !== this.clusterId || group === undefined) return 'this node has no replica of the group';
     if (!group.configuration.members.some((member) => member.replicaId === replicaId))
       return 'only members of the group receive snapshots';
+    if (group.awaitsRebuild) return 'the state of this replica is wrong, and is being rebuilt';
     this.releaseFor(id, replicaId);
     if (this.served.size >= VIEWS_MAX) this.releaseSent();
     if (this.served.size >= VIEWS_MAX) return 'too many snapshots are being fetched';

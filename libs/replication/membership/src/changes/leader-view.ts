@@ -1,5 +1,5 @@
 import type { GroupConfiguration, GroupMember, ReconfigurableGroup, ReplicaHost } from '@synod/groups';
-import type { Instance, ReplicaId } from '@synod/paxos';
+import { hasQuorum, type Instance, type ReplicaId } from '@synod/paxos';
 
 /** Maximum lag, in log entries, for a member to count as caught up. */
 const LAG_MAX = 256;
@@ -48,12 +48,11 @@ export function isReady(view: LeaderView, member: GroupMember): boolean {
 }
 
 /**
- * Reports whether a majority of the voters in the configuration `next` is connected and has caught up.
- * Without such a majority, the group would stall after switching to `next`.
+ * Reports whether a quorum of the configuration `next` is connected and has caught up.
+ * Without such a quorum, the group would stall after switching to `next`.
  */
 export function keepsQuorum(view: LeaderView, next: GroupConfiguration): boolean {
-  const voters = next.members.filter(({ learner }) => !learner);
-  return voters.filter((member) => isReady(view, member)).length >= quorumOf(voters.length);
+  return hasQuorum(next, (member) => isReady(view, member));
 }
 
 export function quorumOf(voterCount: number): number {

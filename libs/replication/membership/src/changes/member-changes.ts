@@ -23,3 +23,20 @@ export function withChanged(
   const next = members.map((member) => (member.replicaId === changed.replicaId ? changed : member));
   return { version: version + 1, members: next, highestId };
 }
+
+/**
+ * Returns the joint configuration in which the learner `successor` takes the vote of `voter`.
+ * @param fate whether the old voter stays as a learner, or leaves the group
+ */
+export function withReplaced(
+  { version, members, highestId }: GroupConfiguration,
+  voter: ReplicaId,
+  successor: GroupMember,
+  fate: 'demoted' | 'removed',
+): GroupConfiguration {
+  const next = members.map((member): GroupMember => {
+    if (member.replicaId === successor.replicaId) return { ...successor, learner: false, joint: 'promoted' };
+    return member.replicaId === voter ? { ...member, joint: fate } : member;
+  });
+  return { version: version + 1, members: next, highestId };
+}
