@@ -9,6 +9,7 @@ import { BackgroundTasks } from './background-task';
 import { Admission, otherCluster } from './health/admission';
 import { DigestChecks } from './health/digest-checks';
 import { DiskSpace } from './health/disk-space';
+import { PromptChecks } from './health/prompt-checks';
 import { Vacancies } from './health/vacancies';
 import { Withdrawal } from './health/withdrawal';
 import { Collection } from './forgetting/collection';
@@ -77,6 +78,7 @@ export class StorageNode {
     this.withdrawal = new Withdrawal(this, this.registration);
     this.vacancies = new Vacancies(this.replicas);
     this.tasks.add(this.admission, this.space, this.digests, this.withdrawal, this.vacancies);
+    this.tasks.add(new PromptChecks(options, this.routing, this.replicas, this.digests));
     this.mover = new Mover(options, this.routing, this.replicas, this.digests);
     const sizes = new ShardSizes(options, this.replicas);
     this.tasks.add(this.mover, throttle, new Reconciler(options, this.routing, this.replicas));

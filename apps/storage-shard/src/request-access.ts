@@ -15,6 +15,9 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
   decide: ['store-user', 'txn-coordinator', 'storage-shard'],
   digest: ['storage-shard'],
   expel: ['storage-shard'],
+  // A dispute shows the keys of all users, and its settlement overwrites them.
+  'show-dispute': ['administrator'],
+  'settle-dispute': ['administrator'],
   ping: ['storage-shard'],
   status: ['txn-coordinator', 'storage-shard'],
   prepare: ['txn-coordinator'],
@@ -37,6 +40,8 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
   switch (request.kind) {
     case 'identify':
     case 'hold':
+    case 'show-dispute':
+    case 'settle-dispute':
       return request;
     case 'get':
     case 'get-recent':

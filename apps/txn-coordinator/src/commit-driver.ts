@@ -41,6 +41,8 @@ export class CommitDriver {
    * have applied the decision.
    */
   readonly answer: Promise<Reply>;
+  /** Error of a shard that has rejected the attempt because of a disputed key. Another attempt would fail in the same way. */
+  disputed: SynodError | undefined;
   private readonly core: Coordinator;
   private resolveAnswer: (reply: Reply) => void = () => undefined;
   private cancels: Cancel[] = [];
@@ -126,6 +128,7 @@ export class CommitDriver {
       const response = await this.ports.shards.request(shard, request, { timeoutUs: this.options.prepareUs });
       return voteOf(shard, response);
     } catch (error) {
+      if (error instanceof SynodError && error.kind === 'disputed') this.disputed = error;
       return { kind: 'unreachable', reason: reasonOf(error) };
     }
   }

@@ -44,13 +44,15 @@ export class Commits {
 
   /**
    * Commits one attempt of a transaction. Repeated requests for the same attempt return the same outcome.
-   * @throws {SynodError} `outcome-unknown` if the attempt may have committed; any other error if the commit did not start
+   * @throws {SynodError} `outcome-unknown` if the attempt may have committed; any other error if the attempt had no effect
    */
   async commit(attempt: TxnAttempt, footprint: Footprint): Promise<AttemptOutcome> {
     const { shardCount } = this.ports.routing;
     checkCommit({ attempt, ...footprint }, shardCount);
     const driver = this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, footprint);
-    return this.told(attempt, await driver.answer);
+    const told = this.told(attempt, await driver.answer);
+    if (told.outcome.state === 'aborted' && driver.disputed !== undefined) throw driver.disputed;
+    return told;
   }
 
   /**

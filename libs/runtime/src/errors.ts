@@ -13,6 +13,7 @@
  * | `unavailable` | no; only an idempotent request may have taken effect | wait briefly and send the request again |
  * | `overloaded` | no | wait longer before the next attempt |
  * | `no-space` | no | delete data, or wait until the operator has made room |
+ * | `disputed` | no | wait until the operator has named the right copy of the rows |
  * | `outcome-unknown` | maybe | ask for the outcome by request id or transaction id |
  * | `corrupt` | maybe | leave the decision to the operator |
  * | `unimplemented` | no | use another method |
@@ -31,6 +32,7 @@ export type ErrorKind =
   | 'unavailable'
   | 'overloaded'
   | 'no-space'
+  | 'disputed'
   | 'outcome-unknown'
   | 'corrupt'
   | 'unimplemented';

@@ -24,6 +24,7 @@ export function mayResend({ kind }: SynodError, request: { readonly idempotent: 
     case 'unauthenticated':
     case 'permission-denied':
     case 'no-space':
+    case 'disputed':
     case 'conflict':
     case 'expired':
     case 'wrong-shard':

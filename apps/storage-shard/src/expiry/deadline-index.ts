@@ -45,6 +45,11 @@ export class DeadlineIndex {
     transaction.remove(this.entryKey(deadline, key));
   }
 
+  /** Forgets the cached lower bound, because rows of the index have been overwritten. */
+  invalidate(): void {
+    this.lower(0n);
+  }
+
   /** Reads the first deadline in the index, and updates the cached lower bound `earliest` to that deadline. Calls must not overlap. */
   async findEarliest(store: PointStore): Promise<void> {
     let found = this.lowerBound;

@@ -1,8 +1,11 @@
 import type { ClientPorts, Routing, ShardRouter } from '@synod/client';
+import type { GroupMember } from '@synod/groups';
 import { compareDigests } from '@synod/membership';
+import type { ShardReport } from '@synod/metadata';
 import { type Cancel, type Probes, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
+import type { DisputeKeeper, Listings } from '../disputes/dispute-keeper';
 import type { ShardReplicas } from '../replicas/shard-replicas';
 import { DigestExchange, type PartDigests } from './digest-exchange';
 
@@ -10,8 +13,20 @@ import { DigestExchange, type PartDigests } from './digest-exchange';
 export const CHECK_PERIOD_US = 600_000_000;
 /** Pause between two digests in the periodic replica comparison. The pause limits the comparison to 8 MiB or 8,000 rows per second. */
 const STEP_PAUSE_US = 250_000;
-/** Delay before a replica move retries a comparison of the voters. A retry is needed if a voter's digest was missing or did not match. */
+/** Delay before a comparison at full speed retries a part. A retry is needed if a voter's digest was missing or did not match. */
 const RETRY_US = 1_000_000;
+/** Number of times that `compareAll` tries a part before it goes on without a voter. */
+const TRIES_MAX = 3;
+
+/** Facts from the beginning of a comparison. They tell which replicas the comparison vouches for if it finds the whole shard equal. */
+interface Proof {
+  /** Log position of the newest snapshot that any voter had installed. */
+  readonly snapshotThrough: number;
+  /** Highest replica id of a voter. */
+  readonly highestId: number;
+  /** Whether the upgrade was finalized. */
+  readonly afterUpgrade: boolean;
+}
 
 /** Progress of a comparison of a shard's voters. */
 interface Pass {
@@ -20,15 +35,17 @@ interface Pass {
   readonly start: Buffer | undefined;
   /** Whether all voters had identical rows in every key range before `start`. */
   readonly equal: boolean;
-  /** Log position of the newest snapshot that any voter had installed when the comparison began. */
-  readonly snapshotThrough?: number;
+  /** Whether all voters took part in every key range before `start`. */
+  readonly allAnswered: boolean;
+  readonly proof?: Proof;
   /** Digests of the most recently compared key range. Present only if all these digests were equal. */
   readonly agreed?: PartDigests | undefined;
 }
 
 /**
  * Task that compares the replicas of each shard that this node leads, one key range at a time (invariant `replicas-are-equal`). A replica
- * that differs from the majority is removed from its shard, and the planner then adds a new replica.
+ * that differs from the majority is removed from its shard, and the planner then adds a new replica. Without a majority, the differing rows
+ * become a dispute.
  *
  * A replica that has installed a snapshot may have copied corrupt data from the sender. Such a replica does not count toward the majority
  * until a comparison of the whole shard has found the same data on all voters (decision 0044).
@@ -37,13 +54,12 @@ export class DigestChecks implements BackgroundTask {
   /** Number of comparisons so far, by result. */
   readonly counts = { equal: 0, outvoted: 0, 'no-majority': 0 };
   readonly exchange: DigestExchange;
-  /** Log position of each shard's newest verified snapshot. Includes only the replica comparisons that this node has run itself. */
-  private readonly verified = new Map<ShardId, number>();
-  /**
-   * Shards whose replicas are being compared for a replica move. The periodic comparison skips these shards, because it would overwrite the
-   * digests that the move needs.
-   */
+  /** Latest comparison of each shard that found all voters equal. Includes only the comparisons that this node has run itself. */
+  private readonly proofs = new Map<ShardId, Proof>();
+  /** Shards that are being compared for a replica move. */
   private readonly moving = new Set<ShardId>();
+  /** Shards that `compareAll` is comparing. */
+  private readonly hurried = new Set<ShardId>();
   private readonly pauses = new Set<Cancel>();
   private stopped = false;
 
@@ -74,24 +90,80 @@ export class DigestChecks implements BackgroundTask {
    * later comparison of the whole shard has found the same data on all voters.
    */
   verifiedThrough(shard: ShardId): number {
-    return Math.max(this.verified.get(shard) ?? 0, this.node.routing.reportOf(shard)?.verifiedThrough ?? 0);
+    return Math.max(
+      this.proofs.get(shard)?.snapshotThrough ?? 0,
+      this.node.routing.reportOf(shard)?.verifiedThrough ?? 0,
+    );
+  }
+
+  /** Returns the fields of a shard's report that tell the results of comparisons. */
+  findingsOf(
+    shard: ShardId,
+  ): Pick<ShardReport, 'verifiedThrough' | 'comparedThroughId' | 'comparedAfterUpgrade' | 'dispute'> {
+    const { routing, replicas } = this.node;
+    const [proof, report] = [this.proofs.get(shard), routing.reportOf(shard)];
+    const dispute = replicas.hosts.get(shard)?.disputes.dispute;
+    const initialIds = routing.placementOf(shard)?.members.map(({ replicaId }) => replicaId) ?? [];
+    const comparedThroughId = Math.max(proof?.highestId ?? 0, report?.comparedThroughId ?? 0);
+    const afterUpgrade = routing.store.settings.comparesAfterUpgrade === true && proof?.afterUpgrade === true;
+    return {
+      verifiedThrough: this.verifiedThrough(shard) || undefined,
+      // Every report goes to every client, so the report omits what has no consequence.
+      comparedThroughId: comparedThroughId > Math.max(...initialIds) ? comparedThroughId : undefined,
+      comparedAfterUpgrade: afterUpgrade || report?.comparedAfterUpgrade,
+      dispute: dispute && { keys: dispute.keys.length, wholeShard: dispute.wholeShard },
+    };
+  }
+
+  /** Reports whether a shard has a voter that was never compared, or has not been compared since an upgrade. */
+  isOwed(shard: ShardId): boolean {
+    const initialIds = this.node.routing.placementOf(shard)?.members.map(({ replicaId }) => replicaId) ?? [];
+    const comparedThroughId = this.findingsOf(shard).comparedThroughId ?? Math.max(...initialIds);
+    return this.voterIdsOf(shard).some((id) => id > comparedThroughId) || this.isOwedAfterUpgrade(shard);
+  }
+
+  /** Reports whether a comparison of the shard runs at full speed. */
+  isBusy(shard: ShardId): boolean {
+    return this.moving.has(shard) || this.hurried.has(shard);
+  }
+
+  /** Compares all rows of a shard once, without a rate limit. Returns which voters took part throughout. */
+  async compareAll(shard: ShardId): Promise<'all-voters' | 'some-voters' | 'interrupted'> {
+    const [first = 0, ...others] = this.voterIdsOf(shard);
+    if (others.length === 0) {
+      this.proofs.set(shard, { snapshotThrough: this.verifiedThrough(shard), highestId: first, afterUpgrade: true });
+      return 'all-voters';
+    }
+    this.hurried.add(shard);
+    let pass: Pass | undefined = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
+    for (let tries = 1; pass?.start !== undefined;) {
+      const next: Pass | undefined = await this.checkPart(pass, pass.start);
+      const missesVoter = pass.allAnswered && next?.allAnswered === false && this.exchange.areResponsive(shard);
+      if ((next === undefined || missesVoter) && tries++ < TRIES_MAX && this.node.replicas.leads(shard))
+        await this.pause(RETRY_US);
+      else [pass, tries] = [next, 1];
+    }
+    this.hurried.delete(shard);
+    if (pass === undefined) return 'interrupted';
+    return pass.allAnswered ? 'all-voters' : 'some-voters';
   }
 
   /**
    * Compares all rows of all voters, without a rate limit. Retries each key range until the voters' digests match.
    * @param leaving id of the replica that the replica move will remove
-   * @returns true once all key ranges have matched; false as soon as `isWanted` returns false
+   * @returns true once all key ranges have matched; false as soon as `isWanted` returns false or rows are disputed
    */
   async proveEqual(shard: ShardId, leaving: number, isWanted: () => boolean): Promise<boolean> {
+    const goesOn = (): boolean => isWanted() && !this.isDisputed(shard);
     this.moving.add(shard);
-    let pass: Pass = { shard, start: Buffer.alloc(0), equal: true };
-    while (pass.start !== undefined && isWanted()) {
+    let pass: Pass = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
+    while (pass.start !== undefined && goesOn()) {
       const next = await this.checkPart(pass, pass.start);
       if (next?.agreed !== undefined && this.canSpare(shard, leaving, next.agreed)) pass = next;
-      else if (isWanted()) await this.pause(RETRY_US);
+      else if (goesOn()) await this.pause(RETRY_US);
     }
     this.moving.delete(shard);
-    return pass.start === undefined && isWanted();
+    return pass.start === undefined && goesOn();
   }
 
   private async run(): Promise<never> {
@@ -113,8 +185,8 @@ export class DigestChecks implements BackgroundTask {
   private async checkShard(shard: ShardId): Promise<void> {
     const { replicas } = this.node;
     const start = await replicas.hosts.get(shard)?.digesting.nextStart();
-    let pass: Pass | undefined = { shard, start, equal: start?.length === 0 };
-    while (pass?.start !== undefined && replicas.leads(shard) && !this.moving.has(shard)) {
+    let pass: Pass | undefined = { shard, start, equal: start?.length === 0, allAnswered: true };
+    while (pass?.start !== undefined && replicas.leads(shard) && !this.isBusy(shard)) {
       pass = await this.checkPart(pass, pass.start);
       await this.pause(STEP_PAUSE_US);
     }
@@ -123,14 +195,12 @@ export class DigestChecks implements BackgroundTask {
   /** Compares one part of a shard. Returns the updated progress; undefined after a failure. */
   private async checkPart(pass: Pass, start: Buffer): Promise<Pass | undefined> {
     const { shard } = pass;
+    const disputes = this.node.replicas.hosts.get(shard)?.disputes;
     try {
-      const part = await this.exchange.collect(shard, start);
-      if (part === undefined) return undefined;
-      const agreed = (await this.judge(shard, part)) ? part : undefined;
-      const equal = pass.equal && agreed?.digests.length === part.voterCount;
-      const snapshotThrough = pass.snapshotThrough ?? Math.max(...part.digests.map((each) => each.snapshotThrough));
-      if (equal && part.next === undefined) this.verified.set(shard, snapshotThrough);
-      return { shard, start: part.next, equal, snapshotThrough, agreed };
+      // A ruling must not cover rows that are found after the operator has chosen.
+      return await disputes?.inTurn(async () =>
+        disputes.dispute?.ruling ? undefined : this.comparePart(pass, start, disputes),
+      );
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       this.ports.log.warn('the check of a shard failed and will be repeated', { shard, error: error.message });
@@ -138,36 +208,84 @@ export class DigestChecks implements BackgroundTask {
     }
   }
 
-  /**
-   * Compares the voters' digests, and removes each replica that differs from the majority. Returns true if at least two voters answered and
-   * all digests are equal.
-   */
-  private async judge(shard: ShardId, { digests, voterCount }: PartDigests): Promise<boolean> {
-    const { log, probes } = this.ports;
-    if (digests.length < 2) return false;
-    const marked = digests.map((each) => ({ ...each, isCopy: this.isCopy(shard, each) }));
-    const verdict = compareDigests(marked, voterCount);
+  private async comparePart(pass: Pass, start: Buffer, disputes: DisputeKeeper): Promise<Pass | undefined> {
+    const { shard } = pass;
+    const afterUpgrade = this.node.routing.store.supports('comparison-after-upgrade');
+    const part = await this.exchange.collect(shard, start);
+    if (part === undefined || part.digests.length < 2) return undefined;
+    const { digests, voterCount } = part;
+    const proof = pass.proof ?? {
+      snapshotThrough: Math.max(...digests.map((each) => each.snapshotThrough)),
+      highestId: Math.max(...digests.map((each) => each.replicaId)),
+      afterUpgrade,
+    };
+    const allAnswered = pass.allAnswered && digests.length === voterCount;
+    const verdict = compareDigests(
+      digests.map((each) => ({ ...each, isCopy: this.isCopy(shard, each) })),
+      voterCount,
+    );
     this.counts[verdict.kind]++;
-    probes.sometimes(`digests-${verdict.kind}`);
-    if (verdict.kind === 'equal') return true;
-    if (verdict.kind === 'no-majority') {
-      const hashes = marked.map(
-        ({ nodeId, hash, isCopy }) => `${nodeId}=${hash.toString(16)}${isCopy ? ' (copy)' : ''}`,
-      );
-      log.error(
-        'the replicas of a shard differ, and no majority agrees, so all are kept; see "The disk of a storage node" in docs/operations.md',
-        { shard, digests: hashes.join(', ') },
-      );
-      return false;
+    this.ports.probes.sometimes(`digests-${verdict.kind}`);
+    if (verdict.kind === 'equal') {
+      // Equal replicas prove nothing during a dispute. A snapshot may have replaced the right copy.
+      const equal = pass.equal && allAnswered && disputes.dispute === undefined;
+      if (equal && part.next === undefined) this.proofs.set(shard, proof);
+      return { shard, start: part.next, equal, allAnswered, proof, agreed: part };
     }
+    let { next } = part;
+    // After an upgrade, every replica may have a few wrong rows. Removing the first odd replica would leave no majority for the others.
+    const needsAll = verdict.kind === 'no-majority' || disputes.dispute !== undefined || this.isOwedAfterUpgrade(shard);
+    if (needsAll && this.node.routing.store.supports('disputed-rows'))
+      next = await disputes.record(() => this.list(shard, start));
+    else if (verdict.kind === 'outvoted') await this.expel(shard, verdict);
+    else this.warnOfStalemate(shard, part);
+    return { shard, start: next, equal: false, allAnswered, proof };
+  }
+
+  private async list(shard: ShardId, start: Buffer): Promise<Listings> {
+    const { digests = [], voterCount = 0 } = (await this.exchange.collect(shard, start, 'rows')) ?? {};
+    const listings = digests.flatMap(({ nodeId = '', listing, ...digest }) =>
+      listing === undefined ? [] : { nodeId, witness: !this.isCopy(shard, digest), ...listing },
+    );
+    if (listings.length < 2) throw new SynodError('unavailable', 'no other replica has listed its rows');
+    return { listings: listings.sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1)), voterCount };
+  }
+
+  private async expel(shard: ShardId, verdict: { readonly odd: readonly GroupMember[] }): Promise<void> {
     for (const { nodeId, replicaId } of verdict.odd) {
-      log.error('a replica differs from the majority and will be rebuilt; check the disk and memory of its node', {
-        shard,
-        nodeId,
-      });
+      this.ports.log.error(
+        'a replica differs from the majority and will be rebuilt; check the disk and memory of its node',
+        {
+          shard,
+          nodeId,
+        },
+      );
       await this.node.router.request(shard, { kind: 'expel', shard, replicaId });
     }
-    return false;
+  }
+
+  private warnOfStalemate(shard: ShardId, { digests }: PartDigests): void {
+    const hashes = digests.map(
+      (each) => `${each.nodeId}=${each.hash.toString(16)}${this.isCopy(shard, each) ? ' (copy)' : ''}`,
+    );
+    this.ports.log.error(
+      'the replicas of a shard differ, and no majority agrees, so all are kept; run "synod upgrade finalize", then "synod disputes"',
+      { shard, digests: hashes.join(', ') },
+    );
+  }
+
+  private isOwedAfterUpgrade(shard: ShardId): boolean {
+    const { settings } = this.node.routing.store;
+    return settings.comparesAfterUpgrade === true && this.findingsOf(shard).comparedAfterUpgrade !== true;
+  }
+
+  private voterIdsOf(shard: ShardId): number[] {
+    const members = this.node.replicas.groups.get(shard)?.configuration.members ?? [];
+    return members.filter(({ learner }) => !learner).map(({ replicaId }) => replicaId);
+  }
+
+  private isDisputed(shard: ShardId): boolean {
+    return this.node.replicas.hosts.get(shard)?.disputes.dispute !== undefined;
   }
 
   /**

@@ -38,8 +38,9 @@ export class DigestExchange {
   /**
    * Makes all voters hash a part of the shard, from the key `start` on. Returns undefined if the shard has only one voter, or if the digest
    * command fails.
+   * @param detail `rows` to collect the hashed rows too. The caller must pause the shard's writes, because those rows are read later.
    */
-  async collect(shard: ShardId, start: Buffer): Promise<PartDigests | undefined> {
+  async collect(shard: ShardId, start: Buffer, detail: 'hashes' | 'rows' = 'hashes'): Promise<PartDigests | undefined> {
     const { groups, hosts } = this.node.replicas;
     const group = groups.get(shard);
     const voters = group?.configuration.members.filter(({ learner }) => !learner || this.includesLearner(shard)) ?? [];
@@ -53,7 +54,13 @@ export class DigestExchange {
     if (own === undefined) return undefined;
     const digests = await Promise.all(
       voters.map(async (voter) => {
-        const request = { kind: 'digest', shard, replicaId: voter.replicaId, instance } as const;
+        const request = {
+          kind: 'digest',
+          shard,
+          replicaId: voter.replicaId,
+          instance,
+          ...(detail === 'rows' && { rowsFrom: start }),
+        } as const;
         const asked = voter.replicaId === group.status().replicaId ? this.answer(request) : this.ask(voter, request);
         const answer = await asked.catch(() => undefined);
         return answer?.kind === 'digest' ? { ...voter, ...answer } : [];
@@ -66,23 +73,40 @@ export class DigestExchange {
    * Answers the leader's request for a digest.
    * @throws {SynodError} `unavailable` if the replica does not run here, or has not applied the digest command yet
    */
-  async answer({ shard, replicaId, instance }: DigestRequest): Promise<Digest> {
+  async answer({ shard, replicaId, instance, rowsFrom }: DigestRequest): Promise<Digest> {
     const { groups, hosts } = this.node.replicas;
-    const digest = hosts.get(shard)?.digesting.digestAt(instance);
+    const digesting = hosts.get(shard)?.digesting;
+    const digest = digesting?.digestAt(instance);
     const status = groups.get(shard)?.status();
     if (digest === undefined || status?.replicaId !== replicaId)
       throw new SynodError(
         'unavailable',
         `replica ${replicaId} of shard ${shard} has no digest of instance ${instance} here`,
       );
-    return { kind: 'digest', hash: (await digest).hash, snapshotThrough: status.snapshotThrough };
+    const [{ hash }, listing] = await Promise.all([digest, rowsFrom && digesting?.list(rowsFrom)]);
+    return { kind: 'digest', hash, snapshotThrough: status.snapshotThrough, ...(listing && { listing }) };
+  }
+
+  /** Reports whether the nodes of all other voters of a shard answer heartbeats. */
+  areResponsive(shard: ShardId): boolean {
+    const { groups, replication } = this.node.replicas;
+    const group = groups.get(shard);
+    return (group?.configuration.members ?? []).every(
+      ({ learner, replicaId, nodeId = '', incarnation }) =>
+        learner || replicaId === group?.status().replicaId || replication.isResponsive(nodeId, incarnation),
+    );
   }
 
   close(): void {
     this.nodes.close();
   }
 
-  private async ask({ nodeId = '' }: GroupMember, request: DigestRequest): Promise<StorageResponse | undefined> {
+  private async ask(
+    { nodeId = '', incarnation }: GroupMember,
+    request: DigestRequest,
+  ): Promise<StorageResponse | undefined> {
+    // Waiting for a node that is down would cost the whole time limit for each part.
+    if (!this.node.replicas.replication.isResponsive(nodeId, incarnation)) return undefined;
     const address = this.node.routing.find('storage-shard', nodeId)?.address;
     return address === undefined ? undefined : this.nodes.ask(nodeAt(address), request, ASK);
   }

@@ -1,9 +1,10 @@
 import type { Position, StateMachine } from '@synod/groups';
+import type { StoredRows } from '@synod/messages';
 import { type PointReader, type PointStore, type PointTransaction, withSnapshot } from '@synod/runtime';
 import { DIGEST_KIND } from '../state/commands';
 import { keyText } from '../state/key-text';
 import type { ShardResult } from '../state/shard-state-machine';
-import { digestRows, type EarlierValues, type RowsDigest } from './row-digest';
+import { digestRows, type EarlierValues, listRows, type RowsDigest } from './row-digest';
 
 /** Returns the command that makes every replica hash its rows from `start` on. `start` omits the shard's prefix. */
 export function digestCommand(start: Buffer): Buffer {
@@ -38,6 +39,16 @@ export class DigestingMachine implements StateMachine<ShardResult> {
   async nextStart(): Promise<Buffer> {
     const digest = await this.latest?.digest.catch(() => undefined);
     return digest?.next ?? Buffer.alloc(0);
+  }
+
+  /** Returns the current value of a stored row. The key omits the shard's prefix. */
+  get(key: Uint8Array): Buffer | undefined {
+    return this.store.get(Buffer.concat([this.prefix, key]));
+  }
+
+  /** Returns as many of the current rows from `start` on as one digest covers. All keys omit the shard's prefix. */
+  list(start: Buffer, end?: Buffer): Promise<StoredRows> {
+    return withSnapshot(this.store, (snapshot) => listRows(snapshot, this.prefix, start, end));
   }
 
   async preload(prefix: Buffer, store: PointStore): Promise<void> {

@@ -1,4 +1,5 @@
 import { hashRecord, SetHash } from '@synod/membership';
+import type { StoredRows } from '@synod/messages';
 import { type Entry, type ForwardRange, type PointSnapshot, prefixEnd, successor } from '@synod/runtime';
 import { keyBytes, keyText } from '../state/key-text';
 
@@ -45,6 +46,28 @@ export async function digestRows(
     if (bytes >= DIGEST_BYTES) return { hash: hash.value, next: successor(inShard) };
   }
   return { hash: hash.value, next: undefined };
+}
+
+/** Returns the rows that a digest from `start` covers, up to `end` if given. All keys omit `prefix`. */
+export async function listRows(
+  snapshot: PointSnapshot,
+  prefix: Buffer,
+  start: Buffer,
+  end?: Buffer,
+): Promise<StoredRows> {
+  const range = {
+    start: Buffer.concat([prefix, start]),
+    end: end === undefined ? (prefixEnd(prefix) as Buffer) : Buffer.concat([prefix, end]),
+  };
+  const rows: Entry[] = [];
+  let bytes = 0;
+  for await (const { key, value } of snapshot.range(range)) {
+    const inShard = key.subarray(prefix.length);
+    rows.push({ key: inShard, value });
+    bytes += ROW_BYTES + value.length;
+    if (bytes >= DIGEST_BYTES) return { rows, next: successor(inShard) };
+  }
+  return { rows, next: undefined };
 }
 
 /**

@@ -11,14 +11,15 @@ export class Leadership {
   private group: Group<ShardResult> | undefined;
   private term: Term = 0;
   private leading = false;
+  private paused = false;
 
   constructor(
     /** Name of the shard in error messages, such as `shard 17`. */
     private readonly name: string,
     /** Returns the address at which clients reach a node; undefined if the address is unknown. */
     private readonly addressOf: (node: NodeId) => string | undefined,
-    /** Called whenever this replica proposes a command. */
-    private readonly proposing: () => void,
+    /** Called before this replica proposes a command. Returns the command to propose, or throws to reject it. */
+    private readonly proposing: (command: ShardCommand) => ShardCommand,
   ) {}
 
   attach(group: Group<ShardResult>): void {
@@ -81,8 +82,9 @@ export class Leadership {
    */
   async propose(command: ShardCommand): Promise<ShardResult> {
     if (this.group === undefined) throw this.notLeader();
-    this.proposing();
-    const result = await this.group.propose(encodeCommand(command));
+    if (this.paused && command.kind !== 'overwrite')
+      throw new SynodError('overloaded', `${this.name} is comparing its replicas; try again`);
+    const result = await this.group.propose(encodeCommand(this.proposing(command)));
     switch (result.kind) {
       case 'applied':
         return result.result;
@@ -95,6 +97,16 @@ export class Leadership {
           'outcome-unknown',
           `${this.name} lost its leader after proposing; ask again, requests are idempotent`,
         );
+    }
+  }
+
+  /** Rejects all proposals except `overwrite` until `work` has finished. Calls must not overlap. */
+  async whilePaused<T>(work: () => Promise<T>): Promise<T> {
+    this.paused = true;
+    try {
+      return await work();
+    } finally {
+      this.paused = false;
     }
   }
 

@@ -91,6 +91,7 @@ export class ShardMutations {
     const giveUpUs = clock.monotonicUs() + this.options.lockWaitUs;
     for (const key of keys) {
       for (let lock = locks.blocksWrite(key); lock !== undefined; lock = locks.blocksWrite(key)) {
+        this.state.dispute?.checkKeys([key]);
         if (clock.monotonicUs() >= giveUpUs) return;
         probes.sometimes('mutation-waited');
         await this.waits.wait(lock);

@@ -109,6 +109,7 @@ export class ShardPrepares {
     const place = this.placeOf(work);
     try {
       for (;;) {
+        this.state.dispute?.checkWork(work);
         // A refusal or a repeat is answered from the applied state, without a log entry.
         const known = validate(this.state.rows, work);
         const ahead = known === undefined ? queues.ahead(place) : undefined;

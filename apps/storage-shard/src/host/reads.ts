@@ -41,6 +41,7 @@ export class ShardReads {
     await this.catchUp((latched) => names.some((name) => latched.has(name)));
     const horizon = this.newestIntentTs(names);
     if (wait) await this.waitForIntents(names, horizon);
+    this.state.dispute?.checkKeys(names);
     const values = newestValues(
       this.state.rows,
       this.budget,
@@ -58,6 +59,7 @@ export class ShardReads {
     const names = keys.map(keyText);
     await this.catchUp((latched) => names.some((key) => latched.has(key)));
     await this.waitForIntents(names, readTs);
+    this.state.dispute?.checkKeys(names);
     let bytes = 0;
     const values: Version[] = [];
     for (const key of keys) {
@@ -75,6 +77,7 @@ export class ShardReads {
       this.checkRetained(readTs);
       values.push(found);
     }
+    this.state.dispute?.checkKeys(names);
     return { kind: 'read', values };
   }
 
@@ -115,7 +118,13 @@ export class ShardReads {
     for (;;) {
       // List the intents before reading. The page would miss a transaction that commits during the read.
       const undecided = [...this.state.locks.keysWithIntents()].filter((key) => this.intentAtOrBelow(key, readTs));
-      const page = await this.state.rows.page(start, end, readTs, limit);
+      // The page is a snapshot, so a dispute that is settled during the read still counts.
+      const { dispute } = this.state;
+      const page = await this.state.rows.page(start, end, readTs, limit).catch((error: unknown) => {
+        dispute?.checkRange(start, end);
+        throw error;
+      });
+      (dispute ?? this.state.dispute)?.checkRange(start, page.resume ?? end);
       // Intents beyond this page do not block it.
       const locked = keysIn(undecided, start, page.resume ?? end);
       if (locked.length === 0) return page;
@@ -152,6 +161,7 @@ export class ShardReads {
     const giveUpUs = clock.monotonicUs() + this.options.readWaitUs;
     for (const key of keys) {
       for (let lock = this.intentAtOrBelow(key, readTs); lock !== undefined; lock = this.intentAtOrBelow(key, readTs)) {
+        this.state.dispute?.checkKeys([key]);
         if (clock.monotonicUs() >= giveUpUs) throw inDoubtTooLong(key);
         probes.sometimes('read-met-intent');
         await this.waits.wait(lock);

@@ -24,6 +24,7 @@ import {
   type TxnHandle,
   txnName,
 } from '@synod/two-phase-commit';
+import { DisputeKeeper } from '../disputes/dispute-keeper';
 import { KeyExpiry } from '../expiry/key-expiry';
 import { DigestingMachine } from '../health/digesting-machine';
 import { FloorRequests, outcomeExpired } from '../forgetting/floor-requests';
@@ -85,6 +86,7 @@ export class ShardHost {
   readonly digesting: DigestingMachine;
   readonly collector: ShardCollector;
   readonly replicaReads: ReplicaReads;
+  readonly disputes: DisputeKeeper;
   private readonly options: ShardHostOptions;
   private readonly leadership: Leadership;
   private readonly sequencer: Sequencer;
@@ -105,9 +107,13 @@ export class ShardHost {
     this.options = { ...DEFAULT_SHARD_OPTIONS, ...parts.options };
     this.stateMachine = new ShardStateMachine(shard, (event) => this.locksChanged(event), parts.initialStoreVersion);
     this.digesting = new DigestingMachine(this.stateMachine);
-    this.leadership = new Leadership(`shard ${shard}`, addressOf, () => this.resolves.flush());
+    this.leadership = new Leadership(`shard ${shard}`, addressOf, (command) => {
+      this.resolves.flush();
+      return this.stateMachine.dispute?.admit(command, this.stateMachine.locks) ?? command;
+    });
     this.inDoubt = new InDoubt(ports.clock);
     const { stateMachine: state, leadership, inDoubt, options } = this;
+    this.disputes = new DisputeKeeper(shard, state, this.digesting, leadership, ports);
     this.sequencer = new Sequencer(leadership, timestamps, parts.flow, ports);
     this.recovery = new Recovery(leadership, inDoubt, router, options, ports);
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
@@ -161,6 +167,7 @@ export class ShardHost {
     // Everything that belongs to the old leadership is invalid now. Waiting requests fail, because another leader may already serve.
     this.sequencer.releaseLatch();
     this.inDoubt.clear();
+    this.disputes.isComplete = false;
     if (leads) for (const { lock } of this.stateMachine.locks.all()) this.inDoubt.add(lock);
     this.waits.wakeAll();
     this.resolves.flush();
@@ -187,6 +194,12 @@ export class ShardHost {
       case 'expel':
       case 'ping':
         throw new Error(`the node answers ${request.kind} itself`);
+      case 'show-dispute':
+        return { kind: 'dispute', ...(await this.disputes.page(request.start)) };
+      case 'settle-dispute':
+        if (request.key !== undefined) this.checkKeys([request.key]);
+        await this.disputes.rule(request);
+        return { kind: 'settling' };
       case 'read-index':
         return this.replicaReads.readIndex();
       case 'mutate': {
@@ -302,6 +315,7 @@ export class ShardHost {
     checkHandle(txn);
     this.checkAnchor(txn.anchor);
     await this.leadership.barrier();
+    this.stateMachine.dispute?.checkTxn(txn);
     if (this.stateMachine.isForgotten(txn)) throw outcomeExpired(txn);
     return { kind: 'record', record: this.stateMachine.rows.decision(txn) };
   }
@@ -310,6 +324,7 @@ export class ShardHost {
     checkHandle(txn);
     checkAttemptNumber(outcome.attempt, 'outcome.attempt');
     this.leadership.current();
+    this.stateMachine.dispute?.checkTxn(txn);
     if (this.alreadyEnded(txn, outcome)) return { kind: 'resolved' };
     if (this.floors.mayBeFromFuture(txn)) await this.floors.checkNotFromFuture(txn);
     if (outcome.state === 'committed') {

@@ -58,7 +58,6 @@ export class Reporter implements BackgroundTask {
     const learner = members.find((member) => member.learner);
     const sentBytes = learner && this.replicas.replication.snapshotBytesSent(group.bootstrap.group, learner.replicaId);
     const bytes = Math.max(this.sizes.of(shard) ?? published.bytes, sentBytes ?? 0);
-    const verifiedThrough = this.digests.verifiedThrough(shard) || undefined;
     const report = {
       shard,
       version,
@@ -68,7 +67,7 @@ export class Reporter implements BackgroundTask {
       bytes,
       sentBytes,
       comparing: this.mover.compares(shard) || undefined,
-      verifiedThrough,
+      ...this.digests.findingsOf(shard),
     };
     if (supersedes(report, published)) this.publish(group, report).catch(this.options.failed);
   }
@@ -111,6 +110,10 @@ export class Reporter implements BackgroundTask {
 function supersedes(report: ShardReport, published: ShardReport): boolean {
   if (report.version !== published.version) return report.version > published.version;
   if (report.leader !== published.leader || report.sentBytes !== published.sentBytes) return true;
-  if (report.verifiedThrough !== published.verifiedThrough || report.comparing !== published.comparing) return true;
+  if (report.comparing !== published.comparing || findingsText(report) !== findingsText(published)) return true;
   return Math.abs(report.bytes - published.bytes) > Math.max(SIZE_STEP.bytes, SIZE_STEP.share * published.bytes);
+}
+
+function findingsText({ verifiedThrough, comparedThroughId, comparedAfterUpgrade, dispute }: ShardReport): string {
+  return [verifiedThrough, comparedThroughId, comparedAfterUpgrade, dispute?.keys, dispute?.wholeShard].join();
 }

@@ -31,6 +31,12 @@ export interface Garbage {
   readonly sessionFloor: Timestamp;
 }
 
+/** New contents of a stored row; an undefined value removes the row. The key omits the shard's prefix. */
+export interface RowWrite {
+  readonly key: Buffer;
+  readonly value: Value;
+}
+
 /** Command in the log of a shard. */
 export type ShardCommand =
   | {
@@ -42,6 +48,8 @@ export type ShardCommand =
     }
   /** Deletes those of `keys` that have expired by the timestamp `ts`. */
   | { readonly kind: 'expire'; readonly keys: readonly Buffer[]; readonly ts: Timestamp }
+  /** Writes stored rows, whatever they held before. Records and settles disputes. Needs store version 4. */
+  | { readonly kind: 'overwrite'; readonly rows: readonly RowWrite[] }
   | ({ readonly kind: 'hold' } & Hold)
   | ({ readonly kind: 'raise-floor' } & FloorTarget)
   | ({ readonly kind: 'collect' } & Garbage)
@@ -75,6 +83,7 @@ const KIND = {
   'raise-floor': 13,
   collect: 14,
   expire: 15,
+  overwrite: 30,
 } as const satisfies Record<ShardCommand['kind'], number>;
 /** Tag of a `mutate` command from a user. In the encoded command, the session's owner follows the mutations. */
 const OWNED_MUTATE_KIND = 11;
@@ -126,6 +135,10 @@ export function encodeCommand(command: ShardCommand): Buffer {
     case 'expire':
       to.int64(command.ts).varint(command.keys.length);
       for (const key of command.keys) to.blob(key);
+      break;
+    case 'overwrite':
+      to.varint(command.rows.length);
+      for (const { key, value } of command.rows) writeValue(to.blob(key), value);
       break;
     case 'hold':
       to.int64(command.readTs).int64(command.untilTs);
@@ -198,6 +211,11 @@ function readCommand(from: ByteReader): ShardCommand {
       for (let left = from.varint(); left > 0; left--) keys.push(from.blob());
       return { kind: 'expire', keys, ts };
     }
+    case KIND.overwrite:
+      return {
+        kind: 'overwrite',
+        rows: Array.from({ length: from.varint() }, () => ({ key: from.blob(), value: readValue(from) })),
+      };
     case KIND.hold:
       return { kind: 'hold', readTs: from.int64(), untilTs: from.int64() };
     case CUTOVER_KIND:

@@ -63,6 +63,10 @@ export class Sessions {
     return oldest?.firstTs;
   }
 
+  all(): Session[] {
+    return [...this.sessions.values()];
+  }
+
   /**
    * Checks a batch against the session table to detect retries.
    * @param count number of mutations in the batch

@@ -73,6 +73,8 @@ import type { Session, SessionName } from './sessions';
  * | 9 | nothing | floor, horizon, holds and cutover |
  * | 13 | deadline, user key | nothing; see `DeadlineIndex` |
  * | 14 | user key | deadline of the key's row of kind 13 |
+ * | 15 | nothing | open dispute; see `Dispute` |
+ * | 16 | key of a disputed row | the row on each replica; see `Evidence` |
  * | 32 | see `Versions` | committed values and deletions |
  */
 export const ROWS = {
@@ -86,6 +88,8 @@ export const ROWS = {
   floor: 9,
   keysByDeadline: 13,
   deadlinesByKey: 14,
+  dispute: 15,
+  evidence: 16,
   versions: 32,
 } as const;
 
@@ -108,6 +112,11 @@ export class RowKeys {
     this.versions = new Versions(this.start(ROWS.versions).finish());
     this.watermarks = this.start(ROWS.watermarks).finish();
     this.floor = this.start(ROWS.floor).finish();
+  }
+
+  /** Returns the store key of a row. `inShard` begins with the row's kind. */
+  row(inShard: Buffer): Buffer {
+    return Buffer.concat([this.prefix, inShard]);
   }
 
   intent(key: Key): Buffer {

@@ -17,18 +17,27 @@ import {
   type ShardId,
   type Timestamp,
   type TxnHandle,
+  WORKING,
 } from '@synod/two-phase-commit';
+import { Dispute, DISPUTE_ROW } from '../disputes/dispute';
 import { expire } from '../expiry/expire';
 import { type FloorState, raised, withHold } from '../forgetting/floor';
 import { duplicating, keepsDuplicates, type VersionWriter } from '../older-formats/duplicated-versions';
 import { rejectFirstLayout } from '../older-formats/first-snapshots';
-import { decodeCommand, encodedMutationsOf, type Garbage, isUnordered, type ShardCommand } from './commands';
-import { keyBytes } from './key-text';
+import {
+  decodeCommand,
+  encodedMutationsOf,
+  type Garbage,
+  isUnordered,
+  type RowWrite,
+  type ShardCommand,
+} from './commands';
+import { keyBytes, keyText } from './key-text';
 import type { Prepared } from './lock-table';
 import { mutate } from './mutate';
-import type { Value } from './row-codec';
+import { decodePrepared, decodeSession, type Value } from './row-codec';
 import { type Session, type SessionRefusal, Sessions } from './sessions';
-import { RowKeys, ShardMemory, ShardRowsReader, ShardRowsWriter } from './shard-rows';
+import { RowKeys, ROWS, ShardMemory, ShardRowsReader, ShardRowsWriter } from './shard-rows';
 
 /** Maximum number of sessions that one `collect` command removes. */
 const COLLECTED_SESSIONS_MAX = 1_024;
@@ -67,6 +76,8 @@ export type LockEvent =
 export class ShardStateMachine implements StateMachine<ShardResult> {
   readonly memory = new ShardMemory();
   readonly locks = this.memory.locks;
+  /** Rows that the shard must not serve or change; undefined while no dispute is open. */
+  dispute: Dispute | undefined;
   private sessions = new Sessions();
   private highest: Timestamp = 0n;
   private events: LockEvent[] = [];
@@ -135,6 +146,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     this.highest = highestTs;
     this.memory.limits = this.rows.storedLimits();
     this.chooseLayout();
+    this.dispute = Dispute.decode(this.shard, store.get(this.keys.row(DISPUTE_ROW)));
     this.locks.load(prepared);
     this.sessions = new Sessions(sessions, sessionFloor);
   }
@@ -183,6 +195,9 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       case 'collect':
         this.collect(rows, command);
         return { kind: 'done' };
+      case 'overwrite':
+        this.overwrite(transaction, rows, command.rows);
+        return { kind: 'done' };
     }
   }
 
@@ -215,6 +230,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       case 'hold':
       case 'raise-floor':
       case 'collect':
+      case 'overwrite':
       case 'prepare':
         return true;
       case 'stamped-prepare':
@@ -264,6 +280,46 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     for (const version of versions) rows.dropVersion(version);
     for (const txn of txns) rows.dropTxn(txn);
     for (const session of this.sessions.collect(sessionFloor, COLLECTED_SESSIONS_MAX)) rows.dropSession(session);
+  }
+
+  /** Writes stored rows, and updates all that this replica keeps of them in memory (invariant `apply-depends-on-the-log`). */
+  private overwrite(transaction: PointTransaction, rows: ShardRowsWriter, writes: readonly RowWrite[]): void {
+    let { floor } = this.sessions;
+    const sessions = new Map(this.sessions.all().map((session) => [keyText(this.keys.session(session)), session]));
+    for (const { key, value } of writes) {
+      const stored = this.keys.row(key);
+      if (value === undefined) transaction.remove(stored);
+      else transaction.put(stored, value);
+      switch (key[0]) {
+        case ROWS.dispute:
+          this.dispute = Dispute.decode(this.shard, transaction.get(this.keys.row(DISPUTE_ROW)));
+          break;
+        case ROWS.sessions:
+          if (value === undefined) sessions.delete(keyText(stored));
+          else sessions.set(keyText(stored), decodeSession(value));
+          break;
+        case ROWS.prepared: {
+          const { txn } =
+            [...this.locks.all()].find(({ lock }) => stored.equals(this.keys.txn(ROWS.prepared, lock.txn)))?.lock ?? {};
+          if (txn !== undefined) this.updateLocks(txn, WORKING);
+          const prepared = value && decodePrepared(value);
+          if (prepared !== undefined) this.updateLocks(prepared.lock.txn, prepared);
+          break;
+        }
+        case ROWS.watermarks:
+          ({ highestTs: this.highest, sessionFloor: floor } = rows.watermarks());
+          break;
+        case ROWS.floor:
+          this.memory.limits = rows.storedLimits();
+          break;
+        case ROWS.keysByDeadline:
+          this.keys.deadlines.invalidate();
+          break;
+        case undefined:
+        default:
+      }
+    }
+    this.sessions = new Sessions([...sessions.values()], floor);
   }
 
   /** Writes the changes that a step of two-phase commit has produced. */

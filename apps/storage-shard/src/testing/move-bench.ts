@@ -142,7 +142,8 @@ export class MoveBench extends StorageCluster {
     await this.pass(5);
     expect(this.voters).toEqual(names);
     expect(this.nodes.filter(({ host }) => host?.groups.has(0)).map(({ name }) => name)).toEqual(names);
-    expect(this.nodes.map(({ name }) => name).filter((name) => this.rowCount(name, prefixOf(0)) > 0)).toEqual(names);
+    const running = this.nodes.filter(({ state }) => state === 'running');
+    expect(running.map(({ name }) => name).filter((name) => this.rowCount(name, prefixOf(0)) > 0)).toEqual(names);
     expect(new Set(names.map((name) => stateDigest(this.storeOf(name), groupOf(0), prefixOf(0)))).size).toBe(1);
     await this.expectReadable();
   }

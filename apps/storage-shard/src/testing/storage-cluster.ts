@@ -3,7 +3,7 @@ import { Routing, ShardRouter, TimestampClient } from '@synod/client';
 import { SLOT_HASH } from '@synod/consistent-hashing';
 import { DEFAULT_LOG_LIMITS, type LogLimits } from '@synod/groups';
 import { MemoryCoordination } from '@synod/metadata/testing';
-import { type Coordination, Planner } from '@synod/metadata';
+import { type Coordination, LOGICAL_BITS, Planner } from '@synod/metadata';
 import { oracleProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { serveRequests } from '@synod/runtime';
 import type { NodePorts, SimNode, World } from '@synod/simulation';
@@ -97,6 +97,11 @@ export class StorageCluster {
     return ts as bigint;
   }
 
+  /** Advances the oracle by some milliseconds. The oracle has no clock, and otherwise advances only by the timestamps that it issues. */
+  advanceOracle(ms: number): void {
+    (this.world.node('n1').host as ReturnType<typeof serveTimestamps>).skip(BigInt(ms) << LOGICAL_BITS);
+  }
+
   /** Returns a key that belongs to the shard. Different values of `salt` give different keys. */
   keyOf(shard: ShardId, salt = ''): string {
     const { routing } = this;
@@ -186,7 +191,7 @@ export class StorageCluster {
   }
 }
 
-function serveTimestamps(ports: NodePorts): { readonly issued: () => bigint } {
+function serveTimestamps(ports: NodePorts): { readonly issued: () => bigint; readonly skip: (count: bigint) => void } {
   let last = 0n;
   serveRequests(
     ports,
@@ -198,5 +203,5 @@ function serveTimestamps(ports: NodePorts): { readonly issued: () => bigint } {
     },
     { inflightMax: 1_000 },
   );
-  return { issued: () => last };
+  return { issued: () => last, skip: (count) => void (last += count) };
 }

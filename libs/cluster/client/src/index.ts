@@ -9,6 +9,7 @@ export type { ScanOptions, ScanPage } from './key-value/key-value-client';
 export type { AttemptOutcome } from './transactions/committer';
 export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
 export { NodeClient, type LogLine, type NodeAddress } from './node-client';
+export { disputedRows, readDispute, settleDispute } from './disputes';
 export type { Bytes } from './limits';
 export { KEY_BYTES_MAX, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 

@@ -71,6 +71,7 @@ export { readStoreState, storeStateOf, wantedReplicas, type ShardState, type Sto
 export { planTargets, remainingMoves, type RemainingMove } from './store/plan-targets';
 export { StoreAdmin, type SettingsChange } from './store/store-admin';
 export { Roster, votersOf } from './store/roster';
+export { disputedShards, uncomparedShards } from './store/comparisons';
 export { underReplicated } from './store/under-replication';
 export { StoreView } from './store/store-view';
 

@@ -62,3 +62,4 @@ export { oracleProtocol, type OracleProtocol } from './oracle-codec';
 export { coordinatorProtocol, type CoordinatorProtocol } from './coordinator-codec';
 export { WireReader } from './wire-reader';
 export { WireWriter } from './wire-writer';
+export type { DisputedRow, DisputePage, RowHolder, RowVariant, Ruling, StoredRows } from './dispute';

@@ -3,6 +3,7 @@ import { required } from './required';
 import type { storageV1 } from './gen/types';
 import { unreachable } from '@synod/invariant';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
+import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
 import { wireInt64 } from './wire-int64';
 import type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
@@ -57,8 +58,14 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
       return { id, getRecent: { shard: body.shard, keys: [...body.keys], maxAgeUs: body.maxAgeUs } };
     case 'read-index':
       return { id, readIndex: { shard: body.shard } };
-    case 'digest':
-      return { id, digest: { shard: body.shard, replicaId: body.replicaId, instance: body.instance } };
+    case 'digest': {
+      const { shard, replicaId, instance, rowsFrom } = body;
+      return { id, digest: { shard, replicaId, instance, ...(rowsFrom && { rowsFrom }) } };
+    }
+    case 'show-dispute':
+      return { id, showDispute: { shard: body.shard, start: body.start } };
+    case 'settle-dispute':
+      return { id, settleDispute: { shard: body.shard, nodeId: body.nodeId, ...(body.key && { key: body.key }) } };
     case 'expel':
       return { id, expel: { shard: body.shard, replicaId: body.replicaId } };
     case 'ping':
@@ -132,8 +139,14 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
     case 'readIndex':
       return { kind: 'read-index', shard: required(message.readIndex, 'read_index').shard };
     case 'digest': {
-      const { shard, replicaId, instance } = required(message.digest, 'digest');
-      return { kind: 'digest', shard, replicaId, instance: Number(instance) };
+      const { shard, replicaId, instance, rowsFrom } = required(message.digest, 'digest');
+      return { kind: 'digest', shard, replicaId, instance: Number(instance), ...(rowsFrom && { rowsFrom }) };
+    }
+    case 'showDispute':
+      return { kind: 'show-dispute', ...required(message.showDispute, 'show_dispute') };
+    case 'settleDispute': {
+      const { shard, nodeId, key } = required(message.settleDispute, 'settle_dispute');
+      return { kind: 'settle-dispute', shard, nodeId, key };
     }
     case 'expel':
       return { kind: 'expel', ...required(message.expel, 'expel') };
@@ -229,8 +242,17 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
       return { id, gotRecent: { values: body.values.map(valueToWire), ageUs: body.ageUs } };
     case 'read-index':
       return { id, readIndex: { instance: body.instance } };
-    case 'digest':
-      return { id, digest: { hash: body.hash.toString(), snapshotThrough: body.snapshotThrough } };
+    case 'digest': {
+      const { hash, snapshotThrough, listing } = body;
+      return {
+        id,
+        digest: { hash: hash.toString(), snapshotThrough, ...(listing && { listing: listingToWire(listing) }) },
+      };
+    }
+    case 'dispute':
+      return { id, dispute: disputeToWire(body) };
+    case 'settling':
+      return { id, settling: {} };
     case 'expelled':
       return { id, expelled: {} };
     case 'pong':
@@ -287,9 +309,14 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
     case 'readIndex':
       return { kind: 'read-index', instance: Number(required(message.readIndex, 'read_index').instance) };
     case 'digest': {
-      const { hash, snapshotThrough } = required(message.digest, 'digest');
-      return { kind: 'digest', hash: BigInt(hash), snapshotThrough: Number(snapshotThrough) };
+      const { hash, snapshotThrough, listing } = required(message.digest, 'digest');
+      const digest = { kind: 'digest', hash: BigInt(hash), snapshotThrough: Number(snapshotThrough) } as const;
+      return listing ? { ...digest, listing: listingFromWire(listing) } : digest;
     }
+    case 'dispute':
+      return { kind: 'dispute', ...disputeFromWire(required(message.dispute, 'dispute')) };
+    case 'settling':
+      return { kind: 'settling' };
     case 'expelled':
       return { kind: 'expelled' };
     case 'pong':

@@ -1,5 +1,6 @@
 import type { RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, ShardId, Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import type { DisputePage, Ruling, StoredRows } from './dispute';
 import type { BatchResult, MutationBatch } from './mutation';
 import type { Footprint } from './transaction';
 
@@ -68,8 +69,18 @@ export type StorageRequest =
     }
   /** Asks the leader for a read index: the log position that a replica must apply to be up to date. */
   | { readonly kind: 'read-index'; readonly shard: ShardId }
-  /** Asks a replica for the hash of its state at the given log position (`instance`). */
-  | { readonly kind: 'digest'; readonly shard: ShardId; readonly replicaId: number; readonly instance: number }
+  /** Asks a replica for the hash of its state at the given log position (`instance`). With `rowsFrom`, asks for the hashed rows too. */
+  | {
+      readonly kind: 'digest';
+      readonly shard: ShardId;
+      readonly replicaId: number;
+      readonly instance: number;
+      readonly rowsFrom?: Buffer;
+    }
+  /** Reads a page of the rows in which the shard's replicas differ. `start` is empty for the first page. */
+  | { readonly kind: 'show-dispute'; readonly shard: ShardId; readonly start: Buffer }
+  /** Names the right copy of the disputed rows. */
+  | ({ readonly kind: 'settle-dispute'; readonly shard: ShardId } & Ruling)
   /** Asks the leader to remove a replica whose state hash differs from that of the majority. */
   | { readonly kind: 'expel'; readonly shard: ShardId; readonly replicaId: number }
   /** Request for the identity of the storage node that receives it. The `shard` field is ignored. */
@@ -151,7 +162,9 @@ export type StorageResponse =
   /** Answer to a `get-recent` request. The values were at most `ageUs` out of date when the request arrived. */
   | { readonly kind: 'got-recent'; readonly values: readonly NewestValue[]; readonly ageUs: number }
   | { readonly kind: 'read-index'; readonly instance: number }
-  | { readonly kind: 'digest'; readonly hash: bigint; readonly snapshotThrough: number }
+  | { readonly kind: 'digest'; readonly hash: bigint; readonly snapshotThrough: number; readonly listing?: StoredRows }
+  | ({ readonly kind: 'dispute' } & DisputePage)
+  | { readonly kind: 'settling' }
   | { readonly kind: 'expelled' }
   | { readonly kind: 'pong'; readonly nodeId: string; readonly runId: string }
   /** Confirmation that a snapshot is protected. The snapshot stays readable for at least `leaseMs` after the request. */

@@ -91,6 +91,7 @@ const KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'unavailable',
   'overloaded',
   'no-space',
+  'disputed',
   'outcome-unknown',
   'corrupt',
   'unimplemented',

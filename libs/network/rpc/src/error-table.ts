@@ -17,6 +17,7 @@ const STATUS_OF = {
   unavailable: status.UNAVAILABLE,
   overloaded: status.RESOURCE_EXHAUSTED,
   'no-space': status.RESOURCE_EXHAUSTED,
+  disputed: status.FAILED_PRECONDITION,
   'outcome-unknown': status.UNKNOWN,
   corrupt: status.DATA_LOSS,
   unimplemented: status.UNIMPLEMENTED,

@@ -144,6 +144,7 @@ const FAILURE_KINDS: ReadonlySet<string> = new Set<ErrorKind>([
   'permission-denied',
   'unavailable',
   'overloaded',
+  'disputed',
   'corrupt',
 ]);
 

@@ -119,7 +119,7 @@ export class ShardBatcher<Op, Result> {
       });
       return calls.slice(results.length);
     } catch (error) {
-      const denied = error instanceof SynodError && error.kind === 'permission-denied';
+      const denied = error instanceof SynodError && (error.kind === 'permission-denied' || error.kind === 'disputed');
       if (denied && calls.length > 1) return this.exchangeHalves(shard, calls, wait);
       // A shard without space rejects a whole batch. The batch's deletions succeed when they travel alone.
       const isFull = error instanceof SynodError && error.kind === 'no-space';
@@ -130,8 +130,8 @@ export class ShardBatcher<Op, Result> {
   }
 
   /**
-   * Resends a batch in two halves after a permission error, so that only the forbidden calls fail. Resending is safe, because a denied
-   * batch has no effect.
+   * Resends a batch in two halves after the shard has rejected one of its keys, so that only the calls for such keys fail. Resending is
+   * safe, because a rejected batch has no effect.
    */
   private async exchangeHalves(shard: ShardId, calls: Call<Op, Result>[], wait: boolean): Promise<Call<Op, Result>[]> {
     const second = calls.splice(calls.length >>> 1);

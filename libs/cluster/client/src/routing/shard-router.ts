@@ -65,6 +65,7 @@ function onlyReads(request: StorageRequest): boolean {
   switch (request.kind) {
     case 'identify':
     case 'digest':
+    case 'show-dispute':
     case 'ping':
     case 'get':
     case 'get-recent':
@@ -78,6 +79,7 @@ function onlyReads(request: StorageRequest): boolean {
     case 'prepare':
     case 'commit-one-phase':
     case 'expel':
+    case 'settle-dispute':
     case 'hold':
     case 'raise-floor':
     case 'decide':

@@ -42,6 +42,8 @@ export class ShardDouble {
       case 'read-index':
       case 'digest':
       case 'expel':
+      case 'show-dispute':
+      case 'settle-dispute':
       case 'ping':
         throw new SynodError('unimplemented', 'the double has no replicas');
       case 'hold':

@@ -17,6 +17,8 @@ export interface StoreSettings {
   readonly graceMs: number;
   /** Minimum time for which an overwritten version stays readable. */
   readonly retentionMs: number;
+  /** Whether an upgrade has left a store version whose engine could damage rows. Each shard then compares its replicas once. */
+  readonly comparesAfterUpgrade?: boolean | undefined;
 }
 
 /** Default settings for a cluster that has no settings record because it was created with store version 1. */
@@ -71,6 +73,12 @@ export interface ShardReport {
    * state hash as all voters.
    */
   readonly verifiedThrough?: number | undefined;
+  /** Highest replica id among the voters of a comparison that found the whole shard equal. A voter with a higher id is compared promptly. */
+  readonly comparedThroughId?: number | undefined;
+  /** Whether the comparison that `StoreSettings.comparesAfterUpgrade` asks for has found the whole shard equal. */
+  readonly comparedAfterUpgrade?: boolean | undefined;
+  /** Extent of the rows that the shard does not serve, because its replicas differ without a majority. */
+  readonly dispute?: { readonly keys: number; readonly wholeShard: boolean } | undefined;
 }
 
 /** Instruction to add a replica to a shard, to remove a replica, or both. `nextStep` defines the steps. */
@@ -152,6 +160,7 @@ export const settingsCodec: MetadataCodec<StoreSettings> = codec(
     moveBytesPerSecond: positive,
     graceMs: count,
     retentionMs: count,
+    comparesAfterUpgrade: z.boolean().optional(),
   }),
 );
 
@@ -176,6 +185,9 @@ export const reportCodec: MetadataCodec<ShardReport> = codec(
     sentBytes: count.optional(),
     comparing: z.boolean().optional(),
     verifiedThrough: count.optional(),
+    comparedThroughId: count.optional(),
+    comparedAfterUpgrade: z.boolean().optional(),
+    dispute: z.object({ keys: count, wholeShard: z.boolean() }).optional(),
   }),
 );
 

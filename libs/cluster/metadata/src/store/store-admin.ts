@@ -12,7 +12,7 @@ import {
 import { Roster, votersOf } from './roster';
 import { readStoreState, type StoreSnapshot, type StoreState, wantedReplicas } from './store-state';
 
-export type SettingsChange = Partial<Omit<StoreSettings, 'storeVersion'>>;
+export type SettingsChange = Partial<Omit<StoreSettings, 'storeVersion' | 'comparesAfterUpgrade'>>;
 
 interface Change {
   readonly settings?: Partial<StoreSettings>;
@@ -101,7 +101,8 @@ export class StoreAdmin {
       for (const { nodeId, state } of nodes) {
         if (state !== 'removed') checkUp('storage-shard', nodeId, `synod node remove ${nodeId}`);
       }
-      return { settings: { storeVersion: STORE_VERSION } };
+      const mayBeDamaged = !storeSupports(settings.storeVersion, 'comparison-after-upgrade');
+      return { settings: { storeVersion: STORE_VERSION, ...(mayBeDamaged && { comparesAfterUpgrade: true }) } };
     });
   }
 

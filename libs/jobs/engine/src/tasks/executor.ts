@@ -13,7 +13,7 @@ import { runMap } from './run-map';
 import { runReduce } from './run-reduce';
 
 /** Kinds of error that would occur on every machine, so that a retry cannot help. */
-const PERMANENT: readonly ErrorKind[] = ['invalid-argument', 'permission-denied', 'expired'];
+const PERMANENT: readonly ErrorKind[] = ['invalid-argument', 'permission-denied', 'expired', 'disputed'];
 const MESSAGE_CHARACTERS_MAX = 1_000;
 
 /** Runs one attempt at a time, and reports each attempt's outcome. */

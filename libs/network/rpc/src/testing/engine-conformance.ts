@@ -272,6 +272,7 @@ export function describeEngine(engine: GrpcEngine): void {
       unavailable: status.UNAVAILABLE,
       overloaded: status.RESOURCE_EXHAUSTED,
       'no-space': status.RESOURCE_EXHAUSTED,
+      disputed: status.FAILED_PRECONDITION,
       'outcome-unknown': status.UNKNOWN,
       corrupt: status.DATA_LOSS,
       unimplemented: status.UNIMPLEMENTED,

@@ -2,6 +2,13 @@ import { ByteWriter, type ForwardRange } from '@synod/runtime';
 
 const TABLE = { newest: 1, history: 2, values: 3 } as const;
 
+/** Place of a row: its table, the client's key, and the version if the store key names one. */
+export interface VersionRow {
+  readonly table: keyof typeof TABLE;
+  readonly key: Buffer;
+  readonly version?: bigint;
+}
+
 /**
  * Builds the store keys of versioned data. Every store key starts with the owner's prefix and the number of a table.
  *
@@ -42,6 +49,18 @@ export class VersionKeys {
   /** Returns the timestamp of the version in a row of the table `history`. */
   versionOfHistory(stored: Buffer): bigint {
     return ~stored.readBigInt64BE(stored.length - 8);
+  }
+
+  /** Takes a store key apart. Returns undefined if this class cannot have built the key. */
+  parse(stored: Buffer): VersionRow | undefined {
+    const rest = stored.subarray(this.prefix.length + 1);
+    const table = stored[this.prefix.length];
+    if (table === TABLE.newest) return { table: 'newest', key: rest };
+    if (table === TABLE.history && rest.length > 10)
+      return { table: 'history', key: this.keyOfHistory(stored), version: this.versionOfHistory(stored) };
+    if (table === TABLE.values && rest.length > 8)
+      return { table: 'values', key: rest.subarray(8), version: rest.readBigInt64BE() };
+    return undefined;
   }
 
   /** Returns all rows of the table `history`. */

@@ -11,7 +11,7 @@ import {
 } from '@synod/runtime';
 import { HEADER_BYTES as RECORD_HEADER_BYTES } from '../tables/record';
 import { bisect, joinPieces, type Piece, totalBytes } from './pieces';
-import { VersionKeys } from './version-keys';
+import { VersionKeys, type VersionRow } from './version-keys';
 
 /** State of a key after one write. */
 export interface Version {
@@ -171,6 +171,16 @@ export class Versions {
   newest(reader: PointReader, key: Uint8Array): Version | undefined {
     const row = reader.get(this.keys.newest(key).lend());
     return row && this.decode(reader, key, row);
+  }
+
+  /** Returns the place of the row with the store key `stored`; undefined if the row belongs to no table. */
+  placeOf(stored: Buffer): VersionRow | undefined {
+    return this.keys.parse(stored);
+  }
+
+  /** Returns the version that a row of any table holds. */
+  versionIn(reader: PointReader, { table, key, version }: VersionRow, row: Buffer): Version {
+    return table === 'values' ? { value: row, version: version ?? 0n } : this.decode(reader, key, row, version);
   }
 
   /** Returns the timestamp of the last write or deletion of a key; undefined if the key was never written. */
