@@ -21,6 +21,7 @@ import { certsCommand } from './security/certs';
 import { roleCommand } from './security/role';
 import { tokenCommand } from './security/token';
 import { userCommand } from './security/user';
+import { disputesCommand } from './store/disputes';
 import { movesCommand } from './store/moves';
 import { nodeCommand } from './store/node';
 import { settingsCommand } from './store/settings';
@@ -34,7 +35,13 @@ const HELP = 'Get help';
 export const COMMANDS = {
   'Run a cluster': () => [upCommand(), serveCommand()],
   'Look at a cluster': () => [statusCommand(), shardsCommand(), consoleCommand(), doctorCommand()],
-  'Operate the sharded store': () => [nodeCommand(), movesCommand(), settingsCommand(), upgradeCommand()],
+  'Operate the sharded store': () => [
+    nodeCommand(),
+    movesCommand(),
+    disputesCommand(),
+    settingsCommand(),
+    upgradeCommand(),
+  ],
   'Use the sharded store': () => [kvCommand(), txnCommand(), backupCommand()],
   'Run jobs': () => [mrCommand()],
   'Use the coordination store': () => [lockCommand(), watchCommand(), snapshotCommand()],

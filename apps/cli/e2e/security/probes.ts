@@ -258,6 +258,8 @@ function storeProbes({ readTs, transaction, shard }: Fixtures) {
           ...only(['storage'], batch({ raiseFloor: {} })),
           ...only(['storage'], batch({ digest: {} })),
           ...only(['storage'], batch({ expel: {} })),
+          ...only(['root'], batch({ showDispute: { shard } })),
+          ...only(['root'], batch({ settleDispute: { shard, nodeId: 'none' } })),
           ...only(['storage'], batch({ ping: {} })),
           ...only([...STORE_USERS, 'coordinator', 'master'], batch({ hold: { readTs } })),
         ],

@@ -1,5 +1,14 @@
 import { CONSOLE } from '@synod/certificates';
-import { Roster, type Service, STORE_VERSION, type StoreState, underReplicated, votersOf } from '@synod/metadata';
+import {
+  disputedShards,
+  Roster,
+  uncomparedShards,
+  type Service,
+  STORE_VERSION,
+  type StoreState,
+  underReplicated,
+  votersOf,
+} from '@synod/metadata';
 import { alarmText } from '../store/alarms';
 import { SYNOD } from '../terminal';
 import { countText, durationText } from '../units';
@@ -26,6 +35,7 @@ export const CLUSTER_RULES: readonly ((facts: Facts) => Finding[])[] = [
   coordinationService,
   alarms,
   ofStore(shards),
+  ofStore(comparisons),
   ofStore(missingServices),
   ofStore(haltedMoves),
   certificates,
@@ -118,6 +128,24 @@ function shards(store: StoreState): Finding[] {
         'under-replicated',
         `${part(thin)} have too few replicas. They work, but another failure may stop them.`,
         `Start the missing storage nodes, or add new ones. "${SYNOD} moves" shows repairs in progress.`,
+      ),
+  ].filter((finding) => finding !== false);
+}
+
+function comparisons(store: StoreState): Finding[] {
+  const [disputed, uncompared] = [disputedShards(store).length, uncomparedShards(store).length];
+  return [
+    disputed > 0 &&
+      problem(
+        'rows-disputed',
+        `The replicas of ${disputed} of ${store.shards.length} shards differ, and no majority shows which is right. Requests for the differing rows fail.`,
+        `Look at the rows with "${SYNOD} disputes", then name the node with the right copy: "${SYNOD} disputes settle NODE".`,
+      ),
+    uncompared > 0 &&
+      warning(
+        'comparison-pending',
+        `${uncompared} of ${store.shards.length} shards have yet to compare their replicas after the upgrade.`,
+        'The comparison runs by itself. It ends only when all replicas of a shard run, and no row is disputed.',
       ),
   ].filter((finding) => finding !== false);
 }

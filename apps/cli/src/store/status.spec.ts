@@ -79,6 +79,20 @@ describe('synod status', () => {
     ]);
   });
 
+  it('reports disputed rows as a problem, and a pending comparison as a note', () => {
+    const store = aStore(['a']);
+    const shards = store.shards.map(({ report }) => ({
+      report:
+        report.shard === 0
+          ? { ...report, dispute: { keys: 1, wholeShard: false } }
+          : { ...report, comparedAfterUpgrade: true },
+      target: undefined,
+    }));
+    const status = statusOf({ ...store, shards, settings: { ...store.settings, comparesAfterUpgrade: true } });
+    expect(problemsOf(status)).toEqual(['1 of 2 shards do not serve rows in which their replicas differ']);
+    expect(statusText(status, {})).toContain('1 of 2 shards have yet to compare their replicas after the upgrade');
+  });
+
   it('reports a full disk', () => {
     const store = aStore(['a']);
     const full = { ...store, running: store.running.map((node) => ({ ...node, full: true })) };

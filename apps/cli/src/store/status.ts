@@ -1,6 +1,13 @@
 import type { Command } from 'commander';
 import type { ClusterStatus } from '@synod/client';
-import { remainingMoves, SERVICES, underReplicated, wantedReplicas } from '@synod/metadata';
+import {
+  disputedShards,
+  remainingMoves,
+  SERVICES,
+  uncomparedShards,
+  underReplicated,
+  wantedReplicas,
+} from '@synod/metadata';
 import { table } from '../format';
 import { withClient } from '../session';
 import { colorsOf, SYNOD, type TextStream } from '../terminal';
@@ -19,7 +26,7 @@ export function statusCommand(): Command {
   return viewCommand('status', 'Show the nodes, and whether every shard has a leader and all its replicas.')
     .option(
       '--check',
-      'exit with 1 if a shard has no leader or too few replicas, a disk is full, or an alarm is raised',
+      'exit with 1 if a shard has no leader or too few replicas, rows are disputed, a disk is full, or an alarm is raised',
     )
     .action(status);
 }
@@ -31,11 +38,17 @@ async function status(options: ViewOptions & { readonly check?: boolean }): Prom
   }));
   const { cluster, nodes, store, alarms } = found;
   const problems = problemsOf(found);
-  const shards = { count: found.shards.length, led: ledCount(found), underReplicated: underReplicated(store).length };
+  const shards = {
+    count: found.shards.length,
+    led: ledCount(found),
+    underReplicated: underReplicated(store).length,
+    disputed: disputedShards(store).length,
+    uncompared: uncomparedShards(store).length,
+  };
   const moves = remainingMoves(store).length;
   show(options, { cluster, nodes, shards, moves, alarms, problems }, statusText(found, process.stdout));
-  if (options.check === true && problems.length > 0)
-    throw new Error(`${problems.join('; ')}; see "${SYNOD} ${alarms.length > 0 ? 'doctor' : 'node list'}"`);
+  const next = shards.disputed > 0 ? 'disputes' : alarms.length > 0 ? 'doctor' : 'node list';
+  if (options.check === true && problems.length > 0) throw new Error(`${problems.join('; ')}; see "${SYNOD} ${next}"`);
 }
 
 /** Returns one sentence for each problem that needs an operator's attention. */
@@ -46,6 +59,7 @@ export function problemsOf(found: Status): string[] {
   return [
     ...affecting(shards.length - ledCount(found), 'have no leader'),
     ...affecting(underReplicated(store).length, 'are under-replicated'),
+    ...affecting(disputedShards(store).length, 'do not serve rows in which their replicas differ'),
     ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `the disk of ${nodeId} is corrupt`),
     ...store.running.filter(({ full }) => full === true).map(({ nodeId }) => `the disk of ${nodeId} is full`),
     ...found.alarms.map((alarm) => `the ${alarmText(alarm)}`),
@@ -64,6 +78,12 @@ export function statusText(found: Status, stream: TextStream): string {
   const halt = haltOf(store);
   if (remainingMoves(store).length > 0) summary.push(yellow(new MoveProgress().observe(store, 0).text));
   else if (halt !== undefined) summary.push(yellow(`moves and repairs are ${halt}`));
+  if (disputedShards(store).length > 0) summary.push(red(`name the right copy of the rows; see "${SYNOD} disputes"`));
+  const uncompared = uncomparedShards(store).length;
+  if (uncompared > 0)
+    summary.push(
+      yellow(`${uncompared} of ${shards.length} shards have yet to compare their replicas after the upgrade`),
+    );
 
   const storageRow = ({ node, address, state, replicas }: NodeSummary): string[] => {
     const leads = shards.filter(({ leader }) => leader === node).length;
