@@ -55,7 +55,15 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
   consensus: { runSeed: runConsensusSeed, rareStates: CONSENSUS_STATES, rareStatesFromSeeds: 1000 },
   healing: {
     runSeed: runHealingSeed,
-    rareStates: ['digests-equal', 'digests-outvoted', 'stray-row-copied', 'folder-quarantined'],
+    rareStates: [
+      'digests-equal',
+      'digests-outvoted',
+      'wrong-row-copied',
+      'disputed-key-refused',
+      'dispute-settled-by-majority',
+      'dispute-settled-by-operator',
+      'folder-quarantined',
+    ],
     rareStatesFromSeeds: 50,
   },
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },

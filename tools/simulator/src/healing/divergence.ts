@@ -1,30 +1,36 @@
-import { type GroupConfiguration, type GroupMember, stateRange } from '@synod/groups';
+import type { GroupConfiguration, GroupMember } from '@synod/groups';
 import { invariant } from '@synod/invariant';
+import { uncomparedShards } from '@synod/metadata';
 import { changeIn } from '@synod/paxos';
-import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
+import { groupOf } from '../../../../apps/storage-shard/src/shard-groups';
+import { Broken } from '../broken';
+import type { ClientHost } from '../workload/workload';
 import type { Machine } from './ailing-disks';
+import { settleDisputes } from './dispute-operator';
 import type { Scene } from './incidents';
+import { RIGHT, WrongRow } from './wrong-row';
 
-/**
- * Time limit for the cluster to react to a row planted in one replica. The cluster must either erase the row, or report that no majority of
- * the replicas has the same digest.
- */
+/** Time limit for the cluster and its operator to remove a wrong row from all replicas, after all faults have ended. */
 const VERDICT_US = 30_000_000;
 
-/** Makes one replica diverge, by writing an extra row directly into its store. */
+/** Makes one replica diverge, by changing a row directly in its store. */
 export async function divergence(scene: Scene): Promise<void> {
-  const row = new StrayRow(scene, scene.draws.below(scene.cluster.shape.shards));
+  const row = new WrongRow(scene, scene.draws.below(scene.cluster.shape.shards), 'ledger');
+  await row.write();
+  watch(scene, [row]);
   await row.plant(scene.victim);
   await scene.storm();
-  await row.awaitVerdict();
+  await awaitVerdict(scene, [row]);
 }
 
 /**
- * Starts a replica repair or move, and plants an extra row in the leader's store just before the leader's data is copied. Needs a spare
+ * Starts a replica repair or move, and damages a row in the leader's store just before the leader's data is copied. Needs a spare
  * machine.
  */
 export async function spreadingDivergence(scene: Scene): Promise<void> {
   const { cluster, run, draws, victim, storm } = scene;
+  const row = new WrongRow(scene, 0, 'ledger');
+  await row.write();
   if (draws.chance(1, 2)) {
     cluster.loseDisk(victim);
     victim.start();
@@ -41,86 +47,89 @@ export async function spreadingDivergence(scene: Scene): Promise<void> {
   const sends = ({ host }: Machine): boolean =>
     host?.replicas.leads(0) === true && host.groups.get(0)?.configuration.members.length === 4;
   await run.until('move-starts', () => cluster.storage.some(sends));
-  const row = new StrayRow(scene, 0);
-  await row.plant(cluster.storage.find(sends) as Machine);
+  const sender = cluster.storage.find(sends) as Machine;
+  watch(scene, [row]);
+  await row.plant(sender);
   await storm();
-  await row.awaitVerdict();
+  await awaitVerdict(scene, [row]);
+}
+
+/** Gives each replica of a shard another wrong row, as an earlier release may have done, and finalizes the upgrade. */
+export async function upgradedDivergence(scene: Scene): Promise<void> {
+  const { cluster, run, draws, storm } = scene;
+  const shard = draws.below(cluster.shape.shards);
+  const rows = cluster.storage.map(({ name }) => new WrongRow(scene, shard, `ledger-of-${name}`));
+  for (const row of rows) await row.write();
+  watch(scene, rows);
+  for (const [index, row] of rows.entries()) await row.plant(cluster.storage[index] as Machine);
+  await run.finished('upgrade-finalizes', () => cluster.admin.finalizeUpgrade());
+  await storm();
+  await awaitVerdict(scene, rows);
+  await run.until('compared-after-upgrade', () => {
+    const state = cluster.clients[0]?.host?.client.routing.storeState();
+    return state?.settings.comparesAfterUpgrade === true && uncomparedShards(state).length === 0;
+  });
 }
 
 /**
- * Extra row that is written directly to one replica's store, bypassing the log. No client reads the row, so only a comparison of the
- * replicas' digests can detect it.
- *
- * Checks the invariant `right-copy-survives`: as long as any voter has the extra row, the shard must keep all of its correct voters.
+ * Starts the operator, and checks the invariant `right-copy-survives`: as long as any voter has a wrong row, the shard must keep all voters
+ * that have the right row.
+ * @param rows rows of one shard
  */
-class StrayRow {
-  constructor(
-    private readonly scene: Scene,
-    private readonly shard: number,
-  ) {}
+function watch({ cluster }: Scene, rows: readonly WrongRow[]): void {
+  const { world } = cluster;
+  const written = (key: string): string | undefined => (rows.some((row) => row.key === key) ? RIGHT : undefined);
+  settleDisputes(cluster.clients[1]?.host as ClientHost, written).catch((error: unknown) => world.fail(error));
 
-  async plant(machine: Machine): Promise<void> {
-    const { disks, run } = this.scene;
-    const { store } = disks.optionsOf(machine);
-    store.transaction((transaction) => transaction.put(this.keyOn(machine), Buffer.from('stray')));
-    this.watchMembers(machine.host?.groups.get(this.shard)?.configuration as GroupConfiguration);
-    await run.finished('store-flushes', () => store.flush());
-  }
-
-  /**
-   * Waits until the cluster has erased the planted row. If the row spreads to other replicas, the cluster may find no majority with equal
-   * digests. In that case, this method deletes the row itself.
-   */
-  async awaitVerdict(): Promise<void> {
-    const { cluster, disks } = this.scene;
-    const { world } = cluster;
-    const holders = (): Machine[] => cluster.storage.filter((machine) => this.isOn(machine));
-    const hasCopy = ({ host }: Machine): boolean => (host?.groups.get(this.shard)?.status().snapshotThrough ?? 0) > 0;
-    const stalemates = (): number => world.probes.counts().get('digests-no-majority') ?? 0;
-    const earlier = stalemates();
-    const isUndecidable = (): boolean => stalemates() > earlier && cluster.storage.some(hasCopy);
-    await world.run(() => holders().length === 0 || isUndecidable(), VERDICT_US);
-    if (!isUndecidable()) return;
-    cluster.watcher.listener = undefined;
-    // Repeat, because a snapshot with the row may be on its way.
-    const erase = (): void => {
-      for (const machine of holders())
-        disks.optionsOf(machine).store.transaction((transaction) => transaction.remove(this.keyOn(machine)));
-      world.after(VERDICT_US / 10, erase);
-    };
-    erase();
-  }
-
-  private watchMembers(before: GroupConfiguration): void {
-    const { cluster } = this.scene;
-    const machinesOf = ({ members }: GroupConfiguration): Machine[] =>
-      cluster.storage.filter(({ name }) =>
-        members.some(({ learner, incarnation }) => !learner && incarnation === cluster.incarnationOf(name)),
-      );
-    cluster.watcher.listener = {
-      voted: () => undefined,
-      chosen: (group, _, { value }) => {
-        const after = changeIn<GroupMember>(value);
-        if (group !== groupOf(this.shard) || after === undefined || after.version <= before.version) return;
-        const staying = machinesOf(after);
-        const wrong = staying.filter((machine) => this.isOn(machine)).map(({ name }) => name);
-        if (wrong.length > 1) cluster.world.probes.sometimes('stray-row-copied');
+  const shard = rows[0]?.shard ?? 0;
+  const machinesOf = ({ members }: GroupConfiguration): Machine[] =>
+    cluster.storage.filter(({ name }) =>
+      members.some(({ learner, incarnation }) => !learner && incarnation === cluster.incarnationOf(name)),
+    );
+  const leader = cluster.storage.find(({ host }) => host?.replicas.leads(shard));
+  let before = leader?.host?.groups.get(shard)?.configuration as GroupConfiguration;
+  cluster.watcher.listener = {
+    voted: () => undefined,
+    chosen: (group, _, { value }) => {
+      if (group !== groupOf(shard)) return;
+      for (const row of rows) row.observe();
+      const after = changeIn<GroupMember>(value);
+      if (after === undefined || after.version <= before.version) return;
+      const staying = machinesOf(after);
+      for (const row of rows) {
+        const wrong = staying.filter((machine) => row.isOn(machine)).map(({ name }) => name);
+        if (wrong.length > 1) world.probes.sometimes('wrong-row-copied');
         for (const left of machinesOf(before).filter((machine) => !staying.includes(machine)))
           invariant(
-            wrong.length === 0 || this.isOn(left),
+            wrong.length === 0 || row.isOn(left),
             'right-copy-survives',
-            () => `${left.name} has left ${group}, and the stray row is on ${wrong.join()}`,
+            () => `${left.name} has left ${group}, and ${row.key} is wrong on ${wrong.join()}`,
           );
-        this.watchMembers(after);
-      },
-    };
-  }
+      }
+      before = after;
+    },
+  };
+}
 
-  private isOn(machine: Machine): boolean {
-    return machine.store.view().get(this.keyOn(machine)) !== undefined;
-  }
-
-  private keyOn({ store }: Machine): Buffer {
-    return Buffer.of(...stateRange(store.view(), groupOf(this.shard), prefixOf(this.shard)).start, 0xff);
+/**
+ * Waits until no replica has a wrong row and no dispute is open. Snapshots for lagging voters may copy a wrong row to all replicas before
+ * any comparison has seen the row. Nobody can notice that, so such a row may stay.
+ */
+async function awaitVerdict({ cluster }: Scene, rows: readonly WrongRow[]): Promise<void> {
+  const { world } = cluster;
+  const shard = rows[0]?.shard ?? 0;
+  const replicas = (): Machine[] => cluster.storage.filter(({ host }) => host?.groups.has(shard));
+  const isUnnoticeable = (row: WrongRow): boolean =>
+    !row.isRecorded && replicas().every((machine) => row.isOn(machine));
+  const isGone = (row: WrongRow): boolean => !cluster.storage.some((machine) => row.isOn(machine));
+  const isDisputed = (): boolean => replicas().some(({ host }) => host?.replicas.hosts.get(shard)?.disputes.dispute);
+  await world.run(() => {
+    for (const row of rows) row.observe();
+    return rows.every(isGone) && !isDisputed();
+  }, VERDICT_US);
+  if (isDisputed()) throw new Broken('liveness', 'dispute-is-settled', `shard ${shard} still has a dispute`);
+  for (const row of rows.filter((each) => !isGone(each))) {
+    if (!isUnnoticeable(row)) throw new Broken('invariant', 'replicas-agree', `${row.key} is still wrong on a replica`);
+    world.probes.sometimes('right-copy-overwritten');
   }
 }

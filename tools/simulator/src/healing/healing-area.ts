@@ -1,4 +1,5 @@
 import { drawFaultPlan, Draws, Nemesis, World } from '@synod/simulation';
+import { CHECK_PERIOD_US } from '../../../../apps/storage-shard/src/health/digest-checks';
 import { Broken } from '../broken';
 import { DATAGRAM_PROTOCOLS } from '../cluster-area';
 import { drawLogLimits } from '../log-limits';
@@ -9,10 +10,11 @@ import { KeyValueRegisters } from '../workload/key-value-registers';
 import { ListAppend } from '../workload/list-append';
 import type { ClientHost } from '../workload/workload';
 import { AilingDisks, type Machine } from './ailing-disks';
-import { divergence, spreadingDivergence } from './divergence';
+import { divergence, spreadingDivergence, upgradedDivergence } from './divergence';
 import { fullDisk, impostor, rottenLog, rottenStore, type Scene } from './incidents';
 
-const INCIDENTS = [impostor, rottenLog, divergence, fullDisk, rottenStore, spreadingDivergence];
+const INCIDENTS = [impostor, rottenLog, divergence, fullDisk, rottenStore, spreadingDivergence, upgradedDivergence];
+const DIVERGENCES = [divergence, spreadingDivergence, upgradedDivergence];
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
 const REPLICAS = 3;
 const SECOND_US = 1_000_000;
@@ -37,13 +39,17 @@ class HealingArea {
     const plan = drawFaultPlan(seed, { servers: SERVERS, horizonUs: STORM_US, datagramProtocols: DATAGRAM_PROTOCOLS });
     this.incident = INCIDENTS[seed % INCIDENTS.length];
     const spreads = this.incident === spreadingDivergence;
+    const upgrades = this.incident === upgradedDivergence;
+    // In these runs the periodic comparison never comes, so only a prompt comparison can find the wrong rows.
+    const isPromptOnly = upgrades || (spreads && seed % 2 === 0);
     this.world = new World({ ...options, shape: plan.shape });
     this.cluster = new SimulatedCluster(this.world, {
       consensus: 1,
       storage: REPLICAS,
       spares: spreads ? 1 : 0,
-      // A frequent check would find a stray row before the copy.
-      checkPeriodUs: spreads ? STORM_US : SECOND_US / 2,
+      // A frequent check would find a wrong row before the copy.
+      checkPeriodUs: isPromptOnly ? CHECK_PERIOD_US : spreads ? STORM_US : SECOND_US / 2,
+      ...(upgrades && { initialStoreVersion: 3 }),
       coordinators: 2,
       clients: 2,
       shards: 2,
@@ -78,7 +84,7 @@ class HealingArea {
 
     await run.endClients();
     await this.awaitAgreement();
-    if (incident !== divergence && incident !== spreadingDivergence) this.checkNoFalseAlarm();
+    if (!DIVERGENCES.some((each) => each === incident)) this.checkNoFalseAlarm();
     await run.finish(cluster.clients[0]?.host);
     run.checkHistories();
     run.checkFloor();
