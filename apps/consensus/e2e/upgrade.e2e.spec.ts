@@ -11,7 +11,7 @@ const earlier = unpackRelease('release-1');
 const OTHER = process.env['SYNOD_OTHER_RELEASE'] ?? earlier.program;
 
 const KV = serviceDefinition('etcdserverpb.KV');
-const KEPT = keptFolders().filter(({ name }) => name.endsWith('-trio'));
+const KEPT = keptFolders().filter(({ name }) => name === 'format-1-trio');
 const bytes = (text: string): Buffer => Buffer.from(text);
 
 const channels = new GrpcChannels();

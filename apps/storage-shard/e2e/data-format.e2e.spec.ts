@@ -1,0 +1,111 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { connect, type SynodClient } from '@synod/client';
+import { builtProgram, eventually, freePorts, IN_CAMPAIGN, LoggedProcess, synod } from '@synod/harness';
+import { addressesOf, type ClusterPlan, flagsOf, listedPorts } from '@synod/launcher';
+import { STORE_VERSION } from '@synod/runtime';
+import { type KeptSample, keptSamples, sha256, unpack } from '../src/testing/kept-samples';
+
+const NODES = [
+  ['consensus', 'c1'],
+  ['storage-shard', 's1'],
+  ['storage-shard', 's2'],
+  ['storage-shard', 's3'],
+  ['txn-coordinator', 't1'],
+] as const;
+/** Samples that the releases wrote. The campaign opens the others too. */
+const RELEASED = ['storage-1', 'storage-4'];
+
+let root = '';
+let processes: LoggedProcess[] = [];
+let endpoints: string[] = [];
+let client: SynodClient | undefined;
+
+beforeEach(() => {
+  root = mkdtempSync(path.join(tmpdir(), 'synod-kept-'));
+});
+
+afterEach(async () => {
+  await kill();
+  rmSync(root, { recursive: true });
+});
+
+async function start({ shards }: KeptSample): Promise<SynodClient> {
+  const allocate = listedPorts(await freePorts(3 * NODES.length));
+  const plan: ClusterPlan = { processes: NODES.map(([service, id]) => ({ service, id, ports: allocate(service, 0) })) };
+  processes = plan.processes.map((node) => {
+    const own = node.service === 'consensus' ? ['--shards', String(shards)] : [];
+    const flags = [...flagsOf(plan, node, path.join(root, node.id)), ...own];
+    return new LoggedProcess(node.id, { program: builtProgram(node.service), flags });
+  });
+  await Promise.all(processes.map((each) => each.logged('"ready"')));
+  endpoints = addressesOf(plan, 'consensus');
+  return (client = await connect({ endpoints }));
+}
+
+async function kill(): Promise<void> {
+  client?.close();
+  client = undefined;
+  await Promise.all(processes.splice(0).map((each) => each.end('SIGKILL')));
+}
+
+/** Returns the rows in the form of `KeptSample.rows`. Leaves out the keys of the transactions in doubt. */
+async function rowsOf({ kv }: SynodClient, readTs?: string): Promise<string[]> {
+  const lines: string[] = [];
+  for await (const { key, value, version, deadline } of kv.rows(
+    readTs === undefined ? {} : { readTs: BigInt(readTs) },
+  )) {
+    const name = key.toString('latin1');
+    if (!name.startsWith('~'))
+      lines.push(`${escape(name)} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`);
+  }
+  return lines;
+}
+
+async function expectRows(opened: SynodClient, { rows, inDoubt: { committed, undecided } }: KeptSample): Promise<void> {
+  // A read waits until the shard has given up the undecided transaction.
+  const values = await eventually('the transactions in doubt to end', () =>
+    opened.kv.getMany([...committed, ...undecided]).catch(() => undefined),
+  );
+  expect(values.map((value) => value?.toString())).toEqual(['committed', 'committed', undefined, undefined]);
+  expect(await rowsOf(opened)).toEqual(rows);
+}
+
+const run = (...args: string[]) => synod(args, { env: { SYNOD_ENDPOINTS: endpoints.join() } });
+
+it.each(keptSamples().filter(({ name }) => IN_CAMPAIGN || RELEASED.includes(name)))(
+  'the killed cluster $name opens with every row and its history, and keeps them through an upgrade',
+  async (sample) => {
+    unpack(sample.name, root);
+    const opened = await start(sample);
+    // The history comes first, because the first round of garbage collection ends it.
+    expect(await rowsOf(opened, sample.earlier.readTs)).toEqual(sample.earlier.rows);
+    await expectRows(opened, sample);
+
+    // Registrations of the killed processes stay until their leases end.
+    await eventually('the upgrade', async () =>
+      (await run('upgrade', 'finalize')).output.includes(`store version ${STORE_VERSION}`),
+    );
+    await opened.transaction((transaction) =>
+      Promise.resolve(['~a', '~b'].forEach((key) => transaction.put(key, 'new'))),
+    );
+    await kill();
+    const reopened = await start(sample);
+    await expectRows(reopened, sample);
+    expect((await reopened.kv.getMany(['~a', '~b'])).map(String)).toEqual(['new', 'new']);
+  },
+);
+
+it('a backup of store version 3 is restored with every key and value, and its keys still expire', async () => {
+  const sample = keptSamples().find(({ name }) => name === 'storage-4') as KeptSample;
+  unpack('storage-4-backup', root);
+  const opened = await start(sample);
+  expect(await run('backup', 'restore', path.join(root, 'backup'))).toMatchObject({ code: 0 });
+  // A restore gives every row a new version, and computes its deadline anew.
+  const restored = (line: string) => {
+    const [key, size, hash, , deadline] = line.split(' ');
+    return [key, size, hash, deadline !== '-'];
+  };
+  expect((await rowsOf(opened)).map(restored)).toEqual(sample.rows.map(restored));
+});

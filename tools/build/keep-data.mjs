@@ -1,0 +1,227 @@
+#!/usr/bin/env node
+// Keeps the data folders that a built checkout writes, as a sample of its format. See apps/storage-shard/testdata/README.md.
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { build } from 'esbuild';
+
+import { WORKSPACE } from './build.mjs';
+
+const { values: flags } = parseArgs({
+  options: {
+    name: { type: 'string' },
+    checkout: { type: 'string', default: WORKSPACE },
+    port: { type: 'string', default: '25000' },
+    restarts: { type: 'string', default: '1' },
+    // Seconds to wait halfway through the writes. After 30 s, a cluster has logged its first round of garbage collection.
+    pause: { type: 'string', default: '0' },
+    backup: { type: 'boolean', default: false },
+  },
+});
+const TESTDATA = path.join(WORKSPACE, 'apps/storage-shard/testdata');
+const SHARDS = 4;
+const NODES = ['s1', 's2', 's3'];
+const KEYS = 150;
+/** Keys to write after the last restart. More reads would make LevelDB merge all tables into one. */
+const LATE_KEYS = 15;
+const TEN_YEARS_MS = 10 * 365 * 86_400_000;
+const checkout = path.resolve(flags.checkout);
+const sample = path.join(TESTDATA, flags.name ?? assert.fail('--name is missing'));
+assert(!existsSync(`${sample}.json`), 'a kept sample never changes');
+
+const folder = mkdtempSync(path.join(tmpdir(), 'synod-kept-'));
+const address = (offset) => `127.0.0.1:${Number(flags.port) + offset}`;
+const inCheckout = (...files) => files.map((file) => path.join(checkout, file)).find(existsSync);
+const running = new Map();
+/** Acknowledged value of each key, which is written in Latin-1. */
+const model = new Map();
+const bytes = (text) => Buffer.from(text, 'latin1');
+const sha256 = (data) => createHash('sha256').update(data).digest('hex');
+
+/** Loads a source file of the checkout, with the checkout's packages. */
+async function load(file) {
+  const outfile = path.join(folder, `${sha256(file)}.cjs`);
+  const tsconfig = inCheckout('tsconfig.base.json', 'tsconfig.json');
+  await build({ entryPoints: [file], outfile, tsconfig, bundle: true, platform: 'node', packages: 'external' });
+  return createRequire(outfile)(outfile);
+}
+
+function start(service, id, port, own) {
+  const program = inCheckout(`dist/apps/${service}/main.js`);
+  const listen = ['--listen', address(port), '--http-listen', address(port + 1), '--log-level', 'error'];
+  const common = ['--node-id', id, '--data-dir', path.join(folder, id), ...listen];
+  running.set(id, spawn(process.execPath, [program, ...common, ...own], { stdio: 'inherit' }));
+}
+
+function startStorage() {
+  for (const [index, id] of NODES.entries())
+    start('storage-shard', id, 10 + 3 * index, ['--consensus', address(0), '--peer-listen', address(12 + 3 * index)]);
+}
+
+async function ready(ports) {
+  for (const port of ports)
+    while (
+      !(await fetch(`http://${address(port + 1)}/readyz`).then(
+        ({ ok }) => ok,
+        () => false,
+      ))
+    )
+      await sleep(100);
+}
+
+function stop(ids, signal) {
+  const children = ids.map((id) => running.get(id));
+  for (const id of ids) running.delete(id);
+  return Promise.all(children.map((child) => child.kill(signal) && once(child, 'exit')));
+}
+
+/** Overwrites and deletes a part of the keys, with small, empty and large values, and commits a transaction over all shards. */
+async function write(client, round, keys = KEYS) {
+  const put = (key, value, ttlMs) => client.kv.put(bytes(key), bytes(value), ttlMs).then(() => model.set(key, value));
+  const change = (index) => {
+    const key = index % 25 === 0 ? `\xff\0binary\0${index}` : `key/${index}`;
+    if (round > 0 && (index + round) % 7 === 0) return client.kv.delete(bytes(key)).then(() => model.delete(key));
+    if (round > 0 && (index + round) % 3 !== 0) return undefined;
+    return put(key, `${round}/${index}`.repeat([1, 1, 0, 4, 300][(index + round) % 5]));
+  };
+  for (let first = 0; first < keys; first += LATE_KEYS)
+    await Promise.all(Array.from({ length: LATE_KEYS }, (_, index) => change(first + index)));
+  // Releases without times to live ignore the third argument.
+  await put(`expiring/${round}`, 'x', TEN_YEARS_MS);
+  const accounts = Array.from({ length: 12 }, (_, index) => `account/${index}`);
+  await client.transaction(async (transaction) => accounts.forEach((key) => transaction.put(key, `${round}`)));
+  for (const key of accounts) model.set(key, `${round}`);
+}
+
+/** Returns one line for each row, after it has compared the rows with the acknowledged writes. */
+async function read(client) {
+  const readTs = await client.timestamps.next();
+  const rows = [];
+  for await (const row of client.kv.rows({ readTs })) rows.push(row);
+  assert.deepEqual(new Map(rows.map(({ key, value }) => [key.toString('latin1'), value.toString('latin1')])), model);
+  const line = ({ key, value, version, deadline }) =>
+    `${escape(key.toString('latin1'))} ${value.length} ${sha256(value).slice(0, 8)} ${version} ${deadline ?? '-'}`;
+  return { readTs: String(readTs), rows: rows.map(line) };
+}
+
+/** Prepares a transaction at shards 0 and 1, and never sends phase 2. If `state` is `committed`, its anchor records the commit. */
+async function leaveInDoubt(client, state) {
+  const beginTs = await client.timestamps.next();
+  const { datedTxnId = () => sha256(state).slice(0, 32) } = twoPhaseCommit;
+  const txn = { id: datedTxnId(beginTs), anchor: 0 };
+  const keys = [0, 1].map((shard) => {
+    for (let at = 0; ; at++) if (client.routing.shardOf(bytes(`~${state}/${at}`)) === shard) return `~${state}/${at}`;
+  });
+  const ask = (shard, request) => client.router.request(shard, { shard, ...request });
+  const attempt = { txn, attempt: 1, priority: beginTs };
+  const work = (shard) => ({
+    attempt,
+    alone: false,
+    reads: [],
+    ranges: [],
+    writes: [{ key: bytes(keys[shard]), value: bytes(state) }],
+  });
+  const vote = await ask(1, { kind: 'prepare', ...work(1) });
+  assert.equal(vote.kind, 'prepared');
+  if (state !== 'committed') return keys;
+  let answer;
+  if (inCheckout('apps/storage-shard/src/host/prepares.ts') !== undefined)
+    answer = await ask(0, { kind: 'commit-one-phase', afterTs: vote.prepTs, ...work(0) });
+  else {
+    // Release 0.1 prepares the anchor too.
+    const { prepTs: commitTs } = await ask(0, { kind: 'prepare', ...work(0) });
+    answer = await ask(0, { kind: 'decide', txn, proposal: { state, attempt: 1, commitTs }, participants: [0, 1] });
+  }
+  assert.equal(answer.record.state, state);
+  return keys;
+}
+
+/** Returns the number and the hash of all rows in a copy of a node's store, as the checkout's engine reads them. */
+async function storedRows(nodeId) {
+  const copy = path.join(folder, 'copy');
+  rmSync(copy, { recursive: true, force: true });
+  cpSync(path.join(folder, nodeId), copy, { recursive: true, filter: (file) => !file.endsWith('LOCK') });
+  const { NodeStorage } = await load(inCheckout('apps/storage-shard/src/disk/node-storage.ts'));
+  let storage, store;
+  if (NodeStorage !== undefined) {
+    const log = { debug() {}, info() {}, warn() {}, error() {} };
+    storage = await NodeStorage.open({ folder: copy, nodeId, reserveBytes: 0, log });
+    store = await storage.openStore((error) => Promise.reject(error));
+  } else {
+    const { LevelStore } = await load(inCheckout('libs/replication/store/src/index.ts'));
+    store = await LevelStore.open({ folder: path.join(copy, 'level') });
+  }
+  const snapshot = store.snapshot();
+  const lines = [];
+  for await (const { key, value } of snapshot.range({ start: Buffer.alloc(0), end: Buffer.of(0xff) }))
+    lines.push(`${key.toString('hex')} ${value.toString('hex')}`);
+  snapshot.release();
+  await store.close();
+  await storage?.data.release();
+  return { nodeId, count: lines.length, sha256: sha256(lines.join('\n')) };
+}
+
+function pack(archive, names) {
+  execFileSync('tar', ['--exclude=LOCK', '--sort=name', '--sparse', '-czf', archive, '-C', folder, ...names]);
+}
+
+symlinkSync(inCheckout('node_modules'), path.join(folder, 'node_modules'));
+const { connect } = await load(inCheckout('libs/cluster/client/src/index.ts', 'libs/client/src/index.ts'));
+const twoPhaseCommit = await load(
+  inCheckout('libs/algorithms/two-phase-commit/src/index.ts', 'libs/two-phase-commit/src/index.ts'),
+);
+let client;
+try {
+  const founders = ['--peer-listen', address(2), '--initial-cluster', `c1=http://${address(2)}`];
+  start('consensus', 'c1', 0, [...founders, '--shards', `${SHARDS}`]);
+  start('txn-coordinator', 't1', 5, ['--consensus', address(0)]);
+  startStorage();
+  await ready([10, 13, 16, 5]);
+  client = await connect({ endpoints: [address(0)] });
+  const restarts = Number(flags.restarts);
+  let earlier;
+  for (let round = 0; round < restarts; round++) {
+    await write(client, round);
+    if (round === restarts >> 1) await sleep(Number(flags.pause) * 1_000);
+    earlier = await read(client);
+    // A restart moves the rows from the engine's journal into a table.
+    await stop(NODES, 'SIGTERM');
+    startStorage();
+    await ready([10, 13, 16]);
+  }
+  await write(client, restarts, LATE_KEYS);
+  // The stores flush in the meantime. The writes after this pause are only in the logs.
+  await sleep(12_000);
+  await write(client, restarts + 1, LATE_KEYS);
+  const { rows } = await read(client);
+  if (flags.backup) {
+    const save = ['backup', 'save', path.join(folder, 'backup'), '--endpoints', address(0)];
+    execFileSync(process.execPath, [inCheckout('dist/apps/cli/main.js'), ...save], { stdio: 'inherit' });
+    pack(`${sample}-backup.tar.gz`, ['backup']);
+  }
+  const inDoubt = {
+    committed: await leaveInDoubt(client, 'committed'),
+    undecided: await leaveInDoubt(client, 'undecided'),
+  };
+  await stop([...running.keys()], 'SIGKILL');
+  pack(`${sample}.tar.gz`, ['c1', ...NODES]);
+
+  const { format } = JSON.parse(readFileSync(path.join(folder, 's1/VERSION'), 'utf8'));
+  const stores = [];
+  // The conversion from format 1 changes the rows, so only what clients see can be compared.
+  if (format > 1) for (const nodeId of NODES) stores.push(await storedRows(nodeId));
+  const commit = execFileSync('git', ['-C', checkout, 'rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' }).trim();
+  const kept = { name: flags.name, commit, format, shards: SHARDS, stores, inDoubt, rows, earlier };
+  writeFileSync(`${sample}.json`, `${JSON.stringify(kept, null, 2)}\n`);
+} finally {
+  client?.close();
+  await stop([...running.keys()], 'SIGKILL');
+  rmSync(folder, { recursive: true });
+}
