@@ -188,7 +188,11 @@ export class StorageNode {
     checkTtlAllowed(request, this.routing.store);
     const host = this.replicas.hosts.get(request.shard);
     if (host?.leads === true) this.space.check(request);
-    if (host !== undefined) return host.handle(request);
+    try {
+      if (host !== undefined) return await host.handle(request);
+    } catch (error) {
+      throw this.withdrawal.explain(error);
+    }
     const { cluster } = this.routing;
     if (cluster !== undefined && request.shard >= cluster.shardCount) {
       throw new SynodError(

@@ -118,7 +118,14 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
     failed,
     metered: requestMeter(ports.clock, vitals, hotKeys),
   });
-  const watch = new DiskWatch({ storage, store, withdrawal: node.withdrawal, periodUs: checkPeriodUs, end, ports });
+  const watch = new DiskWatch({
+    folder: storage,
+    store,
+    withdrawal: node.withdrawal,
+    periodUs: checkPeriodUs,
+    end,
+    ports,
+  });
   exposeNode(metrics, node);
   exposeSpace(metrics, data.folder);
   const handlers = { ...storageService(node, guard), ...activityService(node.replicas.hosts, hotKeys, guard) };

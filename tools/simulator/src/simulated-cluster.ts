@@ -18,6 +18,7 @@ import { ReplicaWatcher } from './replica-watcher';
 import { withLateTimestamps, withRequestFaults, withSecondCoordinator } from './request-faults';
 import { simulatedChannels, simulatedServer } from './simulated-calls';
 import { SimulatedUsers } from './simulated-users';
+import { type OpenEngine, openEngine } from './storage-engine';
 import type { ClientHost } from './workload/workload';
 
 export interface ClusterShape {
@@ -73,6 +74,12 @@ export class SimulatedCluster {
   lagging = false;
   /** Hook that runs before each start of a storage node. It returns the options that the node starts with. */
   prepareStorage = (options: StorageNodeOptions): Promise<StorageNodeOptions> => Promise.resolve(options);
+  /** Opens the store of a storage node, and starts the node. */
+  createStorage = async (options: Omit<StorageNodeOptions, 'store'>, open: OpenEngine): Promise<StorageNode> => {
+    const node = new StorageNode(await this.prepareStorage({ ...options, store: (await open()).store }));
+    await node.start();
+    return node;
+  };
   /** Names of the storage machines that are out of service. Starting one of these machines does not start a storage node. */
   readonly absent = new Set<string>();
   /** Client for administrative commands. Available once the first client machine has started. */
@@ -125,7 +132,13 @@ export class SimulatedCluster {
     node.kill('power');
     node.replaceDisk();
     this.joined.delete(node.name);
+    this.stores.delete(node.name);
     this.disksLost.set(node.name, (this.disksLost.get(node.name) ?? 0) + 1);
+  }
+
+  /** Returns the store that a machine's latest process has opened; undefined if none has opened the present disk. */
+  storeOf(name: string): StoreReader | undefined {
+    return this.stores.get(name);
   }
 
   /** Returns the id of a storage machine's present data folder. */
@@ -226,16 +239,14 @@ export class SimulatedCluster {
 
   private async startStorage(name: string, ports: NodePorts): Promise<StorageNode> {
     if (this.absent.has(name)) return new Promise<never>(() => undefined);
-    this.stores.set(name, ports.store);
     const transport = withLag(ports, () => this.lagging && this.idleFollower() === name);
-    const options = await this.prepareStorage({
+    const options: Omit<StorageNodeOptions, 'store'> = {
       nodeId: name,
       incarnation: this.incarnationOf(name),
       clusterId: this.joined.get(name),
       join: (clusterId) => Promise.resolve(void this.joined.set(name, clusterId)),
       advertised: { address: addressOf(name), peerAddress: addressOf(name) },
       ports,
-      store: ports.pointStore,
       peerTransport: transport,
       clientTransport: withLateTimestamps({ ...ports, transport }, () => this.turbulent),
       coordination: this.coordination(ports, 'service'),
@@ -246,9 +257,13 @@ export class SimulatedCluster {
       logLimits: this.shape.logLimits,
       shardOptions: { sessionRetentionMs: this.shape.sessionRetentionMs, collectRows: this.shape.collectRows ?? 64 },
       ...(this.shape.checkPeriodUs === undefined ? {} : { checkPeriodUs: this.shape.checkPeriodUs }),
+    };
+    const node = await this.createStorage(options, async (onCorruption) => {
+      const draws = this.world.draws('engine', `${name}#${this.world.node(name)?.incarnation?.number}`);
+      const engine = await openEngine({ ports, clusterId: options.clusterId }, draws, onCorruption);
+      this.stores.set(name, engine.reader);
+      return engine;
     });
-    const node = new StorageNode(options);
-    await node.start();
     this.transferLater(node, ports);
     return node;
   }

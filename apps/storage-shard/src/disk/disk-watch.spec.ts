@@ -23,7 +23,7 @@ async function start() {
   const withdrawal = { canBeSpared: true, position: 0, begin: jest.fn() };
   let end!: (error: unknown) => void;
   const ended = new Promise((resolve) => (end = resolve));
-  const watch = new DiskWatch({ storage, store, withdrawal, periodUs: 1, end, ports: { timers, log } });
+  const watch = new DiskWatch({ folder: storage, store, withdrawal, periodUs: 1, end, ports: { timers, log } });
   return { data: storage.data, store, found, withdrawal, watch, ended };
 }
 

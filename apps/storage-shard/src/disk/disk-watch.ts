@@ -1,15 +1,28 @@
 import { LostData } from '@synod/groups';
 import { Scrubber, SelfRepair, type Standing } from '@synod/membership';
 import type { Cancel, Log, SynodError, Timers } from '@synod/runtime';
-import { createFolder, RestartRequested } from '@synod/service-kit';
+import { RestartRequested } from '@synod/service-kit';
 import type { TableStore } from '@synod/store';
-import type { NodeStorage } from './node-storage';
 
 /** Interval between two checks that the data folder still exists. */
 const CHECK_US = 500_000;
 
+/** Data folder of a running node. */
+export interface WatchedFolder {
+  /** Called whenever the open store finds corrupt data. */
+  onCorruption: (corruption: SynodError) => void;
+  /** @throws {SynodError} if the folder's contents cannot be moved to quarantine */
+  checkQuarantineRoom(): Promise<void>;
+  /** Records damage in the folder, so that the next start replaces the data. */
+  recordCorruption(description: string): Promise<void>;
+  /** Returns an error if a part of the folder was deleted. */
+  findLoss(): Promise<SynodError | undefined>;
+  /** Unlocks the folder. */
+  release(): Promise<void>;
+}
+
 export interface DiskWatchOptions {
-  readonly storage: NodeStorage;
+  readonly folder: WatchedFolder;
   readonly store: TableStore;
   readonly withdrawal: Standing & { begin(corruption: SynodError): void };
   /** Pause between two scrubs of the store. */
@@ -32,19 +45,19 @@ export class DiskWatch {
   private stopped = false;
 
   constructor(private readonly options: DiskWatchOptions) {
-    const { storage, store, withdrawal, periodUs, end, ports } = options;
+    const { folder, store, withdrawal, periodUs, end, ports } = options;
     this.repair = new SelfRepair({
-      checkRepairable: () => storage.corrupt.checkQuarantineRoom(),
-      record: (corruption) => storage.data.recordCorruption(corruption),
+      checkRepairable: () => folder.checkQuarantineRoom(),
+      record: (corruption) => folder.recordCorruption(corruption),
       restart: () => end(new RestartRequested(`the data folder is corrupt: ${this.corruption?.message}`)),
       ports,
     });
     this.repair.membership = withdrawal;
-    storage.onCorruption = (corruption) => {
+    folder.onCorruption = (corruption) => {
       withdrawal.begin(corruption);
       void this.repair.handleCorruption(corruption);
     };
-    this.scrubber = new Scrubber({ store, periodUs, found: storage.onCorruption, ports });
+    this.scrubber = new Scrubber({ store, periodUs, found: folder.onCorruption, ports });
     this.checkLater();
   }
 
@@ -55,14 +68,14 @@ export class DiskWatch {
 
   /** Handles an error that has stopped the node's replicas. Restarts the node if its folder is damaged; otherwise ends the process. */
   async failed(error: unknown): Promise<void> {
-    const damage = error instanceof LostData ? error : (this.corruption ?? (await this.options.storage.findLoss()));
+    const damage = error instanceof LostData ? error : (this.corruption ?? (await this.options.folder.findLoss()));
     if (damage === undefined) this.options.end(error);
     else this.restart(damage);
   }
 
   /** Stops watching, closes the store and unlocks the folder. */
   async close(): Promise<void> {
-    const { store, storage, ports } = this.options;
+    const { store, folder, ports } = this.options;
     this.stopped = true;
     this.cancelCheck?.();
     this.scrubber.stop();
@@ -71,12 +84,8 @@ export class DiskWatch {
       if (this.corruption === undefined) throw error;
       ports.log.warn('the damaged store cannot be written', { error: String(error) });
     });
-    if (this.fatal !== undefined) {
-      // A deleted folder gets the record too. Files that the deletion has missed then go to quarantine.
-      await createFolder(storage.data.folder);
-      await storage.data.recordCorruption(this.fatal.message);
-    }
-    await storage.data.release();
+    if (this.fatal !== undefined) await folder.recordCorruption(this.fatal.message);
+    await folder.release();
   }
 
   private restart(damage: SynodError): void {
@@ -91,7 +100,7 @@ export class DiskWatch {
   }
 
   private async check(): Promise<void> {
-    const loss = await this.options.storage.findLoss();
+    const loss = await this.options.folder.findLoss();
     if (loss === undefined) this.checkLater();
     else this.restart(loss);
   }

@@ -2,10 +2,11 @@ import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { type CorruptFolder, corruptFolder, freeBytesOf } from '@synod/membership';
 import { FORMATS, type Log, OLDEST_FORMATS, openDisk, SynodError } from '@synod/runtime';
-import { DataFolder } from '@synod/service-kit';
+import { createFolder, DataFolder } from '@synod/service-kit';
 import { TableStore } from '@synod/store';
 import { checkLog, WAL_FOLDER } from '../health/disk-recovery';
 import { convertFolder } from '../older-formats/convert-store';
+import type { WatchedFolder } from './disk-watch';
 import { TABLES_FOLDER, tablesIn } from './tables-folder';
 
 export interface NodeStorageOptions {
@@ -17,8 +18,7 @@ export interface NodeStorageOptions {
 }
 
 /** Locked data folder of a storage node. */
-export class NodeStorage {
-  /** Called whenever the open store finds corrupt data. */
+export class NodeStorage implements WatchedFolder {
   onCorruption: (corruption: SynodError) => void = () => undefined;
 
   private constructor(
@@ -51,6 +51,20 @@ export class NodeStorage {
       freeBytes: () => this.freeBytes(),
       reserveBytes,
     });
+  }
+
+  checkQuarantineRoom(): Promise<void> {
+    return this.corrupt.checkQuarantineRoom();
+  }
+
+  async recordCorruption(description: string): Promise<void> {
+    // A deleted folder gets the record too. Files that the deletion has missed then go to quarantine.
+    await createFolder(this.data.folder);
+    await this.data.recordCorruption(description);
+  }
+
+  release(): Promise<void> {
+    return this.data.release();
   }
 
   freeBytes(): Promise<number> {

@@ -60,6 +60,12 @@ export class Withdrawal implements BackgroundTask, Standing {
     this.tick();
   }
 
+  /** Returns the error for a request that has failed. If the request has met this node's damage, the caller should try a sound replica. */
+  explain(error: unknown): unknown {
+    if (this.reason === undefined || !(error instanceof SynodError) || error.kind !== 'corrupt') return error;
+    return new SynodError('outcome-unknown', this.reason, { cause: error });
+  }
+
   tick(): void {
     if (this.reason !== undefined) for (const group of this.node.replicas.groups.values()) void this.stepDown(group);
   }

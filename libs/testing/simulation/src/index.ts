@@ -10,6 +10,7 @@ export type { Direction, Network } from './network';
 export { jsonProtocol } from './json-protocol';
 export type { SimDisk } from './sim-disk';
 export { SimFile } from './sim-file';
+export { withSlowRanges } from './sim-point-store';
 export type { SimStore } from './sim-store';
 export type { ClockError, SimClock } from './sim-clock';
 

@@ -1,4 +1,4 @@
-import type { PointSnapshot, PointStore, Store, Timers } from '@synod/runtime';
+import type { PointSnapshot, PointStore, StoreSnapshot, Timers } from '@synod/runtime';
 import type { Draws } from './draw';
 
 /** Number of entries that a range read returns between two pauses. */
@@ -6,8 +6,12 @@ const ENTRIES_PER_PAUSE = 64;
 const PAUSE_MIN_US = 20;
 const PAUSE_MAX_US = 20_000;
 
-/** Makes the range reads of a simulated store asynchronous, like those of LevelDB. Other events run during a read. */
-export function withSlowRanges(store: Store, timers: Timers, draws: Draws): PointStore {
+/** Makes the range reads of a store slow, as on a busy node. Other events run during a read. */
+export function withSlowRanges(
+  store: Omit<PointStore, 'snapshot'> & { snapshot(): StoreSnapshot },
+  timers: Timers,
+  draws: Draws,
+): PointStore {
   const pause = (): Promise<void> =>
     new Promise((resolve) => timers.after(draws.logUniform(PAUSE_MIN_US, PAUSE_MAX_US), resolve));
   return {
@@ -30,6 +34,7 @@ export function withSlowRanges(store: Store, timers: Timers, draws: Draws): Poin
         },
       };
     },
+    ...(store.approximateBytes && { approximateBytes: store.approximateBytes.bind(store) }),
     flush: () => store.flush(),
     close: () => store.close(),
   };

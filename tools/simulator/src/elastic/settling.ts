@@ -1,11 +1,11 @@
 import { slotPrefix } from '@synod/groups';
 import { DEFAULT_SETTINGS, readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
-import { prefixEnd } from '@synod/runtime';
+import { prefixEnd, type StoreReader } from '@synod/runtime';
 import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
 import { Broken } from '../broken';
 import { membersText } from '../tolerance-check';
 import { type ClientHost, endOfFailure, sleep } from '../workload/workload';
-import type { Fleet, Machine } from './fleet';
+import type { Fleet } from './fleet';
 
 const POLL_US = 250_000;
 /**
@@ -63,7 +63,8 @@ function* flawsOf(fleet: Fleet, state: StoreState): Iterable<string> {
       const known = machine.host?.groups.get(shard)?.configuration.version;
       if (members.some(({ nodeId }) => nodeId === machine.name)) {
         if (known !== version) yield `${machine.name} knows version ${known} of shard ${shard}, not ${version}`;
-      } else if (known !== undefined || hasRows(machine, shard)) yield `${machine.name} still keeps shard ${shard}`;
+      } else if (known !== undefined || hasRows(fleet.cluster.storeOf(machine.name), shard))
+        yield `${machine.name} still keeps shard ${shard}`;
     }
   }
   for (const { name } of fleet.present) {
@@ -82,10 +83,10 @@ function isEven(counts: readonly number[]): boolean {
   return Math.max(...counts) - Math.min(...counts) <= 1;
 }
 
-function hasRows({ store }: Machine, shard: number): boolean {
+function hasRows(store: StoreReader | undefined, shard: number): boolean {
   return ([0, 1] as const).some((slot) => {
     const start = slotPrefix(prefixOf(shard), slot);
-    const [first] = store.view().range({ start, end: prefixEnd(start) as Buffer });
+    const [first] = store?.range({ start, end: prefixEnd(start) as Buffer, limit: 1 }) ?? [];
     return first !== undefined;
   });
 }

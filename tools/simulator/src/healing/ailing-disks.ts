@@ -1,25 +1,36 @@
-import { SelfRepair } from '@synod/membership';
 import { SynodError } from '@synod/runtime';
-import type { SimNode } from '@synod/simulation';
+import { RestartRequested } from '@synod/service-kit';
+import { type Draws, SimFile, type SimNode } from '@synod/simulation';
+import { DiskWatch, type WatchedFolder } from '../../../../apps/storage-shard/src/disk/disk-watch';
 import { checkLog, recoverDisk } from '../../../../apps/storage-shard/src/health/disk-recovery';
-import type { StorageNode } from '../../../../apps/storage-shard/src/node';
+import { StorageNode } from '../../../../apps/storage-shard/src/node';
 import type { StorageNodeOptions } from '../../../../apps/storage-shard/src/node-options';
 import type { SimulatedCluster } from '../simulated-cluster';
+import { type Engine, type OpenEngine, TABLES_FOLDER } from '../storage-engine';
 
 export type Machine = SimNode<StorageNode>;
 
 const RESERVE_BYTES = 1 << 20;
+/** Pause between two scrubs of a store. */
+const SCRUB_PERIOD_US = 2_000_000;
+/** Size of the checksum at the end of an index, and of the fields around it. These bytes of a table are never part of a block. */
+const INDEX_TAIL_BYTES = 10;
 
-/** Simulated data folders of the storage nodes. This class stands in for the production code, which needs a real file system. */
+/**
+ * Simulated data folders of the storage nodes. The engine, its scrub and the reaction to damage are production code. This class stands in
+ * for the file `VERSION` and the quarantine, which need a real file system.
+ */
 export class AilingDisks {
   /** Names of the machines whose disks are full. */
   readonly full = new Set<string>();
   /** Description of the corruption that each machine has recorded in its data folder, by machine name. */
   readonly recorded = new Map<string, string>();
+  /** Names of the machines that have noticed damage in their store. */
+  readonly alarmed = new Set<string>();
   private readonly started = new Map<string, StorageNodeOptions>();
 
   constructor(private readonly cluster: SimulatedCluster) {
-    cluster.prepareStorage = (options) => this.open(options);
+    cluster.createStorage = (options, open) => this.create(options, open);
   }
 
   /** Returns the options with which a machine's latest process has started. */
@@ -27,27 +38,53 @@ export class AilingDisks {
     return this.started.get(name) as StorageNodeOptions;
   }
 
-  /** Makes a running node react as if its background disk check (scrub) had found a damaged block. */
-  rotStore(machine: Machine): void {
-    const { withdrawal } = machine.host as StorageNode;
-    const corruption = new SynodError('corrupt', 'a block has a wrong checksum');
-    const repair = new SelfRepair({
-      checkRepairable: () => Promise.resolve(),
-      record: (finding) => Promise.resolve(void this.recorded.set(machine.name, finding)),
-      restart: () => this.restart(machine, () => machine.kill('process')),
-      ports: this.optionsOf(machine).ports,
-    });
-    repair.membership = withdrawal;
-    withdrawal.begin(corruption);
-    void repair.handleCorruption(corruption);
+  /**
+   * Flips bits in each table of a machine's store. Tells the node nothing.
+   * @param place `index` for bytes that only a scrub or a start reads; `anywhere` for rows too
+   */
+  rotStore(machine: Machine, place: 'index' | 'anywhere', draws: Draws): void {
+    for (const [name, file] of machine.disk.folders.folder([TABLES_FOLDER])?.seen ?? []) {
+      // A table that is being written has no index yet.
+      if (!name.endsWith('.table') || !(file instanceof SimFile) || file.readSynced(0, file.size).length === 0)
+        continue;
+      if (place === 'index') file.rot(file.size - 1 - draws.below(INDEX_TAIL_BYTES));
+      else for (let at = draws.below(64); at < file.size; at += 1 + draws.below(512)) file.rot(at);
+    }
   }
 
-  private async open(options: StorageNodeOptions): Promise<StorageNodeOptions> {
-    const { nodeId, clusterId, ports, coordination, clientTransport: transport } = options;
+  private async create(base: Omit<StorageNodeOptions, 'store'>, open: OpenEngine): Promise<StorageNode> {
+    const { nodeId, ports } = base;
+    const folder = this.folderOf(nodeId);
+    const { tables, store } = await this.openIntact(base, () =>
+      open((corruption) => {
+        this.alarmed.add(nodeId);
+        folder.onCorruption(corruption);
+      }),
+    );
+    const freeBytes = (): Promise<number> => Promise.resolve(this.full.has(nodeId) ? RESERVE_BYTES - 1 : Infinity);
+    const failed = (error: unknown): void => void watch.failed(error);
+    const options = { ...base, store, failed, space: { freeBytes, reserveBytes: RESERVE_BYTES } };
     this.started.set(nodeId, options);
+    const node = new StorageNode(options);
+    const end = (error: unknown): void => {
+      if (!(error instanceof RestartRequested)) return this.cluster.world.fail(error);
+      if (watch.corruption !== undefined) this.recorded.set(nodeId, watch.corruption.message);
+      this.restart(nodeId, (machine) => machine.kill('process'));
+    };
+    const { withdrawal } = node;
+    const watch = new DiskWatch({ folder, store: tables, withdrawal, periodUs: SCRUB_PERIOD_US, end, ports });
+    // After a failed start, the process ends or restarts.
+    await node.start().catch((error: unknown) => new Promise<never>(() => failed(error)));
+    return node;
+  }
+
+  /** Opens the store. If the folder is corrupt, recovers the disk instead, which ends the process. */
+  private async openIntact(options: Omit<StorageNodeOptions, 'store'>, open: OpenEngine): Promise<Engine> {
+    const { nodeId, clusterId, ports, coordination, clientTransport: transport } = options;
     try {
       if (this.recorded.has(nodeId)) throw new SynodError('corrupt', this.recorded.get(nodeId) ?? '');
       if (clusterId !== undefined) await checkLog(ports.disk);
+      return await open();
     } catch (error) {
       if (!(error instanceof SynodError) || error.kind !== 'corrupt') throw error;
       const folder = {
@@ -56,23 +93,32 @@ export class AilingDisks {
         quarantine: () => this.quarantine(nodeId),
       };
       await recoverDisk(error, { self: options, folder, ports: { ...ports, coordination, transport } });
+      throw error;
     }
-    const freeBytes = (): Promise<number> => Promise.resolve(this.full.has(nodeId) ? RESERVE_BYTES - 1 : Infinity);
-    return { ...options, space: { freeBytes, reserveBytes: RESERVE_BYTES } };
+  }
+
+  private folderOf(name: string): WatchedFolder {
+    return {
+      onCorruption: () => undefined,
+      checkQuarantineRoom: () => Promise.resolve(),
+      recordCorruption: (finding) => Promise.resolve(void this.recorded.set(name, finding)),
+      findLoss: () => Promise.resolve(undefined),
+      release: () => Promise.resolve(),
+    };
   }
 
   /** Replaces the machine's disk and restarts its process. The promise never resolves, because the calling process is killed. */
   private quarantine(name: string): Promise<never> {
-    const machine = this.cluster.world.node(name) as Machine;
     this.cluster.world.probes.sometimes('folder-quarantined');
     this.recorded.delete(name);
-    this.restart(machine, () => this.cluster.loseDisk(machine));
+    this.restart(name, (machine) => this.cluster.loseDisk(machine));
     return new Promise(() => undefined);
   }
 
-  private restart(machine: Machine, stop: () => void): void {
+  private restart(name: string, stop: (machine: Machine) => void): void {
+    const machine = this.cluster.world.node(name) as Machine;
     this.cluster.world.after(0, () => {
-      stop();
+      stop(machine);
       machine.start();
     });
   }

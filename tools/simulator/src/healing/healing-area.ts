@@ -11,9 +11,18 @@ import { ListAppend } from '../workload/list-append';
 import type { ClientHost } from '../workload/workload';
 import { AilingDisks, type Machine } from './ailing-disks';
 import { divergence, spreadingDivergence, upgradedDivergence } from './divergence';
-import { fullDisk, impostor, rottenLog, rottenStore, type Scene } from './incidents';
+import { fullDisk, impostor, rottenLog, rottenRows, rottenStore, type Scene } from './incidents';
 
-const INCIDENTS = [impostor, rottenLog, divergence, fullDisk, rottenStore, spreadingDivergence, upgradedDivergence];
+const INCIDENTS = [
+  impostor,
+  rottenLog,
+  divergence,
+  fullDisk,
+  rottenStore,
+  spreadingDivergence,
+  upgradedDivergence,
+  rottenRows,
+];
 const DIVERGENCES = [divergence, spreadingDivergence, upgradedDivergence];
 const SERVERS = ['consensus-1', 'storage-1', 'storage-2', 'storage-3', 'coordinator-1', 'coordinator-2'];
 const REPLICAS = 3;

@@ -1,3 +1,4 @@
+import type { Entry } from '@synod/runtime';
 import { World } from '@synod/simulation';
 import { ModelRows } from '../testing/model-rows';
 import { TableStore } from './table-store';
@@ -13,13 +14,16 @@ const changesOf = (number: number) =>
     (_, i) => [(number * 37 + i * i * 11) % KEYS, (number + i) % 4 === 0 ? 0 : number] as const,
   );
 
+const textOf = (entries: Iterable<Entry>) =>
+  Array.from(entries, ({ key, value }) => `${String(key)}=${String(value)}`).join();
+
 function expectStateAfter(store: TableStore, last: number) {
   const model = new ModelRows(new Uint32Array(KEYS));
   for (let number = 1; number <= last; number++)
     for (const [index, version] of changesOf(number)) model.versions[index] = version;
   const { range, entries } = model.scan(0, KEYS, false);
   const snapshot = store.snapshot();
-  expect([...snapshot.range(range)]).toEqual([...{ [Symbol.iterator]: () => entries }]);
+  expect(textOf(snapshot.range(range))).toBe(textOf({ [Symbol.iterator]: () => entries }));
   snapshot.release();
 }
 

@@ -1,0 +1,43 @@
+import type { PointStore, StoreReader, SynodError } from '@synod/runtime';
+import { type Draws, type NodePorts, withSlowRanges } from '@synod/simulation';
+import { type TableSizes, TableStore } from '@synod/store';
+import type { StorageNodeOptions } from '../../../apps/storage-shard/src/node-options';
+
+/** Folder of the store on a simulated disk. */
+export const TABLES_FOLDER = 'tables';
+/** Sizes with which the little data of a simulation fills several tables. */
+const TINY: TableSizes = { memtableBytes: 32 << 10, tableBytes: 8 << 10, blockBytes: 512, stepBytes: 4 << 10 };
+
+/** Production engine of one process of a storage node, on the simulated disk. */
+export interface Engine {
+  readonly tables: TableStore;
+  /** Port for the node. In half of the processes, its range reads are slow, so that much happens during a read. */
+  readonly store: PointStore;
+  /** Access for checkers. It still works after the process has died. */
+  readonly reader: StoreReader;
+}
+
+export type OpenEngine = (onCorruption?: (corruption: SynodError) => void) => Promise<Engine>;
+
+export async function openEngine(
+  { ports, clusterId }: Pick<StorageNodeOptions, 'clusterId'> & { readonly ports: NodePorts },
+  draws: Draws,
+  onCorruption: (corruption: SynodError) => void = () => undefined,
+): Promise<Engine> {
+  const { disk, timers } = ports;
+  const mode = clusterId === undefined ? 'create' : 'existing';
+  const sizes = draws.chance(1, 2) ? { sizes: TINY } : {};
+  const tables = await TableStore.open({ disk, timers, folder: TABLES_FOLDER, mode, onCorruption, ...sizes });
+  const reader: StoreReader = {
+    get: (key) => tables.get(key),
+    range: (range) => {
+      const snapshot = tables.snapshot();
+      try {
+        return [...snapshot.range(range)];
+      } finally {
+        snapshot.release();
+      }
+    },
+  };
+  return { tables, reader, store: draws.chance(1, 2) ? withSlowRanges(tables, timers, draws) : tables };
+}
