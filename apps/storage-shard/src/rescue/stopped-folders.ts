@@ -31,7 +31,7 @@ export class StoppedFolders {
       for (const { folder, version } of members) {
         const { nodeId, incarnation, harm } = version;
         if (harm !== undefined) warn(`${nodeId} had found corruption in ${folder}, so other copies go first: ${harm}`);
-        const store = await storeOf(folder, warn);
+        const store = await storeOf(folder, version.format, warn);
         folders.push({ name: folder, nodeId, incarnation, harm, disk: openDisk(folder), store });
       }
       return opened;
@@ -131,9 +131,13 @@ function oneCluster(found: readonly Found[]): { clusterId: string; members: Foun
   );
 }
 
-async function storeOf(folder: string, warn: (warning: string) => void): Promise<PointStore | undefined> {
+async function storeOf(
+  folder: string,
+  format: number,
+  warn: (warning: string) => void,
+): Promise<PointStore | undefined> {
   try {
-    return await openStoppedStore(folder);
+    return await openStoppedStore(folder, format);
   } catch (error) {
     if (!isDamage(error)) throw error;
     warn(`the store in ${folder} is damaged, so only its log is used: ${error.message}`);
