@@ -19,6 +19,8 @@ export const FORMATS = {
   clusterFolder: 1,
   /** File in which a consensus member records how it joined its cluster. */
   bootstrapRecord: 1,
+  /** Rows of a shard that hold a dispute and its evidence. */
+  disputeRows: 1,
   /** Segment of a write-ahead log. */
   logSegment: 1,
   /** Snapshot file of release 0.1, which is only read. Later snapshots have etcd's format, and carry etcd's numbers. */

@@ -1,5 +1,5 @@
 import type { Ruling } from '@synod/messages';
-import { ByteReader, ByteWriter, SynodError } from '@synod/runtime';
+import { ByteReader, ByteWriter, FORMATS, SynodError } from '@synod/runtime';
 import type { Key, ShardId, TxnHandle, Work } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../state/commands';
 import { keyBytes, keyText, printableKey } from '../state/key-text';
@@ -10,8 +10,6 @@ import { keyOfSubject, keySubject, sessionSubject, type Subject, txnSubject, WHO
 
 /** Key of the row that stores the open dispute, without the shard's prefix. */
 export const DISPUTE_ROW = Buffer.of(ROWS.dispute);
-/** Number of the row's format. */
-const FORMAT = 1;
 /** Maximum memory for the subjects of a dispute, in bytes. A larger dispute stops the whole shard. */
 const SUBJECTS_BYTES_MAX = 512 << 10;
 /** Estimated memory for a subject beside its characters, in bytes. */
@@ -69,7 +67,7 @@ export class Dispute {
     if (row === undefined) return undefined;
     const from = new ByteReader(row, 'dispute');
     const format = from.byte();
-    if (format !== FORMAT) throw laterRelease('dispute', format);
+    if (format !== FORMATS.disputeRows) throw laterRelease('dispute', format);
     const subjects = new Subjects(Array.from({ length: from.varint() }, () => keyText(from.blob())));
     const ruling = from.isAtEnd ? undefined : { nodeId: from.blob().toString(), key: readValue(from) };
     from.end();
@@ -78,7 +76,7 @@ export class Dispute {
 
   encode(): Buffer {
     const subjects = this.subjects.list();
-    const to = new ByteWriter().byte(FORMAT).varint(subjects.length);
+    const to = new ByteWriter().byte(FORMATS.disputeRows).varint(subjects.length);
     for (const subject of subjects) to.blob(keyBytes(subject));
     if (this.ruling !== undefined) writeValue(to.blob(Buffer.from(this.ruling.nodeId)), this.ruling.key);
     return to.finish();

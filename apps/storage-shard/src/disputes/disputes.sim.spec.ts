@@ -245,3 +245,10 @@ describe('after an upgrade', () => {
     expect(await get(a)).toBe('1');
   });
 });
+
+it('the rebuild of an outvoted voter is followed by a comparison', async () => {
+  falsify('s1', b);
+  const replicaId = bench.report.members.find(({ nodeId }) => nodeId === 's3')?.replicaId ?? 0;
+  await bench.ask({ kind: 'expel', shard: 0, replicaId });
+  expect((await reach('open')).rows).toMatchObject([{ key: Buffer.from(b) }]);
+});

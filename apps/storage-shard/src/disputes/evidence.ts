@@ -1,6 +1,6 @@
 import { compareDigests } from '@synod/membership';
 import type { RowHolder, RowVariant, StoredRows } from '@synod/messages';
-import { ByteReader, ByteWriter, type PointReader, SynodError } from '@synod/runtime';
+import { ByteReader, ByteWriter, FORMATS, type PointReader, SynodError } from '@synod/runtime';
 import { decodeFloor } from '../forgetting/floor';
 import { keyBytes, keyText } from '../state/key-text';
 import {
@@ -18,8 +18,6 @@ import {
 import { ROWS } from '../state/shard-rows';
 import { IN_SHARD } from './subject';
 
-/** Number of the format of an evidence row. */
-const FORMAT = 1;
 const EMPTY = Buffer.alloc(0);
 /** Decoders of the rows that hold no value of a user, by kind of row. */
 const DECODERS: Readonly<Record<number, (row: Buffer) => unknown>> = {
@@ -59,7 +57,7 @@ export function evidenceKey(row: Buffer): Buffer {
 }
 
 export function encodeEvidence({ voterCount, variants }: Evidence): Buffer {
-  const to = new ByteWriter().byte(FORMAT).varint(voterCount).varint(variants.length);
+  const to = new ByteWriter().byte(FORMATS.disputeRows).varint(voterCount).varint(variants.length);
   for (const { value, holders } of variants) {
     writeValue(to, value);
     to.varint(holders.length);
@@ -71,7 +69,7 @@ export function encodeEvidence({ voterCount, variants }: Evidence): Buffer {
 export function decodeEvidence(row: Buffer, bytes: Buffer): Evidence {
   const from = new ByteReader(bytes, 'evidence of a dispute');
   const format = from.byte();
-  if (format !== FORMAT) throw laterRelease('evidence', format);
+  if (format !== FORMATS.disputeRows) throw laterRelease('evidence', format);
   const voterCount = from.varint();
   const variants = Array.from({ length: from.varint() }, () => ({
     value: readValue(from),

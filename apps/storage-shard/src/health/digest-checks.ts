@@ -1,13 +1,13 @@
 import type { ClientPorts, Routing, ShardRouter } from '@synod/client';
 import type { GroupMember } from '@synod/groups';
 import { compareDigests } from '@synod/membership';
-import type { ShardReport } from '@synod/metadata';
 import { type Cancel, type Probes, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';
 import type { DisputeKeeper, Listings } from '../disputes/dispute-keeper';
 import type { ShardReplicas } from '../replicas/shard-replicas';
 import { DigestExchange, type PartDigests } from './digest-exchange';
+import { type Proof, Proofs } from './proofs';
 
 /** Default pause between two checks of all shards that a node leads. */
 export const CHECK_PERIOD_US = 600_000_000;
@@ -17,16 +17,6 @@ const STEP_PAUSE_US = 250_000;
 const RETRY_US = 1_000_000;
 /** Number of times that `compareAll` tries a part before it goes on without a voter. */
 const TRIES_MAX = 3;
-
-/** Facts from the beginning of a comparison. They tell which replicas the comparison vouches for if it finds the whole shard equal. */
-interface Proof {
-  /** Log position of the newest snapshot that any voter had installed. */
-  readonly snapshotThrough: number;
-  /** Highest replica id of a voter. */
-  readonly highestId: number;
-  /** Whether the upgrade was finalized. */
-  readonly afterUpgrade: boolean;
-}
 
 /** Progress of a comparison of a shard's voters. */
 interface Pass {
@@ -44,8 +34,7 @@ interface Pass {
 
 /**
  * Task that compares the replicas of each shard that this node leads, one key range at a time (invariant `replicas-are-equal`). A replica
- * that differs from the majority is removed from its shard, and the planner then adds a new replica. Without a majority, the differing rows
- * become a dispute.
+ * that differs from the majority is rebuilt. Without a majority, the differing rows become a dispute.
  *
  * A replica that has installed a snapshot may have copied corrupt data from the sender. Such a replica does not count toward the majority
  * until a comparison of the whole shard has found the same data on all voters (decision 0044).
@@ -54,8 +43,7 @@ export class DigestChecks implements BackgroundTask {
   /** Number of comparisons so far, by result. */
   readonly counts = { equal: 0, outvoted: 0, 'no-majority': 0 };
   readonly exchange: DigestExchange;
-  /** Latest comparison of each shard that found all voters equal. Includes only the comparisons that this node has run itself. */
-  private readonly proofs = new Map<ShardId, Proof>();
+  readonly proofs: Proofs;
   /** Shards that are being compared for a replica move. */
   private readonly moving = new Set<ShardId>();
   /** Shards that `compareAll` is comparing. */
@@ -73,53 +61,21 @@ export class DigestChecks implements BackgroundTask {
     private readonly periodUs = CHECK_PERIOD_US,
   ) {
     this.exchange = new DigestExchange(ports, node, (shard) => this.moving.has(shard));
+    this.proofs = new Proofs(node);
   }
 
   start(): void {
     void this.run();
   }
 
+  configurationChanged(shard: ShardId): void {
+    this.proofs.noteRebuilds(shard);
+  }
+
   stop(): void {
     this.stopped = true;
     for (const cancel of this.pauses) cancel();
     this.exchange.close();
-  }
-
-  /**
-   * Returns the log position of a shard's newest verified snapshot, or 0 if there is none. An installed snapshot counts as verified once a
-   * later comparison of the whole shard has found the same data on all voters.
-   */
-  verifiedThrough(shard: ShardId): number {
-    return Math.max(
-      this.proofs.get(shard)?.snapshotThrough ?? 0,
-      this.node.routing.reportOf(shard)?.verifiedThrough ?? 0,
-    );
-  }
-
-  /** Returns the fields of a shard's report that tell the results of comparisons. */
-  findingsOf(
-    shard: ShardId,
-  ): Pick<ShardReport, 'verifiedThrough' | 'comparedThroughId' | 'comparedAfterUpgrade' | 'dispute'> {
-    const { routing, replicas } = this.node;
-    const [proof, report] = [this.proofs.get(shard), routing.reportOf(shard)];
-    const dispute = replicas.hosts.get(shard)?.disputes.dispute;
-    const initialIds = routing.placementOf(shard)?.members.map(({ replicaId }) => replicaId) ?? [];
-    const comparedThroughId = Math.max(proof?.highestId ?? 0, report?.comparedThroughId ?? 0);
-    const afterUpgrade = routing.store.settings.comparesAfterUpgrade === true && proof?.afterUpgrade === true;
-    return {
-      verifiedThrough: this.verifiedThrough(shard) || undefined,
-      // Every report goes to every client, so the report omits what has no consequence.
-      comparedThroughId: comparedThroughId > Math.max(...initialIds) ? comparedThroughId : undefined,
-      comparedAfterUpgrade: afterUpgrade || report?.comparedAfterUpgrade,
-      dispute: dispute && { keys: dispute.keys.length, wholeShard: dispute.wholeShard },
-    };
-  }
-
-  /** Reports whether a shard has a voter that was never compared, or has not been compared since an upgrade. */
-  isOwed(shard: ShardId): boolean {
-    const initialIds = this.node.routing.placementOf(shard)?.members.map(({ replicaId }) => replicaId) ?? [];
-    const comparedThroughId = this.findingsOf(shard).comparedThroughId ?? Math.max(...initialIds);
-    return this.voterIdsOf(shard).some((id) => id > comparedThroughId) || this.isOwedAfterUpgrade(shard);
   }
 
   /** Reports whether a comparison of the shard runs at full speed. */
@@ -129,11 +85,7 @@ export class DigestChecks implements BackgroundTask {
 
   /** Compares all rows of a shard once, without a rate limit. Returns which voters took part throughout. */
   async compareAll(shard: ShardId): Promise<'all-voters' | 'some-voters' | 'interrupted'> {
-    const [first = 0, ...others] = this.voterIdsOf(shard);
-    if (others.length === 0) {
-      this.proofs.set(shard, { snapshotThrough: this.verifiedThrough(shard), highestId: first, afterUpgrade: true });
-      return 'all-voters';
-    }
+    if (this.proofs.addIfAlone(shard)) return 'all-voters';
     this.hurried.add(shard);
     let pass: Pass | undefined = { shard, start: Buffer.alloc(0), equal: true, allAnswered: true };
     for (let tries = 1; pass?.start !== undefined;) {
@@ -219,7 +171,9 @@ export class DigestChecks implements BackgroundTask {
       highestId: Math.max(...digests.map((each) => each.replicaId)),
       afterUpgrade,
     };
-    const allAnswered = pass.allAnswered && digests.length === voterCount;
+    // A learner takes part only while its move compares, so it may miss the later parts.
+    const hasNewest = digests.some(({ replicaId }) => replicaId >= proof.highestId);
+    const allAnswered = pass.allAnswered && digests.length === voterCount && hasNewest;
     const verdict = compareDigests(
       digests.map((each) => ({ ...each, isCopy: this.isCopy(shard, each) })),
       voterCount,
@@ -229,12 +183,13 @@ export class DigestChecks implements BackgroundTask {
     if (verdict.kind === 'equal') {
       // Equal replicas prove nothing during a dispute. A snapshot may have replaced the right copy.
       const equal = pass.equal && allAnswered && disputes.dispute === undefined;
-      if (equal && part.next === undefined) this.proofs.set(shard, proof);
+      if (equal && part.next === undefined) this.proofs.add(shard, proof);
       return { shard, start: part.next, equal, allAnswered, proof, agreed: part };
     }
     let { next } = part;
     // After an upgrade, every replica may have a few wrong rows. Removing the first odd replica would leave no majority for the others.
-    const needsAll = verdict.kind === 'no-majority' || disputes.dispute !== undefined || this.isOwedAfterUpgrade(shard);
+    const needsAll =
+      verdict.kind === 'no-majority' || disputes.dispute !== undefined || this.proofs.isOwedAfterUpgrade(shard);
     if (needsAll && this.node.routing.store.supports('disputed-rows'))
       next = await disputes.record(() => this.list(shard, start));
     else if (verdict.kind === 'outvoted') await this.expel(shard, verdict);
@@ -255,10 +210,7 @@ export class DigestChecks implements BackgroundTask {
     for (const { nodeId, replicaId } of verdict.odd) {
       this.ports.log.error(
         'a replica differs from the majority and will be rebuilt; check the disk and memory of its node',
-        {
-          shard,
-          nodeId,
-        },
+        { shard, nodeId },
       );
       await this.node.router.request(shard, { kind: 'expel', shard, replicaId });
     }
@@ -272,16 +224,6 @@ export class DigestChecks implements BackgroundTask {
       'the replicas of a shard differ, and no majority agrees, so all are kept; run "synod upgrade finalize", then "synod disputes"',
       { shard, digests: hashes.join(', ') },
     );
-  }
-
-  private isOwedAfterUpgrade(shard: ShardId): boolean {
-    const { settings } = this.node.routing.store;
-    return settings.comparesAfterUpgrade === true && this.findingsOf(shard).comparedAfterUpgrade !== true;
-  }
-
-  private voterIdsOf(shard: ShardId): number[] {
-    const members = this.node.replicas.groups.get(shard)?.configuration.members ?? [];
-    return members.filter(({ learner }) => !learner).map(({ replicaId }) => replicaId);
   }
 
   private isDisputed(shard: ShardId): boolean {
@@ -302,7 +244,7 @@ export class DigestChecks implements BackgroundTask {
   private isCopy(shard: ShardId, { snapshotThrough }: { readonly snapshotThrough: number }): boolean {
     // The previous release does not report its snapshots, so any replica may be a copy during an upgrade.
     if (!this.node.routing.store.supports('outvoting')) return true;
-    return snapshotThrough > this.verifiedThrough(shard);
+    return snapshotThrough > this.proofs.verifiedThrough(shard);
   }
 
   /** Waits for some time. Never resolves after `stop`. */

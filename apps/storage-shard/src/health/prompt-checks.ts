@@ -13,7 +13,7 @@ const PASSES_MAX = 2;
 const RETRY_US = 2_000_000;
 
 /**
- * Task that compares a whole shard at full speed when the periodic comparison would come too late: after a replica has become a voter,
+ * Task that compares a whole shard at full speed when the periodic comparison would come too late: after a voter was added or rebuilt,
  * after an upgrade, and when rows are disputed. Also carries out settlements. The shard's report and rows tell what is due, so the next
  * leader takes over.
  */
@@ -41,7 +41,7 @@ export class PromptChecks implements BackgroundTask {
       this.advance(shard, disputes).then(() => {
         this.busy.delete(shard);
         // Only success lets the next shard begin at once, so that a failure cannot cause a busy loop.
-        if (disputes.dispute === undefined && !this.digests.isOwed(shard)) this.tick();
+        if (disputes.dispute === undefined && !this.digests.proofs.isOwed(shard)) this.tick();
       }, this.options.failed);
     }
   }
@@ -62,7 +62,7 @@ export class PromptChecks implements BackgroundTask {
     if (dispute !== undefined && (dispute.ruling !== undefined || !isComplete)) return true;
     if (
       dispute === undefined &&
-      (!this.digests.isOwed(shard) || this.digests.isBusy(shard) || this.busy.size >= PASSES_MAX)
+      (!this.digests.proofs.isOwed(shard) || this.digests.isBusy(shard) || this.busy.size >= PASSES_MAX)
     )
       return false;
     const retryAtUs = this.retryAtUs.get(shard);

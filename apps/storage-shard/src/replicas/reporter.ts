@@ -67,7 +67,7 @@ export class Reporter implements BackgroundTask {
       bytes,
       sentBytes,
       comparing: this.mover.compares(shard) || undefined,
-      ...this.digests.findingsOf(shard),
+      ...this.digests.proofs.findingsOf(shard),
     };
     if (supersedes(report, published)) this.publish(group, report).catch(this.options.failed);
   }

@@ -120,12 +120,12 @@ async function awaitVerdict({ cluster }: Scene, rows: readonly WrongRow[]): Prom
   const shard = rows[0]?.shard ?? 0;
   const replicas = (): Machine[] => cluster.storage.filter(({ host }) => host?.groups.has(shard));
   const isUnnoticeable = (row: WrongRow): boolean =>
-    !row.isRecorded && replicas().every((machine) => row.isOn(machine));
+    !row.isRecorded && replicas().length >= cluster.shape.storage && replicas().every((machine) => row.isOn(machine));
   const isGone = (row: WrongRow): boolean => !cluster.storage.some((machine) => row.isOn(machine));
   const isDisputed = (): boolean => replicas().some(({ host }) => host?.replicas.hosts.get(shard)?.disputes.dispute);
   await world.run(() => {
     for (const row of rows) row.observe();
-    return rows.every(isGone) && !isDisputed();
+    return rows.every((row) => isGone(row) || isUnnoticeable(row)) && !isDisputed();
   }, VERDICT_US);
   if (isDisputed()) throw new Broken('liveness', 'dispute-is-settled', `shard ${shard} still has a dispute`);
   for (const row of rows.filter((each) => !isGone(each))) {
