@@ -177,6 +177,19 @@ tests:
         eval_time: 3m
         exp_samples: [{ labels: '{node="a"}', value: 1 }]
 
+  - name: a dispute stays open; in another cluster a majority settles it
+    interval: 1m
+    input_series:
+      - { series: 'synod_shards_disputed{cluster="a"}', values: 2x30 }
+      - { series: 'synod_shards_disputed{cluster="b"}', values: 1 0x30 }
+    promql_expr_test:
+      - expr: &SynodRowsDisputed sum by (cluster) (ALERTS{alertname="SynodRowsDisputed", alertstate="firing"})
+        eval_time: 0m
+        exp_samples: []
+      - expr: *SynodRowsDisputed
+        eval_time: 2m
+        exp_samples: [{ labels: '{cluster="a"}', value: 1 }]
+
   - name: a comparison outvotes a replica; other comparisons find no difference
     interval: 1m
     input_series:

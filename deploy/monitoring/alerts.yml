@@ -128,8 +128,18 @@ groups:
         annotations:
           summary: 'The replicas of a shard differ, and no majority agrees.'
           action: >-
-            The log of {{ $labels.node }} names the shard. Start any missing replica. If all replicas run, restore a
-            backup. See "The disk of a storage node" in docs/operations.md.
+            The log of {{ $labels.node }} names the shard. Start any missing replica, and run `synod disputes`.
+            See "The disk of a storage node" in docs/operations.md.
+
+      - alert: SynodRowsDisputed
+        expr: max by (cluster) (synod_shards_disputed) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} shards do not serve rows in which their replicas differ.'
+          action: >-
+            Start any missing replica. Look at the rows with `synod disputes`, and name the node with the right copy:
+            `synod disputes settle NODE`.
 
       - alert: SynodReplicaOutvoted
         expr: sum by (cluster, node) (increase(synod_digest_checks_total{result="outvoted"}[1h])) > 0

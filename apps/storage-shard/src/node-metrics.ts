@@ -1,4 +1,4 @@
-import { LOGICAL_BITS, remainingMoves, type StoreState, underReplicated } from '@synod/metadata';
+import { disputedShards, LOGICAL_BITS, remainingMoves, type StoreState, underReplicated } from '@synod/metadata';
 import type { Metrics } from '@synod/service-kit';
 import type { StorageNode } from './node';
 
@@ -19,6 +19,7 @@ export function exposeNode(metrics: Metrics, node: StorageNode): void {
       return store === undefined ? [] : [{ labels: {}, value: list(store).length }];
     });
   ofStore('synod_shards_under_replicated', 'Shards of the cluster with too few running replicas.', underReplicated);
+  ofStore('synod_shards_disputed', 'Shards of the cluster whose replicas differ without a majority.', disputedShards);
   ofStore('synod_moves_remaining', 'Running and waiting moves of replicas in the cluster.', remainingMoves);
   type Status = ReturnType<StorageNode['statuses']>[number];
   const perGroup = (name: string, help: string, value: (status: Status) => number): void =>

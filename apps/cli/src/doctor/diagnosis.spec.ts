@@ -82,6 +82,20 @@ it.each<[string, Facts]>([
   ['problem under-replicated: 2 of 2 shards', withStore(aStore([1, 2]))],
   ['problem shards-unavailable: 2 of 2 shards', withStore(aStore([1]))],
   ['problem no-shards: The store has no shards yet. It has 2', withStore({ ...aStore([1, 2]), shards: [] })],
+  [
+    'problem rows-disputed: The replicas of 2 of 2 shards differ',
+    withStore({
+      ...aStore(),
+      shards: aStore().shards.map((each) => ({
+        ...each,
+        report: { ...each.report, dispute: { keys: 1, wholeShard: false } },
+      })),
+    }),
+  ],
+  [
+    'warning comparison-pending: 2 of 2 shards',
+    withStore({ ...aStore(), settings: { ...aStore().settings, comparesAfterUpgrade: true } }),
+  ],
   ['problem disk-full: The disk of storage-shard-1', withStore(aStore(undefined, { full: true }))],
   [
     'warning disk-nearly-full: The disk of storage-shard-1 has 3 GiB',

@@ -8,6 +8,7 @@ import { NO_BALLOT } from '@synod/paxos';
 import { openDisk, type PointTransaction, silentLog } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { NodeStorage } from '../disk/node-storage';
+import { Dispute, DISPUTE_ROW, Subjects } from '../disputes/dispute';
 import { WAL_FOLDER } from '../health/disk-recovery';
 import { groupOf, prefixOf } from '../shard-groups';
 import { RowKeys, ShardMemory, ShardRowsWriter } from '../state/shard-rows';
@@ -88,6 +89,12 @@ describe('the choice of copies', () => {
       await aFolder('b', { applied: { 0: 8, 1: 3, 3: 1 } }),
     ];
     expect(await rescued(folders)).toMatchObject({ nodes: ['a', 'b', 'a', 'b'], rows: ALL, shardCount: 4 });
+  });
+
+  it('a copy with an open dispute comes with a warning', async () => {
+    const row = new Dispute(2, new Subjects(['kkey/1'])).encode();
+    await rescued([await aFolder('a', { write: (rows) => rows.put(Buffer.concat([prefixOf(2), DISPUTE_ROW]), row) })]);
+    expect(warnings).toEqual([expect.stringContaining('the replicas of shard 2 differed')]);
   });
 
   it('a node that has found corruption loses against an equally recent one', async () => {

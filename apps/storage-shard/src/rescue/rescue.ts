@@ -72,6 +72,11 @@ export async function rescue(folders: readonly StoppedFolder[], options: RescueO
       `the folders have no readable copy of ${shardsText(missingShards)} (of ${shardCount}); add the folders of other nodes with --data-dir, or save the rest with --allow-missing-shards`,
     );
   }
+  for (const { copy, folder } of best.filter((each) => each.copy.isDisputed)) {
+    options.warn(
+      `the replicas of shard ${copy.shard} differed, and no operator had named the right copy; the backup has the rows of ${folder.nodeId}, which may be wrong; to use another node's rows, leave out ${folder.name}`,
+    );
+  }
   const tears = await findTears(copies);
   const inDoubt = await resolveInDoubt(copies);
   const rollback = options.allowPartialTransactions === true ? undefined : await rollbackFor(tears, copies);

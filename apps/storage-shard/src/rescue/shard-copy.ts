@@ -63,6 +63,11 @@ export class ShardCopy {
     return this.machine.rows;
   }
 
+  /** Whether the shard had stopped serving rows in which its replicas differ. */
+  get isDisputed(): boolean {
+    return this.machine.dispute !== undefined;
+  }
+
   get highestTs(): Timestamp {
     return this.machine.highestTs;
   }
