@@ -58,6 +58,19 @@ it('an erased replica, a replaced disk, a second copy and a truncated log make n
   for (const other of [erased, replaced, one, truncated]) expect(continued(one, other).hasQuorum).toBe(false);
 });
 
+it('a joint configuration needs a majority of the old and of the new voters', async () => {
+  const joint = [undefined, undefined, 'removed', 'promoted'] as const;
+  const members = joint.map((change, at) => ({
+    ...memberOf(at + 1),
+    learner: false,
+    ...(change && { joint: change }),
+  }));
+  store.transaction((transaction) => writeConfiguration(transaction, GROUP, { version: 2, highestId: 4, members }));
+  const one = await logOf(memberOf(1));
+  expect(continued(one, await logOf(memberOf(3))).hasQuorum).toBe(false);
+  expect(continued(one, await logOf(memberOf(2))).hasQuorum).toBe(true);
+});
+
 it('a learner does not count towards a quorum', async () => {
   const { members } = initialConfiguration(MEMBERS);
   const configuration = { version: 1, highestId: 4, members: [...members, { ...memberOf(4), learner: true }] };

@@ -1,5 +1,6 @@
 import {
   changeIn,
+  hasQuorum,
   initialConfiguration,
   type ReplicaRecord,
   survivingEntries,
@@ -110,9 +111,4 @@ export function survivingLog(store: PointReader, group: GroupId, logs: readonly 
     ...entries.flatMap(({ value }) => changeIn<GroupMember>(value) ?? []),
   ];
   return { state, entries, hasQuorum: configurations.every((each) => hasQuorum(each, isWitness)) };
-}
-
-function hasQuorum({ members }: GroupConfiguration, counts: (member: GroupMember) => boolean): boolean {
-  const voters = members.filter(({ learner }) => !learner);
-  return 2 * voters.filter(counts).length > voters.length;
 }
