@@ -1,7 +1,7 @@
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { shardOf } from '@synod/consistent-hashing';
-import { eventually } from '@synod/harness';
+import { eventually, synod } from '@synod/harness';
 import { type DoomedCluster, withDoomedCluster } from './disaster/doomed-cluster';
 
 const STORAGE = ['storage-shard-1', 'storage-shard-2', 'storage-shard-3'];
@@ -10,7 +10,7 @@ const COMMAND = 'backup save FOLDER --data-dir';
 /** Waits until the doctor reports a problem, and until both the doctor and the log of a storage node name the way out. */
 async function expectAdvice(cluster: DoomedCluster, problem: string): Promise<void> {
   await eventually('the advice of the doctor', async () => {
-    const { output } = await cluster.place.synod(['doctor']);
+    const { output } = await synod(['doctor', '--data', cluster.place.data]);
     return output.includes(problem) && output.includes(COMMAND);
   });
   await eventually('the advice in the log', () => cluster.logOf('storage-shard-3').includes(COMMAND));
