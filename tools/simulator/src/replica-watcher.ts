@@ -11,7 +11,7 @@ import {
   fencingBallotOf,
   type Vote,
 } from '@synod/paxos';
-import type { GroupMember, Member, RecoveredState, ReplicationObserver } from '@synod/groups';
+import type { GroupMember, Member, RecoveredState, ReplicaStep, ReplicationObserver } from '@synod/groups';
 import { type ClusterFacts, ToleranceCheck } from './tolerance-check';
 
 /** Paxos promises and votes that a replica has sent. The replica must still have them after a crash. */
@@ -22,6 +22,8 @@ interface Vouched {
 
 /** Listener through which an additional checker observes the logs of the Paxos groups. */
 export interface LogListener {
+  /** Observes each input of a replica, with its effects. */
+  stepped?(group: string, by: Member, step: ReplicaStep): void;
   /** Observes a vote after the voter has synced it to disk. */
   voted(group: string, by: Member, vote: Pick<Vote, 'instance' | 'ballot'>): void;
   /** Observes each log entry once, when the first replica applies the entry. */
@@ -71,6 +73,10 @@ export class ReplicaWatcher implements ReplicationObserver {
     }
   }
 
+  stepped(group: string, by: Member, step: ReplicaStep): void {
+    this.listener?.stepped?.(group, by, step);
+  }
+
   applied(group: string, by: Member, delivery: Delivery): void {
     const { instance, value, commands } = delivery;
     const hash = createHash('sha1').update(`${commands.length} take effect `);
@@ -81,9 +87,9 @@ export class ReplicaWatcher implements ReplicationObserver {
     if (known === undefined) {
       this.canonical.set(place, digest);
       this.appliedFirst(group, delivery);
-      this.listener?.chosen(group, by, delivery);
       const configuration = changeIn<GroupMember>(value);
       if (configuration !== undefined) this.tolerance.chosen(group, configuration);
+      this.listener?.chosen(group, by, delivery);
     } else invariant(known === digest, 'one-command-per-instance', () => `${place} differs on ${by.nodeId}`);
   }
 

@@ -18,6 +18,7 @@ import type {
 import { ConfigurationDurability } from './configuration-durability';
 import { HostedGroupStatus } from './group-status';
 import { otherSlot, slotPrefix, type GroupState } from './disk/group-states';
+import type { ReplicationObserver } from './options';
 import type { ReplicationSpans } from './replication-spans';
 import { SuspendDetector } from './peers/suspend-detector';
 
@@ -252,7 +253,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
    * Passes all inputs of this event-loop turn to the Paxos replica.
    * @returns the effects of each input, in order
    */
-  step(): Effects[] {
+  step(observer?: ReplicationObserver): Effects[] {
     this.closeBatch();
     if (this.readers.length > 0) {
       this.reads.set(this.nextToken, this.readers);
@@ -265,11 +266,16 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
       if (this.suspendDetector.hasSuspended()) this.inputs.unshift({ kind: 'clock-unreliable' });
       this.inputs.unshift({ kind: 'time', nowUs: this.clock.monotonicUs() });
     }
-    const before = this.replica.chosenThrough;
-    const effects = this.inputs.map((input) => this.replica.step(input));
+    const { replica } = this;
+    const before = replica.chosenThrough;
+    const all = this.inputs.map((input) => {
+      const effects = replica.step(input);
+      observer?.stepped?.(this.bootstrap.group, this.self, { input, effects, replica });
+      return effects;
+    });
     this.inputs.length = 0;
     this.durability.stepped(before);
-    return effects;
+    return all;
   }
 
   /** Applies chosen log entries in order, inside the store transaction of this event-loop turn. */

@@ -24,6 +24,7 @@ export {
   type LogLimits,
   type MoveOptions,
   type RecoveredState,
+  type ReplicaStep,
   type ReplicaHostOptions,
   type ReplicaHostPorts,
   type ReplicationObserver,

@@ -6,6 +6,9 @@ import {
   type Envelope,
   type Instance,
   type ReplicaRecord,
+  Effects,
+  Input,
+  Replica,
 } from '@synod/paxos';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
 import type { GroupId, Member, GroupConfiguration } from './api';
@@ -86,10 +89,19 @@ export interface RecoveredState {
   readonly configuration: GroupConfiguration;
 }
 
+/** Input of a replica with its effects, and the replica's state afterwards. */
+export interface ReplicaStep {
+  readonly input: Input;
+  readonly effects: Effects;
+  readonly replica: Pick<Replica, 'role' | 'configuration' | 'chosenThrough'>;
+}
+
 /** Callbacks for the checkers of the simulation. */
 export interface ReplicationObserver {
   /** Called for each outgoing message that may be sent only after its log record is durable, such as a vote. */
   vouched(group: GroupId, from: Member, envelope: Envelope): void;
+  /** Called after a replica has processed one input. */
+  stepped?(group: GroupId, by: Member, step: ReplicaStep): void;
   applied(group: GroupId, by: Member, delivery: Delivery): void;
   /** Called at a restart, before the replica starts. */
   recovered(group: GroupId, by: Member, records: readonly ReplicaRecord[], rebuilt: RecoveredState): void;

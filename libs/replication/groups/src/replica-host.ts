@@ -327,7 +327,7 @@ export class ReplicaHost {
   }
 
   private runTurn(): void {
-    const stepped = [...this.dirty].map((group) => ({ group, effects: group.step() }));
+    const stepped = [...this.dirty].map((group) => ({ group, effects: group.step(this.options.observer) }));
     this.dirty.clear();
 
     const records: LoggedRecord[] = [];

@@ -1,4 +1,4 @@
-import type { GroupConfiguration, GroupId, GroupMember, Member } from '@synod/groups';
+import type { GroupConfiguration, GroupId, GroupMember, Member, ReplicaStep } from '@synod/groups';
 import { invariant } from '@synod/invariant';
 import { changeIn, type Delivery, formatBallot, type Vote, voters } from '@synod/paxos';
 import type { Cancel } from '@synod/runtime';
@@ -6,6 +6,7 @@ import type { World } from '@synod/simulation';
 import type { LogListener } from '../replica-watcher';
 import { checkShardDigests } from '../state-check';
 import { membersText, voterSets } from '../tolerance-check';
+import { QuorumCheck } from './quorum-check';
 
 /** Membership change that a shard's Paxos group has just chosen. */
 export interface MemberChange {
@@ -24,6 +25,7 @@ export interface MemberChange {
  *   on the lost disk and another on the new disk.)
  * - `never-below-wanted-voters`: a voter leaves only if enough voters remain.
  * - `demoted-before-erased`: replicas join and leave as learners.
+ * - those of `QuorumCheck`.
  */
 export class MemberWatcher implements LogListener {
   /** Newest chosen configuration of each shard. A shard is checked only after it has an entry here. */
@@ -36,6 +38,7 @@ export class MemberWatcher implements LogListener {
   promotions = 0;
   /** Votes for each log position. */
   private readonly votes = new Map<string, { readonly replicaId: number; readonly ballot: string }[]>();
+  private readonly quorums = new QuorumCheck();
   private readonly listeners = new Set<(change: MemberChange) => void>();
 
   constructor(private readonly world: World) {}
@@ -43,6 +46,10 @@ export class MemberWatcher implements LogListener {
   onChange(listener: (change: MemberChange) => void): Cancel {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
+  }
+
+  stepped(group: GroupId, { replicaId }: Member, step: ReplicaStep): void {
+    this.quorums.stepped(group, replicaId, step);
   }
 
   voted(group: GroupId, { replicaId }: Member, { instance, ballot }: Pick<Vote, 'instance' | 'ballot'>): void {

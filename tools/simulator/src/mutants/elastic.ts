@@ -10,7 +10,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     replace: `const left = this.members.voterIds.filter((id) => !voters(next).includes(id));
       this.members = this.membersOf(next);
       for (const id of left) this.members.bits.set(id, 1 << 30);`,
-    killedBy: ['chosen-by-a-majority'],
+    killedBy: ['chosen-by-a-majority', 'elected-by-a-quorum', 'confirmed-by-a-quorum'],
     seed: 1,
   },
   {
@@ -40,7 +40,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     file: 'libs/algorithms/paxos/src/members.ts',
     find: 'return answers | (this.bits.get(id) ?? NO_ANSWERS);',
     replace: 'return answers | (this.bits.get(id) ?? (this.learners.includes(id) ? 1 << 30 : NO_ANSWERS));',
-    killedBy: ['chosen-by-a-majority'],
+    killedBy: ['chosen-by-a-majority', 'elected-by-a-quorum', 'confirmed-by-a-quorum'],
     seed: 1,
   },
   {

@@ -5,13 +5,14 @@ import { ELASTIC_MUTANTS } from './elastic';
 import { FORGETTING_MUTANTS } from './forgetting';
 import { HEALING_MUTANTS } from './healing';
 import { JOBS_MUTANTS } from './jobs';
+import { JOINT_MUTANTS } from './joint';
 import type { Mutant } from './mutant';
 import { STORE_MUTANTS } from './store';
 import { USERS_MUTANTS } from './users';
 
 export type { Mutant };
 
-/** All mutants. Each area of the simulation has one file in this folder. */
+/** All mutants. Each area of the simulation has one file in this folder; `joint.ts` spans three areas. */
 export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
   ...CLUSTER_MUTANTS,
@@ -19,6 +20,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...USERS_MUTANTS,
   ...HEALING_MUTANTS,
   ...ELASTIC_MUTANTS,
+  ...JOINT_MUTANTS,
   ...BACKUP_MUTANTS,
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
