@@ -252,7 +252,7 @@ export const LESSONS_EN: Words['lessons'] = {
       ],
       [
         'Copy the data',
-        'A learner has caught up, and has become a voter. For a moment its shard has four voters, counting the leader.',
+        'A learner has caught up, and takes the vote of the old replica. For a moment its shard needs a majority of the old voters and a majority of the new ones.',
       ],
       [
         'Finish the moves',
