@@ -30,7 +30,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: 'this.changeMustWait(value) || this.removalMustWait(value)',
     replace: 'this.changeMustWait(value)',
     killedBy: ['removed-is-not-needed'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'joint-elects-with-one-majority',
@@ -60,7 +60,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: '? nextAction : nextSingleAction',
     replace: '? nextSingleAction : nextSingleAction',
     killedBy: ['tolerance-never-drops'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'outvoted-voter-removed',
