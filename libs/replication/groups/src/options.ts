@@ -6,9 +6,9 @@ import {
   type Envelope,
   type Instance,
   type ReplicaRecord,
-  Effects,
-  Input,
-  Replica,
+  type Effects,
+  type Input,
+  type Replica,
 } from '@synod/paxos';
 import type { Clock, Disk, Log, PointStore, Probes, Random, Timers, Tracer, Transport } from '@synod/runtime';
 import type { GroupId, Member, GroupConfiguration } from './api';
