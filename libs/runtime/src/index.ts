@@ -7,6 +7,7 @@ export {
   STORE_KEY_BYTES_MAX,
   type Entry,
   type ForwardRange,
+  type KeyRange,
   type PointReader,
   type PointSnapshot,
   type PointStore,
@@ -14,7 +15,7 @@ export {
   readRange,
   withSnapshot,
 } from './point-store';
-export { type KeyRange, type Store, type StoreReader, type StoreSnapshot, type StoreTransaction } from './store';
+export { type Store, type StoreReader, type StoreSnapshot, type StoreTransaction } from './store';
 export type { Codec, Connection, ConnectionHandler, Protocol, Traffic, Transport } from './transport';
 export { posesAs, type Caller, type Identify, type TokenSource } from './caller';
 export type { CalledMethod, CallOptions, Channels, ClientStream, StreamHandler } from './channels';

@@ -11,12 +11,14 @@ export interface Entry {
 export interface ForwardRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
-  /** Hint for the number of entries that the caller will probably read. The store avoids prefetching more. */
-  readonly expectedCount?: number;
   /** Maximum number of entries to return. If absent, all entries are returned. */
   readonly limit?: number;
-  /** Number of bytes to fetch from the disk at a time. Each fetch waits for a turn of the event loop, which is slow on a busy node. */
-  readonly readAheadBytes?: number;
+}
+
+/** Range of keys that can be read in either direction. */
+export interface KeyRange extends ForwardRange {
+  /** True to read from the last key to the first. */
+  readonly reverse?: boolean;
 }
 
 /** Read access to single keys. The caller may keep and change the returned buffers. */
@@ -37,7 +39,7 @@ export interface PointTransaction extends PointReader {
 /** Read-only view of a store at one moment. The caller must release the snapshot, because it keeps old data in memory and on disk. */
 export interface PointSnapshot extends PointReader {
   /** Returns the entries of a range in order. Read them with `for await`. */
-  range(range: ForwardRange): AsyncIterable<Entry> | Iterable<Entry>;
+  range(range: KeyRange): AsyncIterable<Entry> | Iterable<Entry>;
   /** Releases the snapshot. Every later read from the snapshot throws. Repeated calls of `release` do nothing. */
   release(): void;
 }
@@ -81,7 +83,7 @@ export async function withSnapshot<T>(store: PointStore, read: (snapshot: PointS
 }
 
 /** Returns the entries that a range contains at the time of the call. The entries must fit into memory. */
-export function readRange(store: PointStore, range: ForwardRange): Promise<Entry[]> {
+export function readRange(store: PointStore, range: KeyRange): Promise<Entry[]> {
   return withSnapshot(store, async (snapshot) => {
     const entries: Entry[] = [];
     for await (const entry of snapshot.range(range)) entries.push(entry);

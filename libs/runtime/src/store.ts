@@ -1,10 +1,4 @@
-import type { Entry, ForwardRange, PointReader, PointSnapshot, PointStore, PointTransaction } from './point-store';
-
-/** Range of keys that can be read in either direction. */
-export interface KeyRange extends ForwardRange {
-  /** True to read from the last key to the first. */
-  readonly reverse?: boolean;
-}
+import type { Entry, KeyRange, PointReader, PointSnapshot, PointStore, PointTransaction } from './point-store';
 
 /** Synchronous read access to keys and ranges. */
 export interface StoreReader extends PointReader {

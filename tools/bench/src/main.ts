@@ -4,6 +4,7 @@ import { plannerArea } from './planner/area';
 import { playgroundArea } from './playground/area';
 import { rpcArea } from './rpc/area';
 import { elasticArea } from './store/elastic-area';
+import { engineArea } from './store/engine-area';
 import { secureArea } from './store/secure-area';
 import { storeArea } from './store/store-area';
 import { txnArea } from './store/txn-area';
@@ -14,6 +15,7 @@ const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: str
   rpc: rpcArea,
   consensus: (say, rows) => consensusArea(say, new RegExp(rows)),
   store: (say, rows) => storeArea(say, new RegExp(rows)),
+  engine: (say, keys) => engineArea(say, keys === '' ? 3_000_000 : Number(keys)),
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows)),
   elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),

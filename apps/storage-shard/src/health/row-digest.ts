@@ -31,11 +31,7 @@ export async function digestRows(
   prefix: Buffer,
   start: Buffer,
 ): Promise<RowsDigest> {
-  const range = {
-    start: Buffer.concat([prefix, start]),
-    end: prefixEnd(prefix) as Buffer,
-    readAheadBytes: DIGEST_BYTES,
-  };
+  const range = { start: Buffer.concat([prefix, start]), end: prefixEnd(prefix) as Buffer };
   const hash = new SetHash();
   let bytes = 0;
   for await (const { key, value } of earlierRows(snapshot, earlier, range)) {

@@ -26,11 +26,6 @@ export class Change {
     return this.block.subarray(this.valueStart, this.end);
   }
 
-  /** Returns the key followed by the value. The result shares memory with the memtable. */
-  keyAndValue(): Buffer {
-    return this.block.subarray(this.keyStart, this.end);
-  }
-
   /** Returns a copy of the value, or undefined for a removal. */
   copyValue(): Buffer | undefined {
     if (this.isRemoval) return undefined;

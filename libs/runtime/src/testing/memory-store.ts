@@ -1,6 +1,6 @@
 import BTree from 'sorted-btree';
-import type { Entry } from '../point-store';
-import type { KeyRange, Store, StoreSnapshot, StoreTransaction } from '../store';
+import type { Entry, KeyRange } from '../point-store';
+import type { Store, StoreSnapshot, StoreTransaction } from '../store';
 
 /** In-memory store for tests. Writes count as durable immediately. If a transaction throws, all its changes are undone. */
 export class MemoryStore implements Store {

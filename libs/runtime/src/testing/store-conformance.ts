@@ -1,6 +1,13 @@
 import { compareBytes, successor } from '../byte-order';
-import { type Entry, type PointSnapshot, type PointStore, readRange, STORE_KEY_BYTES_MAX } from '../point-store';
-import { type KeyRange, type Store, type StoreReader } from '../store';
+import {
+  type Entry,
+  type KeyRange,
+  type PointSnapshot,
+  type PointStore,
+  readRange,
+  STORE_KEY_BYTES_MAX,
+} from '../point-store';
+import { type Store, type StoreReader } from '../store';
 
 /** Contract test fixture: a store and a function that simulates a power cut. */
 export interface StoreBench<S = Store> {

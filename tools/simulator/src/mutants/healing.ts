@@ -162,4 +162,25 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     killedBy: ['replicas-agree'],
     seed: 5,
   },
+  {
+    name: 'block-is-not-verified',
+    area: 'healing',
+    breaks: 'A read uses no byte of a table before its checksum is verified.',
+    file: 'libs/replication/store/src/tables/table.ts',
+    find: 'this.verifyBlocks(blocks, filled === size ? target : target.subarray(0, filled));',
+    replace: '',
+    killedBy: ['key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
+    seed: 6,
+  },
+  {
+    name: 'damaged-row-is-absent',
+    area: 'healing',
+    breaks: 'A damaged replica gives the right answer or none, and "absent" is an answer too.',
+    file: 'libs/replication/store/src/tables/table.ts',
+    find: 'const bytes = this.read({ low: block, high: block + 1 }, scratch);',
+    replace:
+      'let bytes; try { bytes = this.read({ low: block, high: block + 1 }, scratch); } catch { return undefined; }',
+    killedBy: ['key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
+    seed: 6,
+  },
 ];

@@ -207,7 +207,7 @@ export class Versions {
     return withSnapshot(store, async (snapshot) => {
       const entries: ScanEntry[] = [];
       let [bytes, visits] = [0, 0];
-      const range = { ...this.keys.newestRange(start, end), expectedCount: limit + 1 };
+      const range = this.keys.newestRange(start, end);
       for await (const { key: stored, value: row } of snapshot.range(range)) {
         const key = this.keys.keyOfNewest(stored);
         if (entries.length >= limit || bytes >= bytesMax || visits >= VISITS_MAX) return { entries, resume: key };
