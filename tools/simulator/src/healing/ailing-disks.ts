@@ -1,20 +1,18 @@
 import { SynodError } from '@synod/runtime';
 import { RestartRequested } from '@synod/service-kit';
-import { type Draws, SimFile, type SimNode } from '@synod/simulation';
+import type { SimNode } from '@synod/simulation';
 import { DiskWatch, type WatchedFolder } from '../../../../apps/storage-shard/src/disk/disk-watch';
 import { checkLog, recoverDisk } from '../../../../apps/storage-shard/src/health/disk-recovery';
 import { StorageNode } from '../../../../apps/storage-shard/src/node';
 import type { StorageNodeOptions } from '../../../../apps/storage-shard/src/node-options';
 import type { SimulatedCluster } from '../simulated-cluster';
-import { type Engine, type OpenEngine, TABLES_FOLDER } from '../storage-engine';
+import type { Engine, OpenEngine } from '../storage-engine';
 
 export type Machine = SimNode<StorageNode>;
 
 const RESERVE_BYTES = 1 << 20;
 /** Pause between two scrubs of a store. */
 const SCRUB_PERIOD_US = 2_000_000;
-/** Size of the checksum at the end of an index, and of the fields around it. These bytes of a table are never part of a block. */
-const INDEX_TAIL_BYTES = 10;
 
 /**
  * Simulated data folders of the storage nodes. The engine, its scrub and the reaction to damage are production code. This class stands in
@@ -36,20 +34,6 @@ export class AilingDisks {
   /** Returns the options with which a machine's latest process has started. */
   optionsOf({ name }: Machine): StorageNodeOptions {
     return this.started.get(name) as StorageNodeOptions;
-  }
-
-  /**
-   * Flips bits in each table of a machine's store. Tells the node nothing.
-   * @param place `index` for bytes that only a scrub or a start reads; `anywhere` for rows too
-   */
-  rotStore(machine: Machine, place: 'index' | 'anywhere', draws: Draws): void {
-    for (const [name, file] of machine.disk.folders.folder([TABLES_FOLDER])?.seen ?? []) {
-      // A table that is being written has no index yet.
-      if (!name.endsWith('.table') || !(file instanceof SimFile) || file.readSynced(0, file.size).length === 0)
-        continue;
-      if (place === 'index') file.rot(file.size - 1 - draws.below(INDEX_TAIL_BYTES));
-      else for (let at = draws.below(64); at < file.size; at += 1 + draws.below(512)) file.rot(at);
-    }
   }
 
   private async create(base: Omit<StorageNodeOptions, 'store'>, open: OpenEngine): Promise<StorageNode> {

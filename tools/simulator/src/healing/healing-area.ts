@@ -11,7 +11,8 @@ import { ListAppend } from '../workload/list-append';
 import type { ClientHost } from '../workload/workload';
 import { AilingDisks, type Machine } from './ailing-disks';
 import { divergence, spreadingDivergence, upgradedDivergence } from './divergence';
-import { fullDisk, impostor, rottenLog, rottenRows, rottenStore, type Scene } from './incidents';
+import { fullDisk, impostor, rottenLog, type Scene } from './incidents';
+import { rottenRows, rottenStore } from './rotten-tables';
 
 const INCIDENTS = [
   impostor,

@@ -23,10 +23,7 @@ export interface Scene {
 }
 
 /** Time for which a healthy node stays down while another node is corrupt. The corrupt node must not start its repair in this time. */
-const TEMPTATION_US = 8_000_000;
-/** Time after which bits are flipped again, if the node has noticed nothing. */
-const ROT_US = 1_000_000;
-const ROT_ROUNDS_MAX = 20;
+export const TEMPTATION_US = 8_000_000;
 
 /**
  * Flips bits in a stopped node's log. Some runs also kill a second node, and check that the corrupt data folder is not replaced while that
@@ -45,52 +42,6 @@ export async function rottenLog({ cluster, run, draws, victim, neighbour, storm 
   }
   await storm();
   if (hasRotted) await run.until('corrupt-disk-heals', isReplaced);
-}
-
-/** Flips bits that only the scrub of a running node finds, while a second node is down or also corrupt. */
-export async function rottenStore(scene: Scene): Promise<void> {
-  const { cluster, disks, run, draws, victim, neighbour, storm } = scene;
-  await storm();
-  const corrupt = draws.chance(1, 2) ? [victim, neighbour] : [victim];
-  const folders = corrupt.map((machine) => watchFolder(cluster, machine));
-  await rot(scene, corrupt, 'index');
-  if (corrupt.length === 1) {
-    neighbour.kill('power');
-    if (await cluster.world.run(() => disks.recorded.size > 0, TEMPTATION_US))
-      throw new Broken('invariant', 'withdraws-when-spared', victim.name);
-    neighbour.start();
-  }
-  await run.until('corrupt-disk-heals', () => folders.every((isReplaced) => isReplaced()));
-}
-
-/**
- * Flips bits in the rows of a running node, which clients then read and change. The histories show whether a client got a wrong answer.
- * Some runs kill a second node, and check that the corrupt data folder is not replaced while that node is down.
- */
-export async function rottenRows(scene: Scene): Promise<void> {
-  const { cluster, run, draws, victim, neighbour, storm } = scene;
-  const isReplaced = watchFolder(cluster, victim);
-  await storm();
-  await rot(scene, [victim], 'anywhere');
-  if (draws.chance(1, 2) && !isReplaced()) {
-    neighbour.kill('power');
-    // The shards may have confirmed their majority just before.
-    await cluster.world.run(cluster.world.now + ROT_US);
-    if (!isReplaced() && (await cluster.world.run(isReplaced, TEMPTATION_US)))
-      throw new Broken('invariant', 'last-copy-stays', victim.name);
-    neighbour.start();
-  }
-  await run.until('corrupt-disk-heals', isReplaced);
-}
-
-/** Flips bits until each machine has noticed damage. A compaction may replace a table before anything has read the damaged part. */
-async function rot({ cluster, disks, draws }: Scene, machines: Machine[], place: 'index' | 'anywhere'): Promise<void> {
-  const unaware = (): Machine[] => machines.filter(({ name }) => !disks.alarmed.has(name));
-  for (let round = 0; unaware().length > 0; round++) {
-    if (round === ROT_ROUNDS_MAX) throw new Broken('liveness', 'damage-is-found', unaware()[0]?.name ?? '');
-    for (const machine of unaware()) disks.rotStore(machine, place, draws);
-    await cluster.world.run(() => unaware().length === 0, ROT_US);
-  }
 }
 
 /** Fills a storage node's disk, and frees the space later. All shards are affected, because the node has a replica of each. */
@@ -156,7 +107,7 @@ export async function impostor({ cluster, disks, run, draws, victim, storm }: Sc
 }
 
 /** Remembers a machine's current data folder. Returns a function that reports whether that folder has since been replaced. */
-function watchFolder(cluster: SimulatedCluster, { name }: Machine): () => boolean {
+export function watchFolder(cluster: SimulatedCluster, { name }: Machine): () => boolean {
   const before = cluster.incarnationOf(name);
   return () => cluster.incarnationOf(name) !== before;
 }

@@ -169,8 +169,8 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     file: 'libs/replication/store/src/tables/table.ts',
     find: 'this.verifyBlocks(blocks, filled === size ? target : target.subarray(0, filled));',
     replace: '',
-    killedBy: ['key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
-    seed: 6,
+    killedBy: ['blocks-are-checked', 'key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
+    seed: 7,
   },
   {
     name: 'damaged-row-is-absent',
@@ -180,7 +180,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'const bytes = this.read({ low: block, high: block + 1 }, scratch);',
     replace:
       'let bytes; try { bytes = this.read({ low: block, high: block + 1 }, scratch); } catch { return undefined; }',
-    killedBy: ['key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
-    seed: 6,
+    killedBy: ['blocks-are-checked', 'key-value-linearizable', 'key-value-in-timestamp-order', 'strictly-serializable'],
+    seed: 7,
   },
 ];
