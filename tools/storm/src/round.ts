@@ -50,6 +50,7 @@ export class Round {
       const healedMs = performance.now();
       await this.recover();
       recoveryMs = performance.now() - healedMs;
+      await this.repair();
       await patiently('the last operations and the final reads', load.finish());
     } catch (error) {
       if (!(error instanceof Stuck)) throw error;
@@ -71,9 +72,9 @@ export class Round {
     for (const { calmMs, lastsMs, fault } of lane) {
       await sleep(calmMs);
       const fromMs = performance.now();
-      const injected = await inject(this.cluster, fault);
+      const injected = await patiently(`the start of a ${fault.kind}`, inject(this.cluster, fault));
       await sleep(Math.max(0, fromMs + lastsMs - performance.now()));
-      const evidence = await injected.heal();
+      const evidence = await patiently(`the end of a ${fault.kind}`, injected.heal());
       this.onFault({ kind: fault.kind, what: injected.what, fromMs, untilMs: performance.now(), evidence });
     }
   }
@@ -87,6 +88,14 @@ export class Round {
       return this.load.idleSince(healedMs);
     });
     await untilReady(this.cluster);
+  }
+
+  /** Waits under load until no flipped bit is left in a store, and every shard has all its replicas in their places. */
+  private async repair(): Promise<void> {
+    const { cluster } = this;
+    await untilNone('damage and moves', () => patiently('the state of the store', cluster.unrepaired()));
+    await untilReady(cluster);
+    cluster.forgetDamage();
   }
 }
 

@@ -1,9 +1,12 @@
+import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../machines/cluster';
+import { Draws } from '@synod/simulation';
+import { CHECK_SECONDS, type Cluster } from '../machines/cluster';
 import { RESERVE_BYTES } from '../machines/disk';
 import { type Host, type MachineName, MACHINES } from '../machines/layout';
 import { delayPackets, dropPackets, type Link, roundTripMs } from '../machines/network';
 import type { NodeProcess } from '../machines/node-process';
+import { flipBits, remains } from './bit-flips';
 import type { Cut, Fault, Place, Victims } from './schedule';
 
 /** Fault in progress. */
@@ -19,6 +22,12 @@ const CLOCK_SHOWS_MS = 2_200;
 /** Tolerance of a clock measurement. It allows for network delay and the one-second resolution of the `Date` header. */
 const CLOCK_ERROR_SECONDS = 4;
 
+/** Folder of the store in the data folder of a storage node. */
+const STORE_FOLDER = 'tables';
+/** Time for which a flip of bits waits for the node to notice. It covers the pause between two scrubs, and one scrub. */
+const NOTICE_MS = 1_500 * CHECK_SECONDS;
+const POLL_MS = 500;
+
 /** Starts a fault. */
 export async function inject(cluster: Cluster, fault: Fault): Promise<Injected> {
   if ('victims' in fault) {
@@ -26,6 +35,8 @@ export async function inject(cluster: Cluster, fault: Fault): Promise<Injected> 
     const names = fault.victims.scope === 'cluster' ? 'all nodes' : victims.map(({ node }) => node.id).join(', ');
     return { what: names, heal: fault.kind === 'kill' ? await kill(victims) : pause(victims) };
   }
+  if (fault.kind === 'move') return { what: `off ${fault.node} and back`, heal: await move(cluster, fault.node) };
+  if (fault.kind === 'flipped bits') return flip(cluster, fault);
   const machine = await machineOf(cluster, fault.place);
   switch (fault.kind) {
     case 'partition':
@@ -124,6 +135,36 @@ async function jump(cluster: Cluster, machine: MachineName, seconds: number): Pr
     clock.set(0);
     return evidence;
   };
+}
+
+/** Drains a storage node. The end of the fault lets the node have replicas again, which interrupts or reverses the moves. */
+async function move({ operator }: Cluster, node: string): Promise<Heal> {
+  const before = await operator.voters();
+  const isDraining = await operator.drain(node);
+  return async () => {
+    await operator.undrain(node);
+    const added = (await operator.voters()).filter((voter) => !before.includes(voter)).length;
+    return isDraining && added > 0 ? `${added} new replicas vote` : undefined;
+  };
+}
+
+/** Flips bits in the store of a storage node. The storm does not undo the damage: the node must find and repair it. */
+function flip(cluster: Cluster, fault: Fault & { kind: 'flipped bits' }): Injected {
+  const victim = cluster.processes.find(({ node }) => node.id === fault.node);
+  if (victim === undefined) throw new Error(`there is no node ${fault.node}`);
+  const { judge, node } = victim;
+  const reportsBefore = judge.damageReports;
+  const isReported = (): boolean => judge.damageReports > reportsBefore;
+  judge.storeBecame('damaged');
+  const folder = path.join(cluster.dataFolderOf(node), STORE_FOLDER);
+  const flips = flipBits(folder, fault.files, new Draws(fault.seed, 'storm', 'flipped bits'));
+  cluster.flips.push(...flips);
+  const flippedMs = performance.now();
+  const heal: Heal = async () => {
+    while (!isReported() && flips.some(remains) && performance.now() < flippedMs + NOTICE_MS) await sleep(POLL_MS);
+    return isReported() ? 'the node reported the corruption' : undefined;
+  };
+  return { what: `${node.id}, ${flips.map(({ file }) => path.basename(file)).join(', ') || 'no file'}`, heal };
 }
 
 /** Returns the directions in which a partition around a machine drops packets. */

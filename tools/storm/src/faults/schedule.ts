@@ -1,5 +1,5 @@
 import { Draws } from '@synod/simulation';
-import { type MachineName, MACHINES, NODES } from '../machines/layout';
+import { type MachineName, MACHINES, NODES, STORAGE_NODES } from '../machines/layout';
 
 /** Machine that a fault hits. `leader` is the machine of the consensus leader at the start of the fault. */
 export type Place = MachineName | 'leader';
@@ -22,7 +22,9 @@ export type Fault =
   | { readonly kind: 'delay'; readonly place: Place; readonly delayMs: number }
   | { readonly kind: 'loss'; readonly place: Place; readonly percent: number }
   | { readonly kind: 'low disk' | 'full disk'; readonly place: Place }
-  | { readonly kind: 'clock jump'; readonly place: Place; readonly seconds: number };
+  | { readonly kind: 'clock jump'; readonly place: Place; readonly seconds: number }
+  | { readonly kind: 'move'; readonly node: string }
+  | { readonly kind: 'flipped bits'; readonly node: string; readonly files: number; readonly seed: number };
 
 /** Fault with the calm time before it, and its duration. */
 export interface Scheduled {
@@ -39,7 +41,12 @@ export const LANES: readonly (readonly Fault['kind'][])[] = [
   ['kill', 'pause'],
   ['partition', 'one-way partition', 'delay', 'loss'],
   ['low disk', 'full disk', 'clock jump'],
+  ['move'],
+  ['flipped bits'],
 ];
+
+/** Maximum number of files in which one fault flips a bit. */
+const FLIPPED_FILES_MAX = 4;
 
 /** Largest jump of a clock. It exceeds the store's retention time, and stays within the hour by which certificates are backdated. */
 const JUMP_SECONDS_MAX = 1_800;
@@ -51,6 +58,9 @@ const JUMP_SECONDS_MAX = 1_800;
 export function drawSchedule(seed: number, round: number, roundMs: number): Scheduled[][] {
   return LANES.map((kinds, index) => {
     const draws = new Draws(seed, 'storm', `round ${round}, lane ${index}`);
+    // A round damages one disk once, because a second damaged disk may destroy the last copy of a row.
+    if (kinds.includes('flipped bits'))
+      return [{ calmMs: draws.between(5_000, roundMs / 2), lastsMs: 0, fault: drawFault('flipped bits', draws) }];
     const lane: Scheduled[] = [];
     let deck: Fault['kind'][] = [];
     for (let leftMs = roundMs; ;) {
@@ -84,6 +94,15 @@ function drawFault(kind: Fault['kind'], draws: Draws): Fault {
       return { kind, place };
     case 'clock jump':
       return { kind, place, seconds: draws.pick([-1, 1]) * draws.logUniform(10, JUMP_SECONDS_MAX) };
+    case 'move':
+      return { kind, node: draws.pick(STORAGE_NODES).id };
+    case 'flipped bits':
+      return {
+        kind,
+        node: draws.pick(STORAGE_NODES).id,
+        files: draws.between(1, FLIPPED_FILES_MAX),
+        seed: draws.below(2 ** 30),
+      };
   }
 }
 

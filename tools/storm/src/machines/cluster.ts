@@ -1,18 +1,22 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import https from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { CertsFolder, type Holder } from '@synod/certificates';
 import { CONSENSUS_NODE_FLAGS, NODE_FLAGS } from '@synod/launcher';
+import { type Flip, remains } from '../faults/bit-flips';
 import { Disk, RESERVE_BYTES } from './disk';
-import { ENDPOINTS, IP, type MachineName, MACHINES, MEMBERS, NODES, type PlacedNode } from './layout';
+import { ENDPOINTS, IP, type MachineName, MACHINES, MEMBERS, NODES, type PlacedNode, STORAGE_NODES } from './layout';
 import { createNetwork } from './network';
 import { NodeProcess } from './node-process';
+import { Operator } from './operator';
 import { WallClock } from './wall-clock';
 
 /** Folder of the built programs, seen from the bundle in `dist/tools/storm`. */
 export const PROGRAMS = path.join(__dirname, '../../apps');
 const HTTP_TIMEOUT_MS = 3_000;
+/** Pause between two scrubs of a store, and between two comparisons of replicas. */
+export const CHECK_SECONDS = 30;
 
 export interface Machine {
   readonly disk: Disk;
@@ -24,10 +28,14 @@ export class Cluster {
   readonly certs: CertsFolder;
   readonly machines: Readonly<Record<MachineName, Machine>>;
   readonly processes: readonly NodeProcess[];
+  readonly operator: Operator;
+  /** Bits that the present round has flipped. */
+  readonly flips: Flip[] = [];
 
   /** @param folder place of the certificates, logs and mount points */
   constructor(private readonly folder: string) {
     this.certs = new CertsFolder(path.join(folder, 'certs'));
+    this.operator = new Operator(this.certs.path);
     const machine = (name: MachineName): Machine => ({
       disk: new Disk(path.join(folder, 'disks', name)),
       clock: new WallClock(`/dev/shm/clock-${name}`),
@@ -68,6 +76,26 @@ export class Cluster {
 
   processesOn(machine: MachineName): NodeProcess[] {
     return this.processes.filter(({ node }) => node.machine === machine);
+  }
+
+  dataFolderOf({ id, machine }: PlacedNode): string {
+    return path.join(this.machines[machine].disk.folder, id);
+  }
+
+  /** Returns the damage that is still in a store, and the moves and repairs that are not finished. */
+  async unrepaired(): Promise<string[]> {
+    const flips = this.flips.filter(remains).map(({ file, offset }) => `flipped bit at offset ${offset} of ${file}`);
+    return [...flips, ...(await this.operator.unfinished())];
+  }
+
+  /** Deletes the quarantines of a repaired cluster, as an operator does. From now on, a report of corruption is an error again. */
+  forgetDamage(): void {
+    this.flips.length = 0;
+    for (const { judge } of this.processes) judge.storeBecame('sound');
+    for (const folder of STORAGE_NODES.map((node) => this.dataFolderOf(node))) {
+      const quarantines = readdirSync(folder).filter((name) => name.startsWith('harmed-'));
+      for (const name of quarantines) rmSync(path.join(folder, name), { recursive: true });
+    }
   }
 
   /** Returns the ids of the nodes that do not report that they are ready. */
@@ -111,10 +139,11 @@ export class Cluster {
     });
   }
 
-  private settingsOf({ id, service, machine, ports }: PlacedNode): Record<string, string | number> {
+  private settingsOf(node: PlacedNode): Record<string, string | number> {
+    const { id, service, machine, ports } = node;
     const common = {
       'node-id': id,
-      'data-dir': path.join(this.machines[machine].disk.folder, id),
+      'data-dir': this.dataFolderOf(node),
       'certs-dir': this.certs.path,
       listen: `${IP[machine]}:${ports.client}`,
       'http-listen': `${IP[machine]}:${ports.http}`,
@@ -124,7 +153,7 @@ export class Cluster {
       'peer-listen': `${IP[machine]}:${ports.peer}`,
       'disk-reserve-bytes': RESERVE_BYTES,
       // Replicas compare their states in every round, and log an error if they differ.
-      'state-check-seconds': 30,
+      'state-check-seconds': CHECK_SECONDS,
     };
     switch (service) {
       case 'consensus':
@@ -132,6 +161,7 @@ export class Cluster {
           ...common,
           ...replica,
           shards: 8,
+          'founding-storage-nodes': STORAGE_NODES.length,
           'initial-cluster': MEMBERS.map((each) => `${each.id}=${IP[each.machine]}:${each.ports.peer}`).join(','),
           // The history stays bounded, but is much longer than a round, so that no watch falls behind it.
           'auto-compaction-mode': 'revision',
@@ -140,7 +170,7 @@ export class Cluster {
           'snapshot-count': 100,
         };
       case 'storage-shard':
-        return { ...client, ...replica };
+        return { ...client, ...replica, zone: machine };
       case 'txn-coordinator':
         return client;
       case 'mapreduce-master':

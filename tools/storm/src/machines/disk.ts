@@ -4,7 +4,7 @@ import { command } from './command';
 
 const MIB = 1024 * 1024;
 /** Size of a machine's disk. The logs and stores of its nodes need less than half, however long the storm lasts. */
-const DISK_BYTES = 512 * MIB;
+const DISK_BYTES = 1_024 * MIB;
 /** Value of `--disk-reserve-bytes`. With less free space, nodes refuse new data. */
 export const RESERVE_BYTES = 32 * MIB;
 

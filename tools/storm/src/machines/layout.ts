@@ -18,11 +18,15 @@ export interface PlacedNode extends ProcessPlan {
   readonly machine: MachineName;
 }
 
-/** Nodes of `synod up`. The nodes of each service are on different machines. */
-export const NODES: readonly PlacedNode[] = planCluster(DEFAULT_SHAPE, fixedPorts(DEFAULT_PORT_BASE)).processes.map(
+/** Shape of `synod up`, with a fourth storage node to which replicas can move. */
+const SHAPE = { ...DEFAULT_SHAPE, 'storage-shard': 4 };
+
+/** Nodes of the cluster. The nodes of each service are on different machines, except that two storage nodes share one. */
+export const NODES: readonly PlacedNode[] = planCluster(SHAPE, fixedPorts(DEFAULT_PORT_BASE)).processes.map(
   (node, index) => ({ ...node, machine: MACHINES[index % MACHINES.length] ?? 'm1' }),
 );
 
+export const STORAGE_NODES = NODES.filter(({ service }) => service === 'storage-shard');
 export const MEMBERS = NODES.filter(({ service }) => service === 'consensus');
 
 /** Client addresses of the consensus members. */

@@ -40,6 +40,19 @@ describe('the judge of a node', () => {
     expect(failedAfter(life)).toEqual(failed);
   });
 
+  it.each([
+    ['damaged', 'the data folder is corrupt', []],
+    ['sound', 'the data folder is corrupt', ['no-error-is-logged']],
+    ['damaged', 'not repaired from peers; continuing with the corrupt data folder', ['no-error-is-logged']],
+    ['damaged', 'a replica differs from the majority', ['no-error-is-logged']],
+  ] as const)('judges a node with a %s store that logs "%s"', (store, message, failed) => {
+    const life = (judge: NodeJudge): void => {
+      judge.storeBecame(store);
+      judge.logged(JSON.stringify({ level: 'error', message }));
+    };
+    expect(failedAfter(life)).toEqual(failed);
+  });
+
   it('accepts a warning in the log, but no error', () => {
     expect(failedAfter((judge) => judge.logged('{"level":"warn","message":"not ready"}'))).toEqual([]);
     const differ = '{"level":"error","message":"the states of members differ"}';

@@ -1,23 +1,28 @@
 import { type Anomaly, type Verdict, verdictOf } from '@synod/simulation';
 
 const NO_SPACE = /ENOSPC|No space left on device/;
+/** Errors with which a node reports its damaged store, and waits to repair it. */
+const DAMAGE = /"message":"the data folder is corrupt/;
 /** Number of recent log lines to include in the report of an unexpected process exit. */
 const LAST_LINES = 30;
 /** Maximum number of anomalies of each kind that a node collects. */
 const ANOMALIES_MAX = 10;
 
 /**
- * Checks a node's process exits and log output. A process must not log errors, and must not exit unless the storm kills it. There is one
- * exception: a process exits if a write fails on a full disk (see docs/operations.md).
+ * Checks a node's process exits and log output. A process must not log errors, and must not exit unless the storm kills it. There are two
+ * exceptions: a process exits if a write fails on a full disk, and it reports corruption if the storm has damaged its store.
  */
 export class NodeJudge {
   /** Number of processes that ended because of a full disk. */
   endsOnFullDisk = 0;
+  /** Number of errors with which the node has reported the damage to its store. */
+  damageReports = 0;
   private readonly deaths: Anomaly[] = [];
   private readonly errors: Anomaly[] = [];
   private lastLines: string[] = [];
   private killed = false;
   private diskIsFull = false;
+  private storeIsDamaged = false;
   /** Whether the disk was full at some time in the life of the present process. */
   private metFullDisk = false;
 
@@ -34,13 +39,19 @@ export class NodeJudge {
     this.metFullDisk ||= this.diskIsFull;
   }
 
+  storeBecame(state: 'damaged' | 'sound'): void {
+    this.storeIsDamaged = state === 'damaged';
+  }
+
   killing(): void {
     this.killed = true;
   }
 
   logged(line: string): void {
     this.lastLines = [...this.lastLines.slice(1 - LAST_LINES), line];
-    if (line.includes('"level":"error"') && !this.blamesFullDisk(line)) this.note(this.errors, 'error-logged', line);
+    if (!line.includes('"level":"error"') || this.blamesFullDisk(line)) return;
+    if (this.storeIsDamaged && DAMAGE.test(line)) this.damageReports++;
+    else this.note(this.errors, 'error-logged', line);
   }
 
   /** @param how name of the signal, or the exit code in words */

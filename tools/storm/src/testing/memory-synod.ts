@@ -5,6 +5,7 @@ export type Bug =
   | 'torn transaction'
   | 'refused write takes effect'
   | 'lost write'
+  | 'last byte changes'
   | 'tokens fall'
   | 'result written twice'
   | 'job fails'
@@ -61,7 +62,8 @@ export class MemorySynod {
   private write(key: string, value: string): bigint {
     const revision = ++this.revision;
     if (this.bug === 'lost write') return revision;
-    this.values.set(key, { value, modRevision: revision });
+    const stored = this.bug === 'last byte changes' ? `${value.slice(0, -1)}?` : value;
+    this.values.set(key, { value: stored, modRevision: revision });
     this.changes.push({ type: 'put', entry: { key, value }, revision } as CoordinationChange);
     this.changed();
     if (this.bug === 'refused write takes effect') throw new SynodError('unavailable', 'no leader');

@@ -8,6 +8,7 @@ import { Bank } from './bank';
 import { Jobs } from './jobs';
 import { ListAppend } from './list-append';
 import { Locks } from './locks';
+import { Overwrites } from './overwrites';
 import { COORDINATION_STORE, Registers, SHARDED_STORE } from './registers';
 import { Tally } from './tally';
 import { Watches } from './watches';
@@ -18,6 +19,7 @@ const WORKLOADS: Readonly<Record<string, (context: Context) => Workload>> = {
   'list-append': (context) => new ListAppend(context),
   'store-registers': (context) => new Registers(context, SHARDED_STORE),
   'coordination-registers': (context) => new Registers(context, COORDINATION_STORE),
+  overwrites: (context) => new Overwrites(context),
   locks: (context) => new Locks(context),
   watches: (context) => new Watches(context),
   jobs: (context) => new Jobs(context),

@@ -5,6 +5,7 @@ import { Bank, openAccounts } from './bank';
 import { Jobs } from './jobs';
 import { ListAppend } from './list-append';
 import { Locks } from './locks';
+import { Overwrites } from './overwrites';
 import { COORDINATION_STORE, Registers, SHARDED_STORE } from './registers';
 import { Tally } from './tally';
 import { Watches } from './watches';
@@ -15,6 +16,7 @@ const WORKLOADS = {
   'list-append': (context) => new ListAppend(context),
   'store-registers': (context) => new Registers(context, SHARDED_STORE),
   'coordination-registers': (context) => new Registers(context, COORDINATION_STORE),
+  overwrites: (context) => new Overwrites(context),
   locks: (context) => new Locks(context, async () => undefined),
   watches: (context) => new Watches(context),
   jobs: (context) => new Jobs(context),
@@ -56,6 +58,8 @@ describe('the workloads of a storm', () => {
     ['store-registers', 'lost write', 'key-value-linearizable'],
     ['store-registers', 'refused write takes effect', 'key-value-linearizable'],
     ['coordination-registers', 'lost write', 'coordination-linearizable'],
+    ['overwrites', 'lost write', 'overwrites-linearizable'],
+    ['overwrites', 'last byte changes', 'overwrites-linearizable'],
     ['locks', 'tokens fall', 'lock-is-exclusive'],
     ['watches', 'lost write', 'watch-complete'],
     ['watches', 'refused write takes effect', 'watch-complete'],

@@ -1,0 +1,55 @@
+import { connect, type SynodClient } from '@synod/client';
+import { serviceDefinition } from '@synod/messages';
+import { type EtcdCoordination, readStoreState, remainingMoves, underReplicated, votersOf } from '@synod/metadata';
+import { clientTlsFiles } from '@synod/rpc';
+import { SynodError } from '@synod/runtime';
+import { persist } from '../workloads/answers';
+import { ENDPOINTS } from './layout';
+
+const ADMIN = serviceDefinition('synod.consensus.v1.StoreAdmin');
+
+/** Operator of the store, with the calls of `synod node` and `synod status`. Repeats each call until the cluster answers. */
+export class Operator {
+  private client: Promise<SynodClient<EtcdCoordination>> | undefined;
+
+  constructor(private readonly certsDir: string) {}
+
+  /** Starts to move all replicas off a node. Returns false if the cluster refuses, for example because too few other nodes run. */
+  drain(nodeId: string): Promise<boolean> {
+    return this.ask(async (coordination) => {
+      try {
+        await coordination.write(ADMIN.DrainNode, { nodeId });
+        return true;
+      } catch (error) {
+        if (error instanceof SynodError && error.kind === 'failed-precondition') return false;
+        throw error;
+      }
+    });
+  }
+
+  async undrain(nodeId: string): Promise<void> {
+    await this.ask((coordination) => coordination.write(ADMIN.UndrainNode, { nodeId }));
+  }
+
+  /** Returns an id for each voting replica of each shard. A replica that is moved or rebuilt gets a new id. */
+  async voters(): Promise<string[]> {
+    const { shards } = await this.ask(readStoreState);
+    return shards.flatMap(({ report }) => votersOf(report).map(({ replicaId }) => `${report.shard}/${replicaId}`));
+  }
+
+  /** Returns the moves and repairs that are not finished. */
+  async unfinished(): Promise<string[]> {
+    const store = await this.ask(readStoreState);
+    return [
+      ...store.running.filter(({ corrupt }) => corrupt === true).map(({ nodeId }) => `${nodeId} is corrupt`),
+      ...underReplicated(store).map((shard) => `shard ${shard} lacks a replica`),
+      ...remainingMoves(store).map(({ shard }) => `shard ${shard} moves`),
+    ];
+  }
+
+  private async ask<T>(call: (coordination: EtcdCoordination) => Promise<T>): Promise<T> {
+    this.client ??= persist(() => connect({ endpoints: ENDPOINTS, tls: clientTlsFiles(this.certsDir, 'root') }));
+    const { coordination } = await this.client;
+    return persist(() => call(coordination));
+  }
+}
