@@ -157,10 +157,13 @@ class ConsensusArea {
     await run.finished('put-at-every-member', () => this.putEverywhere(first));
     await run.endClients();
     await run.finish(first);
-    if (cluster.shape.disksFill) await loseFullMember(cluster, run, first);
     await run.until('replicas-catch-up', () => cluster.converged);
     cluster.checkStates();
     run.checkHistories();
+    if (cluster.shape.disksFill) {
+      await loseFullMember(cluster, run, first);
+      await run.until('replicas-catch-up', () => cluster.converged);
+    }
     this.checkReplicas();
     this.failingDisks?.check();
     run.checkFloor();

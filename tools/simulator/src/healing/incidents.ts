@@ -45,7 +45,7 @@ export async function rottenLog({ cluster, run, draws, victim, neighbour, storm 
 }
 
 /** Fills a storage node's disk, and frees the space later. All shards are affected, because the node has a replica of each. */
-export async function fullDisk({ cluster, disks, run, victim, storm }: Scene): Promise<void> {
+export async function fullDisk({ cluster, disks, run, draws, victim, storm }: Scene): Promise<void> {
   const { client } = cluster.clients[0]?.host as ClientHost;
   const keys = Array.from({ length: 8 }, (_, index) => `space/${index}`);
   const expectPuts = async (wanted: 'done' | 'no-space', fullNode?: string): Promise<void> => {
@@ -66,6 +66,13 @@ export async function fullDisk({ cluster, disks, run, victim, storm }: Scene): P
   disks.full.add(victim.name);
   await expectPuts('no-space', victim.name);
   await storm();
+  if (draws.chance(1, 2)) {
+    // A dead node's flag expires with its registration, and returns with the node.
+    victim.kill('process');
+    await expectPuts('done');
+    victim.start();
+    await expectPuts('no-space', victim.name);
+  }
   disks.full.clear();
   await run.until('space-is-announced', () => victim.host?.space.isFull === false);
   await expectPuts('done');
