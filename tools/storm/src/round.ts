@@ -73,7 +73,9 @@ export class Round {
       await sleep(calmMs);
       const fromMs = performance.now();
       const injected = await patiently(`the start of a ${fault.kind}`, inject(this.cluster, fault));
-      await sleep(Math.max(0, fromMs + lastsMs - performance.now()));
+      // A move begins only when the cluster has accepted it, which other faults can delay.
+      const beganMs = fault.kind === 'move' ? performance.now() : fromMs;
+      await sleep(Math.max(0, beganMs + lastsMs - performance.now()));
       const evidence = await patiently(`the end of a ${fault.kind}`, injected.heal());
       this.onFault({ kind: fault.kind, what: injected.what, fromMs, untilMs: performance.now(), evidence });
     }

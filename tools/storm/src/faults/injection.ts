@@ -6,7 +6,7 @@ import { RESERVE_BYTES } from '../machines/disk';
 import { type Host, type MachineName, MACHINES } from '../machines/layout';
 import { delayPackets, dropPackets, type Link, roundTripMs } from '../machines/network';
 import type { NodeProcess } from '../machines/node-process';
-import { flipBits, remains } from './bit-flips';
+import { type Flip, flipBits, remains } from './bit-flips';
 import type { Cut, Fault, Place, Victims } from './schedule';
 
 /** Fault in progress. */
@@ -148,23 +148,35 @@ async function move({ operator }: Cluster, node: string): Promise<Heal> {
   };
 }
 
-/** Flips bits in the store of a storage node. The storm does not undo the damage: the node must find and repair it. */
+/**
+ * Flips bits in the store of a storage node. Flips more if the store deletes the damaged files unread. The storm does not undo the damage:
+ * the node must find and repair it.
+ */
 function flip(cluster: Cluster, fault: Fault & { kind: 'flipped bits' }): Injected {
   const victim = cluster.processes.find(({ node }) => node.id === fault.node);
   if (victim === undefined) throw new Error(`there is no node ${fault.node}`);
   const { judge, node } = victim;
-  const reportsBefore = judge.damageReports;
-  const isReported = (): boolean => judge.damageReports > reportsBefore;
-  judge.storeBecame('damaged');
   const folder = path.join(cluster.dataFolderOf(node), STORE_FOLDER);
-  const flips = flipBits(folder, fault.files, new Draws(fault.seed, 'storm', 'flipped bits'));
-  cluster.flips.push(...flips);
-  const flippedMs = performance.now();
-  const heal: Heal = async () => {
-    while (!isReported() && flips.some(remains) && performance.now() < flippedMs + NOTICE_MS) await sleep(POLL_MS);
-    return isReported() ? 'the node reported the corruption' : undefined;
+  const draws = new Draws(fault.seed, 'storm', 'flipped bits');
+  const reportsBefore = judge.damageReports;
+  const flips: Flip[] = [];
+  const flipMore = (): void => {
+    const more = flipBits(folder, fault.files, draws);
+    flips.push(...more);
+    cluster.flips.push(...more);
   };
-  return { what: `${node.id}, ${flips.map(({ file }) => path.basename(file)).join(', ') || 'no file'}`, heal };
+  judge.storeBecame('damaged');
+  flipMore();
+  const heal: Heal = async () => {
+    for (const untilMs = performance.now() + NOTICE_MS; performance.now() < untilMs;) {
+      await sleep(POLL_MS);
+      if (judge.damageReports > reportsBefore)
+        return `corruption reported after flips in ${flips.map(({ file }) => path.basename(file)).join(', ')}`;
+      if (!flips.some(remains)) flipMore();
+    }
+    return undefined;
+  };
+  return { what: node.id, heal };
 }
 
 /** Returns the directions in which a partition around a machine drops packets. */
