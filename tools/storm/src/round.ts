@@ -45,12 +45,14 @@ export class Round {
     let recoveryMs = 0;
     try {
       await patiently('the initial data', load.start());
+      for (const { judge } of cluster.processes) judge.clusterBecame('faulty');
       if (faults === 'sabotage') await sabotage(cluster, () => this.recover());
       else await Promise.all(faults.map((lane) => this.runLane(lane)));
       const healedMs = performance.now();
       await this.recover();
       recoveryMs = performance.now() - healedMs;
       await this.repair();
+      for (const { judge } of cluster.processes) judge.clusterBecame('recovered');
       await patiently('the last operations and the final reads', load.finish());
     } catch (error) {
       if (!(error instanceof Stuck)) throw error;

@@ -53,6 +53,17 @@ describe('the judge of a node', () => {
     expect(failedAfter(life)).toEqual(failed);
   });
 
+  it.each([
+    ['faulty', []],
+    ['recovered', ['no-error-is-logged']],
+  ] as const)('judges the report of an outage in a %s cluster', (state, failed) => {
+    const life = (judge: NodeJudge): void => {
+      judge.clusterBecame(state);
+      judge.logged('{"level":"error","message":"shards have no majority; start the other storage nodes"}');
+    };
+    expect(failedAfter(life)).toEqual(failed);
+  });
+
   it('accepts a warning in the log, but no error', () => {
     expect(failedAfter((judge) => judge.logged('{"level":"warn","message":"not ready"}'))).toEqual([]);
     const differ = '{"level":"error","message":"the states of members differ"}';

@@ -3,14 +3,17 @@ import { type Anomaly, type Verdict, verdictOf } from '@synod/simulation';
 const NO_SPACE = /ENOSPC|No space left on device/;
 /** Errors with which a node reports its damaged store, and waits to repair it. */
 const DAMAGE = /"message":"the data folder is corrupt/;
+/** Errors with which a storage node reports that a majority has been missing for some time. */
+const OUTAGE = /"message":"(the consensus service does not answer|shards have no majority);/;
 /** Number of recent log lines to include in the report of an unexpected process exit. */
 const LAST_LINES = 30;
 /** Maximum number of anomalies of each kind that a node collects. */
 const ANOMALIES_MAX = 10;
 
 /**
- * Checks a node's process exits and log output. A process must not log errors, and must not exit unless the storm kills it. There are two
- * exceptions: a process exits if a write fails on a full disk, and it reports corruption if the storm has damaged its store.
+ * Checks a node's process exits and log output. A process must not log errors, and must not exit unless the storm kills it. There are three
+ * exceptions: a process exits if a write fails on a full disk, it reports corruption if the storm has damaged its store, and it reports a
+ * missing majority until the cluster has recovered from the faults.
  */
 export class NodeJudge {
   /** Number of processes that ended because of a full disk. */
@@ -23,6 +26,7 @@ export class NodeJudge {
   private killed = false;
   private diskIsFull = false;
   private storeIsDamaged = false;
+  private clusterHasFaults = false;
   /** Whether the disk was full at some time in the life of the present process. */
   private metFullDisk = false;
 
@@ -43,6 +47,10 @@ export class NodeJudge {
     this.storeIsDamaged = state === 'damaged';
   }
 
+  clusterBecame(state: 'faulty' | 'recovered'): void {
+    this.clusterHasFaults = state === 'faulty';
+  }
+
   killing(): void {
     this.killed = true;
   }
@@ -50,6 +58,7 @@ export class NodeJudge {
   logged(line: string): void {
     this.lastLines = [...this.lastLines.slice(1 - LAST_LINES), line];
     if (!line.includes('"level":"error"') || this.blamesFullDisk(line)) return;
+    if (this.clusterHasFaults && OUTAGE.test(line)) return;
     if (this.storeIsDamaged && DAMAGE.test(line)) this.damageReports++;
     else this.note(this.errors, 'error-logged', line);
   }
