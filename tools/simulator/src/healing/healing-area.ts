@@ -51,7 +51,7 @@ class HealingArea {
     const spreads = this.incident === spreadingDivergence;
     const upgrades = this.incident === upgradedDivergence;
     // In these runs the periodic comparison never comes, so only a prompt comparison can find the wrong rows.
-    const isPromptOnly = upgrades || (spreads && seed % 2 === 0);
+    const isPromptOnly = upgrades || (spreads && new Draws(seed, 'plan', 'period').chance(1, 2));
     this.world = new World({ ...options, shape: plan.shape });
     this.cluster = new SimulatedCluster(this.world, {
       consensus: 1,
