@@ -53,7 +53,7 @@ export class Storm {
         'the accounts',
         persist(() => openAccounts(synod)),
       );
-    await patiently('the operator', cluster.operator.voters());
+    await patiently('the operator', cluster.operator.replicas());
     this.say(`${NODES.length} nodes are ready on ${MACHINES.length} machines, with mutual TLS and users`);
     this.beganMs = performance.now();
     for (let number = 1; this.elapsedMs < minutes * 60_000; number++) {

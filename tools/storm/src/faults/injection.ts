@@ -139,12 +139,12 @@ async function jump(cluster: Cluster, machine: MachineName, seconds: number): Pr
 
 /** Drains a storage node. The end of the fault lets the node have replicas again, which interrupts or reverses the moves. */
 async function move({ operator }: Cluster, node: string): Promise<Heal> {
-  const before = await operator.voters();
+  const before = await operator.replicas();
   const isDraining = await operator.drain(node);
   return async () => {
     await operator.undrain(node);
-    const added = (await operator.voters()).filter((voter) => !before.includes(voter)).length;
-    return isDraining && added > 0 ? `${added} new replicas vote` : undefined;
+    const added = (await operator.replicas()).filter((replica) => !before.includes(replica)).length;
+    return isDraining && added > 0 ? `${added} new replicas` : undefined;
   };
 }
 

@@ -1,6 +1,6 @@
 import { connect, type SynodClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
-import { type EtcdCoordination, readStoreState, remainingMoves, underReplicated, votersOf } from '@synod/metadata';
+import { type EtcdCoordination, readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
 import { clientTlsFiles } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
 import { persist } from '../workloads/answers';
@@ -31,10 +31,10 @@ export class Operator {
     await this.ask((coordination) => coordination.write(ADMIN.UndrainNode, { nodeId }));
   }
 
-  /** Returns an id for each voting replica of each shard. A replica that is moved or rebuilt gets a new id. */
-  async voters(): Promise<string[]> {
+  /** Returns an id for each replica of each shard, learners included. A replica that is moved or rebuilt gets a new id. */
+  async replicas(): Promise<string[]> {
     const { shards } = await this.ask(readStoreState);
-    return shards.flatMap(({ report }) => votersOf(report).map(({ replicaId }) => `${report.shard}/${replicaId}`));
+    return shards.flatMap(({ report }) => report.members.map(({ replicaId }) => `${report.shard}/${replicaId}`));
   }
 
   /** Returns the moves and repairs that are not finished. */
