@@ -119,8 +119,12 @@ async function awaitVerdict({ cluster }: Scene, rows: readonly WrongRow[]): Prom
   const { world } = cluster;
   const shard = rows[0]?.shard ?? 0;
   const replicas = (): Machine[] => cluster.storage.filter(({ host }) => host?.groups.has(shard));
+  const isCopy = ({ host }: Machine): boolean => (host?.groups.get(shard)?.status().snapshotThrough ?? 0) > 0;
   const isUnnoticeable = (row: WrongRow): boolean =>
-    !row.isRecorded && replicas().length >= cluster.shape.storage && replicas().every((machine) => row.isOn(machine));
+    !row.isRecorded &&
+    replicas().every((machine) => row.isOn(machine)) &&
+    replicas().length >= cluster.shape.storage &&
+    replicas().filter((machine) => !isCopy(machine)).length <= 1;
   const isGone = (row: WrongRow): boolean => !cluster.storage.some((machine) => row.isOn(machine));
   const isDisputed = (): boolean => replicas().some(({ host }) => host?.replicas.hosts.get(shard)?.disputes.dispute);
   await world.run(() => {

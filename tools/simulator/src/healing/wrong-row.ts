@@ -1,6 +1,7 @@
 import { stateRange } from '@synod/groups';
 import { invariant } from '@synod/invariant';
 import { type PointStore, SynodError } from '@synod/runtime';
+import { readEvidence } from '../../../../apps/storage-shard/src/disputes/evidence';
 import { groupOf, prefixOf } from '../../../../apps/storage-shard/src/shard-groups';
 import { RowKeys, ROWS } from '../../../../apps/storage-shard/src/state/shard-rows';
 import { type ClientHost, pause } from '../workload/workload';
@@ -13,7 +14,7 @@ export const RIGHT = 'right';
 const WRONG = 'wrong';
 /** A `stale` row is an overwritten row that has returned. A `stray` row belongs to no key, so no client reads it. */
 const DAMAGES = ['changed', 'stale', 'lost', 'stray'] as const;
-const STRAY_ROW = Buffer.of(0xff);
+const STRAY_KIND = 0xff;
 /** Number of the table with the newest version of each key. */
 const NEWEST = 1;
 const READ_PAUSE_US_MAX = 300_000;
@@ -50,7 +51,7 @@ export class WrongRow {
     this.key = `${name}/${number}`;
   }
 
-  /** Whether a replica has been seen with a dispute about the key. */
+  /** Whether a replica has been seen with a dispute about the row. */
   get isRecorded(): boolean {
     return this.recordedAtUs !== undefined;
   }
@@ -90,7 +91,8 @@ export class WrongRow {
       if (machine.host === undefined) continue;
       const hasKey = this.appliedOn(machine) >= this.writtenThrough;
       this.folders.set(cluster.incarnationOf(machine.name), hasKey && this.isWrongOn(machine));
-      if (machine.host.replicas.hosts.get(this.shard)?.disputes.dispute?.keys.includes(this.key) === true)
+      const replica = machine.host.replicas.hosts.get(this.shard);
+      if (replica?.disputes.dispute !== undefined && readEvidence(replica.digesting, this.row) !== undefined)
         this.recordedAtUs ??= cluster.world.now;
     }
   }
@@ -150,10 +152,14 @@ export class WrongRow {
     return host?.groups.get(this.shard)?.status().appliedThrough ?? -1;
   }
 
+  /** Key of the damaged row, without the shard's prefix. */
+  private get row(): Buffer {
+    const kind = this.damage === 'stray' ? Buffer.of(STRAY_KIND) : Buffer.of(ROWS.versions, NEWEST);
+    return Buffer.concat([kind, Buffer.from(this.key)]);
+  }
+
   private rowKey(machine: Machine): Buffer {
-    const row =
-      this.damage === 'stray' ? STRAY_ROW : Buffer.concat([Buffer.of(ROWS.versions, NEWEST), Buffer.from(this.key)]);
-    return Buffer.concat([this.prefixOn(machine), row]);
+    return Buffer.concat([this.prefixOn(machine), this.row]);
   }
 
   private prefixOn(machine: Machine): Buffer {
