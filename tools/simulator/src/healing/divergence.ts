@@ -73,7 +73,7 @@ export async function upgradedDivergence(scene: Scene): Promise<void> {
 
 /**
  * Starts the operator, and checks the invariant `right-copy-survives`: as long as any voter has a wrong row, the shard must keep all voters
- * that have the right row.
+ * that have the right row, and must not rebuild them.
  * @param rows rows of one shard
  */
 function watch({ cluster }: Scene, rows: readonly WrongRow[]): void {
@@ -84,7 +84,10 @@ function watch({ cluster }: Scene, rows: readonly WrongRow[]): void {
   const shard = rows[0]?.shard ?? 0;
   const machinesOf = ({ members }: GroupConfiguration): Machine[] =>
     cluster.storage.filter(({ name }) =>
-      members.some(({ learner, incarnation }) => !learner && incarnation === cluster.incarnationOf(name)),
+      members.some(
+        ({ learner, rebuildAfter, incarnation }) =>
+          !learner && rebuildAfter === undefined && incarnation === cluster.incarnationOf(name),
+      ),
     );
   const leader = cluster.storage.find(({ host }) => host?.replicas.leads(shard));
   let before = leader?.host?.groups.get(shard)?.configuration as GroupConfiguration;
@@ -103,7 +106,7 @@ function watch({ cluster }: Scene, rows: readonly WrongRow[]): void {
           invariant(
             wrong.length === 0 || row.isOn(left),
             'right-copy-survives',
-            () => `${left.name} has left ${group}, and ${row.key} is wrong on ${wrong.join()}`,
+            () => `${left.name} loses its rows of ${group}, and ${row.key} is wrong on ${wrong.join()}`,
           );
       }
       before = after;
