@@ -100,7 +100,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'if (wait) await this.waitForIntents(names, horizon);\n    this.state.dispute?.checkKeys(names);',
     replace: 'if (wait) await this.waitForIntents(names, horizon);',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 5,
+    seed: 29,
   },
   {
     name: 'disputed-key-is-scanned',
@@ -110,7 +110,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkSpan(keyText(start), end && keyText(end));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 5,
+    seed: 29,
   },
   {
     name: 'follower-ignores-dispute',
@@ -120,7 +120,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'dispute?.checkKeys(keys.map(keyText));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 5,
+    seed: 29,
   },
   {
     name: 'disputed-key-is-mutated',
@@ -130,7 +130,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkKeys(mutations.map(({ key }) => keyText(key)));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 5,
+    seed: 29,
   },
   {
     name: 'copy-settles-dispute',
@@ -140,7 +140,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'isCopy: !witness',
     replace: 'isCopy: false',
     killedBy: ['disputed-rows-are-not-served', 'replicas-agree'],
-    seed: 5,
+    seed: 29,
   },
   {
     name: 'repair-is-not-compared',
@@ -150,7 +150,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'return hasNewVoter || ',
     replace: 'return ',
     killedBy: ['replicas-agree'],
-    seed: 5,
+    seed: 29,
   },
   {
     name: 'upgrade-is-not-compared',
@@ -160,7 +160,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: ' || this.isOwedAfterUpgrade(shard);',
     replace: ';',
     killedBy: ['replicas-agree'],
-    seed: 5,
+    seed: 6,
   },
   {
     name: 'block-is-not-verified',
