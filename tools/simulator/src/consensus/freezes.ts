@@ -38,7 +38,10 @@ export function freezeLeaders(world: World, draws: Draws, { leader, machines, wi
       world.after(AWAKE_US, () => node.pause());
       world.probes.sometimes('leader-frozen');
       world.after(forUs, () => node.resume());
-      world.after(forUs + aloneUs, () => world.network.uncut(directions));
+      world.after(forUs + aloneUs, () => {
+        // The end of the faults has restored all links. A cut that exists later belongs to another scenario.
+        if (world.now <= endUs) world.network.uncut(directions);
+      });
     });
   }
 }
