@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Keeps the programs of the present commit as the "previous release" of the upgrade test. See apps/cli/testdata/README.md.
+// Keeps the programs of the present commit as an earlier release for the upgrade test. See apps/cli/testdata/README.md.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -7,9 +7,12 @@ import { build } from 'esbuild';
 
 import { bundleOptions, WORKSPACE } from './build.mjs';
 
-const FOLDER = path.join(WORKSPACE, 'apps/cli/testdata');
+const [name] = process.argv.slice(2);
+if (name === undefined) throw new Error('usage: keep-release.mjs store-version-N');
+const FOLDER = path.join(WORKSPACE, 'apps/cli/testdata', name);
 
-mkdirSync(FOLDER, { recursive: true });
+// Fails if the folder exists, because kept programs never change.
+mkdirSync(FOLDER);
 for (const service of ['consensus', 'storage-shard', 'txn-coordinator']) {
   const entryPoints = [`apps/${service}/src/main.ts`];
   // Packages stay outside, to keep the repository small.

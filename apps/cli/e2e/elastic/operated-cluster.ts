@@ -21,8 +21,11 @@ import type { EtcdCoordination, Service } from '@synod/metadata';
 import { clientTlsFiles } from '@synod/rpc';
 import { SteadyLoad } from './steady-load';
 
-export type Release = 'previous' | 'present';
-export const MODES = ['plain', 'secure'] as const;
+/** Folder of each earlier release's programs, below `testdata`. */
+const KEPT_RELEASES = { 'version-2': '', 'version-3': 'store-version-3' } as const;
+
+export type Release = keyof typeof KEPT_RELEASES | 'present';
+
 
 const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator'] as const;
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
@@ -33,7 +36,7 @@ const READY_MS = 100_000;
  * unexpectedly.
  */
 export async function operating(
-  { release = 'present', mode = 'plain' }: { release?: Release; mode?: (typeof MODES)[number] },
+  { release = 'present', mode = 'plain' }: { release?: Release; mode?: 'plain' | 'secure' },
   operate: (cluster: OperatedCluster, load: SteadyLoad, client: SynodClient<EtcdCoordination>) => Promise<void>,
 ): Promise<void> {
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-operated-'));
@@ -56,7 +59,7 @@ export async function operating(
   }
 }
 
-/** Cluster of real processes for tests. Each process runs either the current or the previous release. */
+/** Cluster of real processes for tests. Each process runs either the present or an earlier release. */
 export class OperatedCluster {
   readonly supervisor: Supervisor;
   readonly crashes: SupervisorEvent[] = [];
@@ -78,9 +81,11 @@ export class OperatedCluster {
       report: (event) => crashes.push(event),
     });
     for (const service of SERVICES) {
-      const kept = readFileSync(path.join(WORKSPACE, `apps/cli/testdata/${service}.js.gz`));
       mkdirSync(path.join(programs, service));
-      writeFileSync(path.join(programs, service, 'previous.js'), gunzipSync(kept));
+      for (const [release, keptIn] of Object.entries(KEPT_RELEASES)) {
+        const kept = readFileSync(path.join(WORKSPACE, 'apps/cli/testdata', keptIn, `${service}.js.gz`));
+        writeFileSync(path.join(programs, service, `${release}.js`), gunzipSync(kept));
+      }
     }
   }
 
@@ -94,7 +99,7 @@ export class OperatedCluster {
     for (const service of SERVICES) {
       const link = path.join(this.programs, service, 'main.js');
       rmSync(link, { force: true });
-      symlinkSync(release === 'present' ? builtProgram(service) : 'previous.js', link);
+      symlinkSync(release === 'present' ? builtProgram(service) : `${release}.js`, link);
     }
     await this.supervisor.restart(ids);
     await this.supervisor.ready(READY_MS, ids);
