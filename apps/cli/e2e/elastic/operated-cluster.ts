@@ -26,7 +26,6 @@ const KEPT_RELEASES = { 'version-2': '', 'version-3': 'store-version-3' } as con
 
 export type Release = keyof typeof KEPT_RELEASES | 'present';
 
-
 const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator'] as const;
 const SHAPE = { ...DEFAULT_SHAPE, 'mapreduce-master': 0, 'mapreduce-worker': 0 };
 const READY_MS = 100_000;
