@@ -80,7 +80,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'snapshotThrough > this.proofs.verifiedThrough(shard)',
     replace: 'false',
     killedBy: ['right-copy-survives'],
-    seed: 23,
+    seed: 29,
   },
   {
     name: 'voter-leaves-uncompared',
