@@ -1,7 +1,7 @@
 import { shardOf } from '@synod/consistent-hashing';
 import { StoreAdmin } from '@synod/metadata';
 import { STORE_VERSION, SynodError } from '@synod/runtime';
-import { drawFaultPlan, Draws, Nemesis, World } from '@synod/simulation';
+import { drawFaultPlan, Draws, Nemesis, type SimNode, World } from '@synod/simulation';
 import type { StoppedFolder } from '../../../../apps/storage-shard/src/rescue/best-copies';
 import { type Rescue, rescue } from '../../../../apps/storage-shard/src/rescue/rescue';
 import { Broken } from '../broken';
@@ -15,12 +15,14 @@ import { Journals } from './journals';
 
 /** Maximum time between the start of the faults and the stop of the last storage node. */
 const WORK_US = 4_000_000;
+const SILENCE_US_MAX = 2_000_000;
 const ACKNOWLEDGED_MIN = 40;
 
 /** Rare states that the runs with a rescue must reach. */
 export const RESCUE_STATES: readonly string[] = [
   'rescue-complete',
   'rescue-committed-in-doubt',
+  'rescue-met-torn-transaction',
   'rescue-rolled-back',
   'rescue-left-out-shard',
   'rescue-unconfirmed-entries',
@@ -90,8 +92,11 @@ export class RescueRun {
     if (this.draws.chance(1, 3)) await run.finished('retention-set', () => this.shortenRetention());
     run.startClients(cluster.clients.map(({ host }) => host));
     await run.until('seed-floor', () => this.tally.acknowledged >= ACKNOWLEDGED_MIN);
-    await this.stopUnderFaults();
-    const folders = await this.survivingFolders();
+    const survivors = [...cluster.storage];
+    const count = this.draws.pick([1, 1, 2, survivors.length - 2, survivors.length]);
+    while (survivors.length > count) survivors.splice(this.draws.below(survivors.length), 1);
+    await this.stopUnderFaults(survivors);
+    const folders = await this.foldersOf(survivors);
     await run.finished('rescue-finishes', () => this.rescue(folders));
     run.checkHistories();
   }
@@ -109,11 +114,17 @@ export class RescueRun {
   }
 
   /** Stops most storage nodes at one moment, and the others earlier. */
-  private async stopUnderFaults(): Promise<void> {
+  private async stopUnderFaults(survivors: readonly SimNode<unknown>[]): Promise<void> {
     const { world, cluster, nemesis, draws } = this;
     nemesis.start();
     cluster.turbulent = draws.chance(1, 2);
     const lastUs = draws.below(WORK_US);
+    // The survivors stop hearing one of the other nodes, so their copies of the shards end at different moments.
+    const silent = cluster.storage.find((node) => !survivors.includes(node));
+    if (silent !== undefined && draws.chance(2, 3)) {
+      const links = survivors.map(({ name }) => ({ from: silent.name, to: name }));
+      world.after(Math.max(0, lastUs - draws.below(SILENCE_US_MAX)), () => world.network.cut(links));
+    }
     for (const node of cluster.storage) {
       const crash = draws.pick(['power', 'process'] as const);
       world.after(draws.chance(1, 3) ? draws.below(lastUs + 1) : lastUs, () => {
@@ -126,10 +137,7 @@ export class RescueRun {
     cluster.turbulent = false;
   }
 
-  private async survivingFolders(): Promise<StoppedFolder[]> {
-    const left = [...this.cluster.storage];
-    const count = this.draws.pick([1, 1, 2, left.length - 2, left.length]);
-    while (left.length > count) left.splice(this.draws.below(left.length), 1);
+  private async foldersOf(left: readonly SimNode<unknown>[]): Promise<StoppedFolder[]> {
     for (const node of left) node.kill('process');
     this.folders.clear();
     for (const node of left) node.start();
@@ -171,11 +179,12 @@ export class RescueRun {
     this.world.probes.sometimes('rescue-refused');
   }
 
-  private noteStates({ shards, missingShards, inDoubt }: Rescue, isWhole: boolean): void {
+  private noteStates({ shards, missingShards, inDoubt, tears }: Rescue, isWhole: boolean): void {
     const { probes } = this.world;
     if (isWhole) probes.sometimes('rescue-complete');
     if (inDoubt.committed > 0) probes.sometimes('rescue-committed-in-doubt');
     if (shards.some(({ rolledBackKeyCount }) => rolledBackKeyCount > 0)) probes.sometimes('rescue-rolled-back');
+    if (tears.named.some(({ isProven }) => isProven)) probes.sometimes('rescue-met-torn-transaction');
     if (missingShards.length > 0) probes.sometimes('rescue-left-out-shard');
     if (shards.some(({ unconfirmed }) => unconfirmed > 0)) probes.sometimes('rescue-unconfirmed-entries');
   }
