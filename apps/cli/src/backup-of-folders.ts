@@ -126,6 +126,7 @@ function tearNotes({ tears: { named, outdated }, rolledBackToTs, shards }: Rescu
   if (causes.length === 0) return [];
   if (rolledBackToTs === undefined) return [...causes, 'All writes were kept, so transactions may appear in part.'];
   const count = shards.reduce((sum, { rolledBackKeyCount }) => sum + rolledBackKeyCount, 0);
+  if (count === 0) return [...causes, 'No saved key had to go back to an earlier value.'];
   return [
     ...causes,
     `So that none appears in part, ${countText(count, 'key')} lost writes made after ${timeOf(rolledBackToTs)}. To keep these writes, save again with --allow-partial-transactions.`,
