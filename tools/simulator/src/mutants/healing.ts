@@ -19,7 +19,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: '(voter) => this.isResponsiveOther(voter))',
     replace: '(voter) => voter.nodeId === this.node.nodeId || this.isResponsiveOther(voter))',
     killedBy: ['withdraws-when-spared'],
-    seed: 16,
+    seed: 28,
   },
   {
     name: 'withdraws-unannounced',
