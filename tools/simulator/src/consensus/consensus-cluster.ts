@@ -5,15 +5,18 @@ import type { NodePorts, SimNode, World } from '@synod/simulation';
 import type { CorruptFolder } from '@synod/membership';
 import { STORE_PREFIX, WAL_FOLDER } from '../../../../apps/consensus/src/data-format';
 import type { InitialMember } from '../../../../apps/consensus/src/membership/bootstrap';
+import type { QuotaLimits } from '../../../../apps/consensus/src/health/quota';
 import { ConsensusNode } from '../../../../apps/consensus/src/node';
 import { findCorruption, recoverDisk } from '../../../../apps/consensus/src/health/disk-recovery';
 import { Broken } from '../broken';
 import { ReplicaWatcher } from '../replica-watcher';
 import { checkStates } from '../state-check';
 import { isOfFailingDisk } from './failing-disks';
-import { SPACE_LIMITS } from './full-disks';
 import { addressOf, Machine } from './machine';
 import { MemberClient } from './member-client';
+
+/** Limits of the simulated members. The store has no quota; only the free disk space is limited. */
+export const SPACE_LIMITS: QuotaLimits = { quotaBytes: Infinity, reserveBytes: 64 << 20 };
 
 export interface ConsensusShape {
   readonly initialMembers: number;

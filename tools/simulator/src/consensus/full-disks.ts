@@ -1,19 +1,16 @@
 import { SynodError } from '@synod/runtime';
 import { type Anomaly, type Draws, verdictOf, type World } from '@synod/simulation';
-import type { QuotaLimits } from '../../../../apps/consensus/src/health/quota';
 import { EtcdError } from '../../../../apps/consensus/src/state/errors';
 import { deleteRangeRequest, putRequest } from '../../../../apps/consensus/src/state/requests';
 import { Broken } from '../broken';
 import type { SeedRun } from '../seed-run';
 import type { Tally, Workload } from '../workload/workload';
-import type { ConsensusCluster } from './consensus-cluster';
+import { type ConsensusCluster, SPACE_LIMITS } from './consensus-cluster';
 import type { FaultSetting, Machine } from './machine';
 import type { MemberClient } from './member-client';
 
 const SECOND_US = 1_000_000;
 const KEY = Buffer.from('space');
-/** Limits of the simulated members. The store has no quota; only the free disk space is limited. */
-export const SPACE_LIMITS: QuotaLimits = { quotaBytes: Infinity, reserveBytes: 64 << 20 };
 /** Duration range of a disk-full fault. The fault lasts long enough for the member to raise its alarm and reject writes. */
 const FULL_US = { min: 2 * SECOND_US, max: 4 * SECOND_US };
 /** Maximum delay before a member notices that its disk is full. */
