@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type SynodClient } from '@synod/client';
@@ -10,9 +10,19 @@ const SHAPE = { consensus: 1, 'storage-shard': 3, 'txn-coordinator': 0, 'mapredu
 const KEYS = Array.from({ length: 300 }, (_, index) => `account/${1_000 + index}`);
 const valueOf = (index: number) => String(1_000_000_000 + index);
 
-/** Flips one bit in each copy of a text. */
+/** Returns the contents of a table, which a compaction may just have removed. */
+function contentsOf(file: string) {
+  try {
+    return readFileSync(file);
+  } catch {
+    return Buffer.alloc(0);
+  }
+}
+
+/** Flips one bit in the first copy of a text. A later copy may lie in the index, whose damage stops the node at its start. */
 function flip(bytes: Buffer, text: string) {
-  for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) bytes[at + text.length - 1]! ^= 0x40;
+  const at = bytes.indexOf(text);
+  if (at >= 0) bytes[at + text.length - 1]! ^= 0x40;
 }
 
 const DAMAGES: Record<string, (bytes: Buffer) => void> = {
@@ -40,28 +50,23 @@ it.each(Object.keys(DAMAGES))('with %s on one disk, every call gets the right an
     const { kv, coordination } = (client = await connect({ endpoints: addressesOf(plan, 'consensus') }));
     await Promise.all(KEYS.map((key, index) => kv.put(key, valueOf(index))));
 
-    // Damage the node while it runs and leads, once all rows are in its tables.
-    const folder = join(root, 'storage-shard-1');
-    const tables = () =>
-      readdirSync(join(folder, 'tables'))
-        .filter((name) => name.endsWith('.table'))
-        .map((name) => join(folder, 'tables', name));
-    const contents = (file: string) => (existsSync(file) ? readFileSync(file) : Buffer.alloc(0));
-    await eventually('rows on disk', async () => {
-      const stored = Buffer.concat(tables().map(contents));
+    // A running node has its newest tables in memory. Restart all storage nodes, so that the damaged one may lead.
+    const [, ...storage] = plan.processes;
+    const folder = join(root, 'storage-shard-1', 'tables');
+    const tables = () => readdirSync(folder).flatMap((name) => (name.endsWith('.table') ? join(folder, name) : []));
+    await eventually('rows on disk', () => {
+      const stored = Buffer.concat(tables().map(contentsOf));
       return KEYS.every((key) => stored.includes(key));
     });
-    const node = processes[plan.processes.findIndex(({ id }) => id === 'storage-shard-1')]!;
-    await eventually('damage that the node notices', async () => {
-      for (const file of node.log.includes('wrong checksum') ? [] : tables()) {
-        const bytes = contents(file);
-        DAMAGES[damage]!(bytes);
-        if (existsSync(file)) writeFileSync(file, bytes, { flag: 'r+' });
-      }
-      expect((await Promise.all(KEYS.map((key) => kv.get(key)))).map(String)).toEqual(KEYS.map((_, i) => valueOf(i)));
-      return node.log.includes('wrong checksum');
-    });
+    await Promise.all(processes.splice(1).map((each) => each.end('SIGTERM')));
+    for (const file of tables()) {
+      const bytes = readFileSync(file);
+      DAMAGES[damage]!(bytes);
+      writeFileSync(file, bytes);
+    }
+    processes.push(...storage.map(start));
 
+    expect((await Promise.all(KEYS.map((key) => kv.get(key)))).map(String)).toEqual(KEYS.map((_, i) => valueOf(i)));
     expect(await Promise.all(KEYS.map((key) => kv.insert(key, 'thief')))).not.toContain(true);
     const raised = KEYS.map((_, index) => valueOf(index + 1));
     expect((await Promise.all(KEYS.map((key) => kv.increment(key, 1)))).map(String)).toEqual(raised);
@@ -72,6 +77,7 @@ it.each(Object.keys(DAMAGES))('with %s on one disk, every call gets the right an
       return isRebuilt && underReplicated(state).length + remainingMoves(state).length === 0;
     });
     expect((await kv.getMany(KEYS)).map(String)).toEqual(raised);
+    expect(processes[1]!.log).toContain('wrong checksum');
   } finally {
     client?.close();
     await Promise.all(processes.map((each) => each.end('SIGKILL')));

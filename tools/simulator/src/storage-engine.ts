@@ -6,7 +6,13 @@ import type { StorageNodeOptions } from '../../../apps/storage-shard/src/node-op
 /** Folder of the store on a simulated disk. */
 export const TABLES_FOLDER = 'tables';
 /** Sizes with which the little data of a simulation fills several tables. */
-const TINY: TableSizes = { memtableBytes: 32 << 10, tableBytes: 8 << 10, blockBytes: 512, stepBytes: 4 << 10 };
+const TINY: TableSizes = {
+  memtableBytes: 32 << 10,
+  tableBytes: 8 << 10,
+  blockBytes: 512,
+  stepBytes: 4 << 10,
+  residentBytes: 2 << 10,
+};
 
 /** Production engine of one process of a storage node, on the simulated disk. */
 export interface Engine {

@@ -6,6 +6,8 @@ export interface TableSizes {
   readonly tableBytes: number;
   /** Size of a block: the amount that a point read fetches and verifies. At most 256 KiB. */
   readonly blockBytes: number;
+  /** Total size of the newest tables that stay in memory after they are written. Most reads of a busy key then need no system call. */
+  readonly residentBytes: number;
   /** Amount that a flush, a compaction or a scrub handles before it lets other work run. */
   readonly stepBytes: number;
 }
@@ -14,5 +16,6 @@ export const DEFAULT_SIZES: TableSizes = {
   memtableBytes: 4 << 20,
   tableBytes: 4 << 20,
   blockBytes: 4 << 10,
+  residentBytes: 48 << 20,
   stepBytes: 1 << 20,
 };

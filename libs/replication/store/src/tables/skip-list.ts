@@ -1,9 +1,12 @@
+import { hashKey } from './bloom-filter';
 import { compareKey, copyValue, type Cursor, HEADER_BYTES, keyView, NONE, type Span, writeRecord } from './record';
 
 /** Number of levels. Each level has a quarter of the nodes of the level below, so this is enough for a million keys. */
 const LEVELS = 10;
 /** Size of the link in front of each record, which holds the offset of the key's previous record. */
 const LINK_BYTES = 4;
+/** Number of bits in the filter. A full memtable sets about a tenth of them. */
+const FILTER_BITS = 1 << 18;
 
 // Cells of a node.
 /** Offset of the key's first record. */
@@ -26,6 +29,8 @@ export class SkipList {
   private records = Buffer.allocUnsafeSlow(4 << 10);
   private cells = new Int32Array(256);
   private cellCount = NEXT + LEVELS;
+  /** One bit for the hash of each key, so that most reads of other keys need no search. */
+  private readonly filter = new Int32Array(FILTER_BITS / 32);
   /** Last node before the key of the latest search, on each level. */
   private readonly path = new Int32Array(LEVELS);
   /** State of the generator of node heights (xorshift). The seed is fixed, so that a simulation can be replayed. */
@@ -49,6 +54,8 @@ export class SkipList {
     const at = this.mark + LINK_BYTES;
     this.reserve(at + HEADER_BYTES + key.length + (value?.length ?? 0));
     this.mark = writeRecord(this.records, at, key, value);
+    const bit = hashKey(key, 0, key.length) & (FILTER_BITS - 1);
+    this.filter[bit >> 5] = (this.filter[bit >> 5] as number) | (1 << bit);
     const found = this.find(key);
     const node = found === HEAD ? this.insert(at) : found;
     this.records.writeInt32LE(this.cell(node, NEWEST), at - LINK_BYTES);
@@ -56,7 +63,8 @@ export class SkipList {
   }
 
   /** Returns a copy of the value that a key had at `mark`; null if the key was removed, undefined if the key had no change. */
-  get(key: Uint8Array, mark: number): Buffer | null | undefined {
+  get(key: Uint8Array, hash: number, mark: number): Buffer | null | undefined {
+    if (((this.filter[(hash & (FILTER_BITS - 1)) >> 5] as number) & (1 << hash)) === 0) return undefined;
     const node = this.find(key);
     const at = node === HEAD ? NONE : this.recordAt(node, mark);
     return at === NONE ? undefined : copyValue(this.records, at);

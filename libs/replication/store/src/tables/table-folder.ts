@@ -35,6 +35,7 @@ export class TableFolder {
     private readonly disk: Disk,
     private readonly folder: string,
     readonly faults: Faults,
+    private readonly residentBytes: number,
   ) {}
 
   /** Present runs, newest first. A reader that outlasts the event-loop turn must `hold` them instead. */
@@ -89,6 +90,7 @@ export class TableFolder {
     const entry = { ...seal, number: ++this.lastNumber };
     const file = await this.disk.open(this.pathOf(tableName(entry.number)), { create: true });
     const table = new Table(entry, summary, file, this.faults);
+    table.resident = data;
     this.uses.set(table, 0);
     await file.write(0, data);
     await file.write(data.length, summary);
@@ -169,7 +171,18 @@ export class TableFolder {
     for (const table of tablesOf(runs)) this.uses.set(table, (this.uses.get(table) ?? 0) + 1);
     const replaced = this.current;
     this.current = { runs, holders: 1 };
+    this.evict(replaced.runs);
     this.release(replaced);
+  }
+
+  /** Drops all tables from memory except the newest of the present version. */
+  private evict(replaced: readonly Run[]): void {
+    const present = tablesOf(this.runs);
+    let bytes = 0;
+    const kept = new Set(
+      present.filter(({ resident }) => resident && (bytes += resident.length) <= this.residentBytes),
+    );
+    for (const table of [...tablesOf(replaced), ...present]) if (!kept.has(table)) table.resident = undefined;
   }
 
   private remove(table: Table): void {

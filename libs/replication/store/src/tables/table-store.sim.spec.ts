@@ -3,7 +3,13 @@ import { World } from '@synod/simulation';
 import { ModelRows } from '../testing/model-rows';
 import { TableStore } from './table-store';
 
-const SIZES = { memtableBytes: 2 << 10, tableBytes: 1 << 10, blockBytes: 256, stepBytes: 1 << 10 };
+const SIZES = {
+  memtableBytes: 2 << 10,
+  tableBytes: 1 << 10,
+  blockBytes: 256,
+  stepBytes: 1 << 10,
+  residentBytes: 2 << 10,
+};
 const KEYS = 150;
 const NUMBER = Buffer.from('number');
 

@@ -7,7 +7,7 @@ import { describePointStore } from '@synod/runtime/testing';
 import { type Engine, ModelRun } from '../testing/model-run';
 import { TableStore, type TableStoreOptions } from './table-store';
 
-const SMALL = { memtableBytes: 64 << 10, tableBytes: 16 << 10, blockBytes: 512, stepBytes: 8 << 10 };
+const SMALL = { memtableBytes: 64 << 10, tableBytes: 16 << 10, blockBytes: 512, stepBytes: 8 << 10, residentBytes: 0 };
 const bytes = (text: string) => Buffer.from(text);
 const ALL = { start: bytes(''), end: bytes('~') };
 const onCorruption = jest.fn();
@@ -56,7 +56,12 @@ describe('against a model', () => {
   const play = async (seed: number, wrap = (engine: Engine) => engine) => {
     await store.close();
     const sizes = { keys: 1_500, writes: 10_000, batch: 100, flips: 4 };
-    const run = new ModelRun({ open: async () => wrap(await open()), folder: join(root, 't'), seed, ...sizes });
+    const run = new ModelRun({
+      open: async () => wrap(await open({ sizes: { ...SMALL, residentBytes: 48 << 10 } })),
+      folder: join(root, 't'),
+      seed,
+      ...sizes,
+    });
     await run.play();
     return run.counts;
   };
@@ -205,6 +210,15 @@ it('a long read with `for await` lets other work run, also while it only passes 
   setImmediate(other);
   expect(await readRange(store, ALL)).toEqual([]);
   expect(other).toHaveBeenCalled();
+});
+
+it('only the newest tables are read from memory', async () => {
+  await reopen({ sizes: { ...SMALL, residentBytes: 20_000 } });
+  await write(0, 200, Buffer.alloc(1_000));
+  await write(200, 201, bytes('new'));
+  for (const file of tableFiles()) writeFileSync(file, '');
+  expect(store.get(keyOf(200))).toEqual(bytes('new'));
+  expect(() => store.get(keyOf(100))).toThrow('wrong checksum');
 });
 
 it('a read-only store keeps its transactions in memory', async () => {

@@ -31,6 +31,8 @@ export class Table {
   readonly summary: Summary;
   /** Offset of the last record in the index, which has the table's last key. */
   readonly lastEntry: number;
+  /** Blocks of a table that this process has written, while they stay in memory. They never were on the disk, so they need no check. */
+  resident: Buffer | undefined;
   /** Offset of each block's record in the index. */
   private readonly entries: readonly number[];
 
@@ -104,11 +106,12 @@ export class Table {
   }
 
   /**
-   * Reads and verifies blocks.
+   * Returns the verified contents of blocks. The caller must not change them.
    * @param room buffer to use if the blocks fit into it
    * @throws {SynodError} `corrupt` if a block is damaged; `unavailable` if the disk fails
    */
   read(blocks: Blocks, room?: Buffer): Buffer {
+    if (this.resident !== undefined) return this.resident.subarray(this.startOf(blocks.low), this.startOf(blocks.high));
     const size = this.bytesOf(blocks);
     const target = room !== undefined && size <= room.length ? room.subarray(0, size) : Buffer.allocUnsafe(size);
     let filled: number;

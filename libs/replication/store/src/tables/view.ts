@@ -22,12 +22,12 @@ export class View {
 
   get(key: Uint8Array): Buffer | undefined {
     checkKey(key);
+    const hash = hashKey(key, 0, key.length);
     for (let age = 0; age < this.memtables.length; age++) {
       const memtable = this.memtables[age] as SkipList;
-      const value = memtable.get(key, age === 0 ? this.mark : memtable.mark);
+      const value = memtable.get(key, hash, age === 0 ? this.mark : memtable.mark);
       if (value !== undefined) return value ?? undefined;
     }
-    const hash = hashKey(key, 0, key.length);
     for (const run of this.runs) {
       const value = run.tableWith(key)?.get(key, hash);
       if (value !== undefined) return value ?? undefined;
