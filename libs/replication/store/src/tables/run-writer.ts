@@ -1,11 +1,16 @@
 import { hashKey } from './bloom-filter';
 import { Pacer } from './pacer';
-import { type Cursor, isRemoval, keyView, NONE, recordEnd } from './record';
+import { type Cursor, HEADER_BYTES, isRemoval, keyView, NONE, recordEnd, valueStart } from './record';
 import type { Run } from './run';
 import type { TableSizes } from './sizes';
 import type { Table } from './table';
 import type { TableFolder } from './table-folder';
 import { TableBuilder } from './table-format';
+
+/** Only one small put in this many is looked up to estimate garbage. The number is prime, so that a pattern of rows does not bias it. */
+const PUTS_PER_SAMPLE = 7;
+/** Size from which every put is looked up. */
+const SAMPLED_BYTES_MAX = 512;
 
 export interface WriterContext {
   readonly folder: TableFolder;
@@ -20,6 +25,7 @@ export class RunWriter {
   private builder: TableBuilder;
   private writing: Promise<void> = Promise.resolve();
   private readonly pacer: Pacer;
+  private smallPuts = 0;
 
   /** @param older all runs that are older than the records */
   constructor(
@@ -70,20 +76,27 @@ export class RunWriter {
   }
 
   private add(bytes: Buffer, at: number): void {
+    const { builder } = this;
+    const hash = hashKey(bytes, at + HEADER_BYTES, valueStart(bytes, at));
+    const size = recordEnd(bytes, at) - at;
     if (isRemoval(bytes, at)) {
       // Invariant `removal-outlives-its-key`: a removal is dropped only if no older table can have the key.
-      const shadowedBytes = this.estimateOlder(keyView(bytes, at));
+      const shadowedBytes = this.estimateOlder(keyView(bytes, at), hash);
       if (shadowedBytes === 0) return;
-      this.builder.shadowedBytes += shadowedBytes;
-    }
-    this.builder.add(bytes, at);
+      builder.shadowedBytes += shadowedBytes + size;
+    } else if (size >= SAMPLED_BYTES_MAX) builder.shadowedBytes += this.estimateOlder(keyView(bytes, at), hash);
+    else if (++this.smallPuts % PUTS_PER_SAMPLE === 0)
+      builder.shadowedBytes += PUTS_PER_SAMPLE * this.estimateOlder(keyView(bytes, at), hash);
+    builder.add(bytes, at, hash);
   }
 
-  private estimateOlder(key: Buffer): number {
-    const hash = hashKey(key, 0, key.length);
-    let bytes = 0;
-    for (const run of this.older) bytes += run.tableWith(key)?.estimateRecord(key, hash) ?? 0;
-    return bytes;
+  /** Estimates the size of the newest older record of a key. Returns 0 only if there is none. */
+  private estimateOlder(key: Buffer, hash: number): number {
+    for (const run of this.older) {
+      const bytes = run.tableWith(key)?.estimateRecord(key, hash) ?? 0;
+      if (bytes > 0) return bytes;
+    }
+    return 0;
   }
 
   private async endTable(): Promise<void> {

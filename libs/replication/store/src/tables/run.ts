@@ -9,7 +9,7 @@ const NO_BYTES = Buffer.alloc(0);
 export class Run {
   /** Size of the records, in bytes. */
   readonly bytes: number;
-  /** Estimated size of the records in older runs that this run's removals hide. */
+  /** Estimated size of the records in older runs that this run's records replace or remove. */
   readonly shadowedBytes: number;
 
   /** @param from first key that counts. A compaction has moved the records below this key to another run. */

@@ -26,7 +26,7 @@ const HEAD = 0;
  * names a moment, and a snapshot costs nothing. Nodes are cells of a typed array, so the garbage collector has nothing to trace.
  */
 export class SkipList {
-  private records = Buffer.allocUnsafeSlow(4 << 10);
+  private records: Buffer;
   private cells = new Int32Array(256);
   private cellCount = NEXT + LEVELS;
   /** One bit for the hash of each key, so that most reads of other keys need no search. */
@@ -37,6 +37,11 @@ export class SkipList {
   private coins = 0x2545_f491;
   /** Present moment: number of bytes that the records take. */
   mark = 0;
+
+  /** @param expectedBytes size that the records will probably reach. A good guess saves copies. */
+  constructor(expectedBytes = 0) {
+    this.records = Buffer.allocUnsafeSlow(Math.max(4 << 10, Math.ceil(1.5 * expectedBytes)));
+  }
 
   get memoryBytes(): number {
     return this.mark + (this.cellCount - NEXT - LEVELS) * Int32Array.BYTES_PER_ELEMENT;

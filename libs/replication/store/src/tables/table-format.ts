@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, crc32 } from '@synod/runtime';
-import { buildFilter, hashKey } from './bloom-filter';
-import { HEADER_BYTES, isRemoval, keyLength, keyView, recordEnd, valueStart, writeRecord } from './record';
+import { buildFilter } from './bloom-filter';
+import { HEADER_BYTES, isRemoval, keyLength, keyView, recordEnd, writeRecord } from './record';
 
 // A table is a file of sorted records that never changes:
 //
@@ -32,7 +32,7 @@ export interface Summary {
   readonly firstKey: Buffer;
   readonly filter: Buffer;
   readonly removalCount: number;
-  /** Estimated size of the records in older tables that this table's removals hide. */
+  /** Estimated size of the records in older tables that this table's records replace or remove. */
   readonly shadowedBytes: number;
   readonly index: Buffer;
 }
@@ -64,15 +64,15 @@ export class TableBuilder {
   private readonly hashes: number[] = [];
   private blockStart = 0;
   private removalCount = 0;
-  /** Estimated size of the records that the removals hide. The caller adds to it. */
+  /** Estimated size of the older records that these records hide. The caller adds to it. */
   shadowedBytes = 0;
   /** Size of the records so far. */
   size = 0;
 
   constructor(private readonly blockBytes: number) {}
 
-  /** Adds a record. Its bytes must not change until `finish`. */
-  add(bytes: Buffer, at: number): void {
+  /** Adds a record, with the hash of its key. Its bytes must not change until `finish`. */
+  add(bytes: Buffer, at: number, hash: number): void {
     const end = recordEnd(bytes, at);
     const { waiting } = this;
     if (waiting.bytes !== bytes || waiting.end !== at) {
@@ -81,7 +81,7 @@ export class TableBuilder {
       waiting.start = at;
     }
     waiting.end = end;
-    this.hashes.push(hashKey(bytes, at + HEADER_BYTES, valueStart(bytes, at)));
+    this.hashes.push(hash);
     if (isRemoval(bytes, at)) this.removalCount++;
 
     const lastAt = this.size;

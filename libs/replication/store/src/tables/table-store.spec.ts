@@ -120,7 +120,7 @@ describe('damage', () => {
     await write(0, 3, bytes('old'));
     copyFileSync(tableFiles()[0]!, join(root, 'old'));
     await write(0, 3, bytes('new'));
-    copyFileSync(join(root, 'old'), tableFiles()[0]!);
+    copyFileSync(join(root, 'old'), tableFiles().at(-1)!);
     expect(() => store.get(keyOf(1))).toThrow(/the block at offset 0 of \d+\.table has a wrong checksum/);
     expect(onCorruption).toHaveBeenCalledTimes(1);
   });
@@ -191,6 +191,16 @@ describe('space', () => {
     snapshot.release();
     await store.settle();
     expect(tableFiles()).toEqual([]);
+  });
+
+  it('new keys cause no merge of the whole store', async () => {
+    await write(0, 200, VALUE);
+    const first = tableFiles();
+    store.transaction((tx) => {
+      for (let index = 0; index < 200; index += 2) tx.put(Buffer.concat([keyOf(index), bytes('+')]), VALUE);
+    });
+    await write(0, 1, VALUE);
+    expect(tableFiles().slice(0, first.length)).toEqual(first);
   });
 
   it('tables of keys that are written in order are never copied', async () => {

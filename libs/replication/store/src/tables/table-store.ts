@@ -188,7 +188,7 @@ export class TableStore implements PointStore {
   private seal(): Promise<void> {
     if (this.active.mark === 0 || this.isReadOnly) return this.written;
     const sealed = this.active;
-    this.memtables = [new SkipList(), ...this.memtables];
+    this.memtables = [new SkipList(Math.min(sealed.mark, this.context.sizes.memtableBytes)), ...this.memtables];
     this.written = this.written.then(() => (this.memtables.includes(sealed) ? this.writeSealed() : undefined));
     // Every flush and every later call report a failure.
     this.written.catch(() => undefined);
