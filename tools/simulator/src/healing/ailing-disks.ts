@@ -25,6 +25,7 @@ export class AilingDisks {
   readonly recorded = new Map<string, string>();
   /** Names of the machines that have noticed damage in their store. */
   readonly alarmed = new Set<string>();
+  private readonly engines = new Map<string, Engine['tables']>();
   private readonly started = new Map<string, StorageNodeOptions>();
 
   constructor(private readonly cluster: SimulatedCluster) {
@@ -34,6 +35,12 @@ export class AilingDisks {
   /** Returns the options with which a machine's latest process has started. */
   optionsOf({ name }: Machine): StorageNodeOptions {
     return this.started.get(name) as StorageNodeOptions;
+  }
+
+  /** Lets a scrub of a running node begin now. The node reacts to what it finds. */
+  scrubNow({ name }: Machine): void {
+    const scrub = this.engines.get(name)?.scrub(() => Promise.resolve());
+    scrub?.catch(() => undefined);
   }
 
   private async create(base: Omit<StorageNodeOptions, 'store'>, open: OpenEngine): Promise<StorageNode> {
@@ -49,6 +56,7 @@ export class AilingDisks {
     const failed = (error: unknown): void => void watch.failed(error);
     const options = { ...base, store, failed, space: { freeBytes, reserveBytes: RESERVE_BYTES } };
     this.started.set(nodeId, options);
+    this.engines.set(nodeId, tables);
     const node = new StorageNode(options);
     const end = (error: unknown): void => {
       if (!(error instanceof RestartRequested)) return this.cluster.world.fail(error);

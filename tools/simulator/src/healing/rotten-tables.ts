@@ -24,7 +24,18 @@ export async function rottenStore(scene: Scene): Promise<void> {
   await storm();
   const corrupt = draws.chance(1, 2) ? [victim, neighbour] : [victim];
   const folders = corrupt.map((machine) => watchFolder(cluster, machine));
-  await rot(scene, corrupt, (table) => [table.length - 1 - draws.below(INDEX_TAIL_BYTES)]);
+  const aim: Aim = (table) => [table.length - 1 - draws.below(INDEX_TAIL_BYTES)];
+  // The hardest case: two nodes find their damage at the same moment, and cannot learn of each other from the registry.
+  if (corrupt.length > 1 && draws.chance(1, 2)) {
+    for (const member of cluster.consensus) member.pause();
+    cluster.world.after(TEMPTATION_US, () => cluster.consensus.forEach((member) => member.resume()));
+  }
+  for (const machine of corrupt) {
+    flipBits(machine, aim);
+    disks.scrubNow(machine);
+  }
+  await cluster.world.run(() => disks.alarmed.size === corrupt.length, ROT_US);
+  await rot(scene, corrupt, aim);
   if (corrupt.length === 1) {
     neighbour.kill('power');
     if (await cluster.world.run(() => disks.recorded.size > 0, TEMPTATION_US))

@@ -9,7 +9,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'void this.persist(records).then(() => {',
     replace: 'void this.persist(records);\n      void Promise.resolve().then(() => {',
     killedBy: ['acked-is-durable'],
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'last-batch-believed-as-found',

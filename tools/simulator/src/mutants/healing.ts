@@ -9,7 +9,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'while (!(await hasMajority(router, shard)))',
     replace: 'while (false)',
     killedBy: ['last-copy-stays'],
-    seed: 19,
+    seed: 9,
   },
   {
     name: 'needed-node-withdraws',
@@ -30,7 +30,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: "if (this.node.routing.find('storage-shard', this.node.nodeId)?.corrupt !== true) return false;",
     replace: '',
     killedBy: ['corrupt-disk-heals'],
-    seed: 64,
+    seed: 308,
   },
   {
     name: 'twin-is-admitted',
