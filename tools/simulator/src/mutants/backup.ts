@@ -59,7 +59,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'if (commits) await copy.commit(lock.txn, decision);',
     replace: '',
     killedBy: ['rescue-is-atomic'],
-    seed: 14,
+    seed: 19,
   },
   {
     name: 'rescue-trusts-a-minority',

@@ -40,7 +40,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'return idInUse(nodeId, other.address)',
     replace: "return 'admitted'",
     killedBy: ['living-node-keeps-its-id'],
-    seed: 12,
+    seed: 8,
   },
   {
     name: 'digest-sees-later-writes',
@@ -130,7 +130,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkKeys(mutations.map(({ key }) => keyText(key)));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
+    seed: 21,
   },
   {
     name: 'copy-settles-dispute',
