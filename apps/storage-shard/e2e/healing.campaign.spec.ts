@@ -88,15 +88,23 @@ it.each([
   expect(existsSync(join(root, node.id, 'harmed-1', part))).toBe(true);
 });
 
-it('a replica with a stray row is rebuilt', async () => {
+it('a replica with a stray row is rebuilt in place', async () => {
   const node = storage(2);
-  await expectRebuilt(node, async () => {
-    await stop(node);
-    const store = await TableStore.open(tablesIn(join(root, node.id)));
-    store.transaction((tx) => tx.put(Buffer.concat([prefixOf(0), Buffer.of(0xff)]), Buffer.from('stray')));
-    await store.close();
-    start(node);
+  const tables = tablesIn(join(root, node.id));
+  const stray = Buffer.concat([prefixOf(0), Buffer.of(0xff)]);
+  await stop(node);
+  const store = await TableStore.open(tables);
+  store.transaction((tx) => tx.put(stray, Buffer.from('stray')));
+  await store.close();
+  await start(node).logged('installed a snapshot');
+  await eventually('the stray row to vanish', async () => {
+    // A compaction of the running node may remove a table during the open.
+    const stored = await TableStore.open({ ...tables, mode: 'read-only' }).catch(() => undefined);
+    const isGone = stored !== undefined && stored.get(stray) === undefined;
+    await stored?.close();
+    return isGone;
   });
+  expect((await client.kv.getMany(KEYS)).map(String)).toEqual(KEYS.map(() => VALUE));
 });
 
 it('a running node whose folder is deleted is rebuilt without a new process', async () => {
