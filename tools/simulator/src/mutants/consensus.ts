@@ -50,7 +50,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'this.found.carried.get(this.next) ?? NO_OP',
     replace: 'NO_OP',
     killedBy: ['one-command-per-instance', ...HISTORIES],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'minority-is-a-quorum',
@@ -91,7 +91,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'const base = oldBound > wall ? oldBound : wall;',
     replace: 'const base = wall;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 1,
+    seed: 6,
   },
   {
     name: 'snapshot-of-another-index',
@@ -111,7 +111,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.options.store.flush();\n    if (this.stopped) return;',
     replace: 'await Promise.resolve();\n    if (this.stopped) return;',
     killedBy: ['truncated-is-applied', 'applied-is-logged'],
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'state-outside-the-log',
@@ -248,7 +248,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'for (const watcher of this.watchers) if (watcher.next <= this.now) watcher.live = false;',
     replace: '',
     killedBy: HISTORIES,
-    seed: 4,
+    seed: 1,
   },
   {
     name: 'oracle-trusts-a-lease',
@@ -291,7 +291,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     replace:
       "      { applied: (effects) => lessor.applied(effects), lead: () => lessor.lead(), resign: () => void Object.assign(leaseCommands, { revoke: (id: bigint) => proposals.propose({ kind: 'lease-revoke', id }, 'service').catch(() => undefined) }) },\n      digests,\n",
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 7,
   },
   {
     name: 'lock-granted-by-the-next-ahead',
@@ -331,7 +331,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: "return request.revision > 0n && request.revision < compacted ? 'compacted' : undefined;",
     replace: 'return compacted < 0n ? undefined : undefined;',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'failed-disk-goes-unnoticed',

@@ -69,7 +69,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'names.some((name) => latched.has(name))',
     replace: 'false',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 10,
   },
   {
     name: 'age-counted-from-the-answer',
@@ -139,7 +139,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'this.acquireLatch(batch);',
     replace: 'this.acquireLatch(batch); this.ports.timers.after(5_000, this.held.release);',
     killedBy: HISTORIES,
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'batch-shares-a-timestamp',
@@ -149,7 +149,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'firstTs + BigInt(results.length)',
     replace: 'firstTs',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'write-proposed-in-a-new-term',
@@ -189,7 +189,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'current.set(key, evaluated);',
     replace: 'current.set(key, before ?? { value: undefined });',
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 5,
   },
   {
     name: 'lock-table-one-turn-late',
@@ -210,7 +210,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'for (const prepared of all) this.add(prepared);',
     replace: '',
     killedBy: ['commit-needs-every-vote', 'prepared-keeps-its-intents', 'replicas-agree', ...HISTORIES],
-    seed: 3,
+    seed: 2,
   },
   {
     name: 'collected-session-taken-for-new',
@@ -220,7 +220,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: "if (known === undefined && id < this.floor_) return 'expired';",
     replace: '',
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 4,
   },
   {
     name: 'late-copy-applied-again',
