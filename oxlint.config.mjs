@@ -16,6 +16,9 @@ const MAY_IMPORT = {
 /** Libraries that every layer may import. `invariant` is listed because even the lowest layer needs it. */
 const OPEN_TO_ALL = new Set(['invariant']);
 
+/** Projects that run in a cluster. They call each other through `routing`, and never import the client of applications. */
+const SERVERS = new Set(['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker']);
+
 const projects = ['apps', 'libs', 'tools'].flatMap(projectsBelow).map((root) => {
   const { name, tags } = JSON.parse(readFileSync(path.join(import.meta.dirname, root, 'project.json'), 'utf8'));
   const layer = tags.find((tag) => tag.startsWith('layer:')).slice('layer:'.length);
@@ -61,6 +64,13 @@ function boundaries({ name, root, layer }, { inTests }) {
     patterns.push({
       regex: '^\\.{1,2}(/.*)?/testing(/|$)',
       message: 'Only tests and tools may import simulators, test doubles and jest suites.',
+    });
+  }
+  if (!inTests && (SERVERS.has(name) || layer === 'kit')) {
+    patterns.push({
+      regex: '^(synod|@synod/(client|sdk))$',
+      message:
+        'Servers and libraries do not import the client. The parts that they share with it are in @synod/routing.',
     });
   }
   if (layer !== 'tool') {

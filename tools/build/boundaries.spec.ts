@@ -51,6 +51,12 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
     "import { connect } from '@synod/client'; connect;",
   ],
   [
+    'a service that imports the client',
+    'apps/storage-shard/src/planted.ts',
+    "import { connect } from '@synod/client'; connect;",
+  ],
+  ['a kit that imports the client', 'libs/cluster/backup/src/planted.ts', "import { connect } from 'synod'; connect;"],
+  [
     'a kit that imports the simulator',
     'libs/cluster/client/src/planted.ts',
     "import { World } from '@synod/simulation'; World;",
@@ -99,7 +105,7 @@ const planted: readonly (readonly [name: string, filePath: string, text: string]
   [
     'a product that imports a test double',
     'apps/cli/src/planted.ts',
-    "import { MemoryCluster } from '@synod/client/testing'; MemoryCluster;",
+    "import { MemoryCluster } from '@synod/routing/testing'; MemoryCluster;",
   ],
   [
     'an index that exports a test double',
@@ -145,7 +151,7 @@ const innocent: typeof planted = [
   [
     'a spec that imports a test double of another library',
     'apps/cli/src/planted.spec.ts',
-    "import { MemoryCluster } from '@synod/client/testing'; MemoryCluster;",
+    "import { MemoryCluster } from '@synod/routing/testing'; MemoryCluster;",
   ],
   [
     'an import within the same project',

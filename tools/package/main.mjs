@@ -19,9 +19,9 @@ const { version, license, description, engines, dependencies } = json('package.j
 const ENTRIES = {
   index: {
     file: 'index.cjs',
-    source: 'libs/cluster/sdk/src/index.ts',
+    source: 'libs/cluster/client/src/sdk.ts',
     names: ['connect', 'SynodError'],
-    types: ['libs/runtime/src/errors.ts', 'libs/cluster/sdk/src/api', 'libs/cluster/sdk/src/connect.ts'],
+    types: ['libs/runtime/src/errors.ts', 'libs/cluster/client/src/api', 'libs/cluster/client/src/connect.ts'],
   },
   jobs: {
     file: 'jobs.cjs',

@@ -1,4 +1,4 @@
-import { SynodClient } from '@synod/client';
+import { StoreClient } from '@synod/routing';
 import { serviceDefinition } from '@synod/messages';
 import {
   EtcdCoordination,
@@ -26,7 +26,7 @@ interface ClusterPorts extends Ports {
 export class ClusterMembership {
   readonly store: JobStore;
   readonly coordination: EtcdCoordination;
-  private readonly client: SynodClient;
+  private readonly client: StoreClient;
   private registration: Registration | undefined;
   private election: Election | undefined;
 
@@ -36,10 +36,10 @@ export class ClusterMembership {
     credentials?: EtcdCredentials,
   ) {
     this.coordination = new EtcdCoordination(ports, { endpoints: consensus, identity: 'service', credentials });
-    this.client = new SynodClient(this.coordination, () => consensus, ports);
+    this.client = new StoreClient(this.coordination, () => consensus, ports);
     this.store = clusterStore(this.client, (token) => {
       const tokens = { token, renewToken: () => Promise.resolve(token) };
-      return new SynodClient(this.coordination, () => consensus, { ...ports, tokens });
+      return new StoreClient(this.coordination, () => consensus, { ...ports, tokens });
     });
   }
 

@@ -1,4 +1,4 @@
-import type { ShardRouter } from '@synod/client';
+import type { ShardRouter } from '@synod/routing';
 import type { StorageRequest, StorageResponse } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';

@@ -1,5 +1,5 @@
 import { identifyWith, Permit } from '@synod/access';
-import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/client';
+import { DirectClient, RecentReader, Routing, ShardRouter, TimestampClient } from '@synod/routing';
 import { type BootstrappedCluster, Registration, type ShardPlacement } from '@synod/metadata';
 import { type Caller, serveRequests, SynodError } from '@synod/runtime';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';

@@ -1,6 +1,6 @@
 import { openGuard, Rights } from '@synod/access';
 import { guardOf } from '@synod/access/testing';
-import { MemoryCluster } from '@synod/client/testing';
+import { MemoryCluster } from '@synod/routing/testing';
 import type { storageV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import { storageService } from './service';

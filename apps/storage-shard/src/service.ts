@@ -8,7 +8,7 @@ import {
   type Routing,
   scanShards,
   type ShardRouter,
-} from '@synod/client';
+} from '@synod/routing';
 import { checkKey, checkMutations, mutationFromWire, rowToWire, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';

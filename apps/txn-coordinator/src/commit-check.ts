@@ -1,4 +1,4 @@
-import { checkRangeTags } from '@synod/client';
+import { checkRangeTags } from '@synod/routing';
 import { checkAttemptNumber, checkHandle, checkTransaction, type Footprint } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { TxnAttempt, TxnHandle } from '@synod/two-phase-commit';

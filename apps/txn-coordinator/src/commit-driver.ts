@@ -13,7 +13,7 @@ import {
 import type { Lockstep } from './lockstep';
 import type { CoordinatorOptions } from './options';
 
-/** Interface of the coordinator to the shards. In production, the `ShardRouter` of @synod/client implements it. */
+/** Interface of the coordinator to the shards. In production, the `ShardRouter` of @synod/routing implements it. */
 export interface Shards {
   /**
    * Sends a request to the leader of a shard.

@@ -1,4 +1,4 @@
-import { type AttemptOutcome, noSpace, type Routing } from '@synod/client';
+import { type AttemptOutcome, noSpace, type Routing } from '@synod/routing';
 import {
   addsData,
   type Footprint,

@@ -1,5 +1,12 @@
 import { identifyWith, type Guard, Permit } from '@synod/access';
-import { Routing, ShardRouter, SnapshotHolds, SnapshotReader, TimestampClient, TransactionClient } from '@synod/client';
+import {
+  Routing,
+  ShardRouter,
+  SnapshotHolds,
+  SnapshotReader,
+  TimestampClient,
+  TransactionClient,
+} from '@synod/routing';
 import { type Coordination, Registration } from '@synod/metadata';
 import { coordinatorProtocol, type CoordinatorRequest, type CoordinatorResponse } from '@synod/messages';
 import {

@@ -1,7 +1,7 @@
 import { Permit, type Right, Rights } from '@synod/access';
 import { guardOf, tenant } from '@synod/access/testing';
-import { formatHandle } from '@synod/client';
-import { MemoryCluster, ORACLE_NODES } from '@synod/client/testing';
+import { formatHandle } from '@synod/routing';
+import { MemoryCluster, ORACLE_NODES } from '@synod/routing/testing';
 import { serviceDefinition, type txnV1 } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
 import { noProbes } from '@synod/runtime';

@@ -1,5 +1,5 @@
 import type { Audience, Permit } from '@synod/access';
-import type { OneShot } from '@synod/client';
+import type { OneShot } from '@synod/routing';
 import type { CoordinatorRequest } from '@synod/messages';
 import type { TxnHandle } from '@synod/two-phase-commit';
 

@@ -1,6 +1,6 @@
 import { openGuard } from '@synod/access';
-import type { TransactionClient } from '@synod/client';
-import { MemoryCluster, ORACLE_NODES } from '@synod/client/testing';
+import type { TransactionClient } from '@synod/routing';
+import { MemoryCluster, ORACLE_NODES } from '@synod/routing/testing';
 import { formatAddress, GrpcChannels, GrpcServer, status, statusOf } from '@synod/rpc';
 import { serviceDefinition, type txnV1 } from '@synod/messages';
 import { noProbes, silentLog, SynodError } from '@synod/runtime';

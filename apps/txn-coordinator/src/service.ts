@@ -1,5 +1,5 @@
 import { type Guard, guardedService } from '@synod/access';
-import { type Condition, formatHandle, oneShot, type Operation } from '@synod/client';
+import { type Condition, formatHandle, oneShot, type Operation } from '@synod/routing';
 import { recordToWire, type txnV1 } from '@synod/messages';
 import type { ServiceHandlers } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';

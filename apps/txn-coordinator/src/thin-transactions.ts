@@ -9,7 +9,7 @@ import {
   type SnapshotHolds,
   type SnapshotReader,
   type TimestampClient,
-} from '@synod/client';
+} from '@synod/routing';
 import type { Footprint, Write } from '@synod/messages';
 import { type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
 import { datedTxnId, type Timestamp, type TxnHandle } from '@synod/two-phase-commit';

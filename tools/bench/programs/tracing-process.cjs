@@ -33,7 +33,7 @@ function usage() {
 }
 
 function connect(attempts) {
-  const connecting = require(path.join(checkout, 'dist/libs/cluster/sdk/index.js')).connect();
+  const connecting = require(path.join(checkout, 'dist/package/index.cjs')).connect();
   return attempts > 1 ? connecting.catch(() => connect(attempts - 1)) : connecting;
 }
 

@@ -1,4 +1,4 @@
-import { MemoryCluster } from '@synod/client/testing';
+import { MemoryCluster } from '@synod/routing/testing';
 import { jobRowKey } from '@synod/messages';
 import { type AcceptedJob, bytesOf, type SizedSplit } from '../job';
 import { clusterStore } from './cluster-store';

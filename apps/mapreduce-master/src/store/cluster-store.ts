@@ -1,4 +1,4 @@
-import type { SynodClient } from '@synod/client';
+import type { StoreClient } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { InputSurvey } from './input-survey';
 import type { InputRows, JobStore } from './job-store';
@@ -8,8 +8,8 @@ import { closeOutput, openOutput } from './output-gate';
  * Returns a `JobStore` that uses a cluster's sharded store.
  * @param connect returns a new client that authenticates with a job's token
  */
-export function clusterStore(client: SynodClient, connect: (token: string) => SynodClient): JobStore {
-  async function asJob<T>(token: string | undefined, use: (client: SynodClient) => Promise<T>): Promise<T> {
+export function clusterStore(client: StoreClient, connect: (token: string) => StoreClient): JobStore {
+  async function asJob<T>(token: string | undefined, use: (client: StoreClient) => Promise<T>): Promise<T> {
     const own = token === undefined ? undefined : connect(token);
     try {
       return await use(own ?? client);
@@ -18,7 +18,7 @@ export function clusterStore(client: SynodClient, connect: (token: string) => Sy
     }
   }
   const { routing } = client;
-  const surveyOf = ({ router }: SynodClient, rows: InputRows) => new InputSurvey(router, routing, rows);
+  const surveyOf = ({ router }: StoreClient, rows: InputRows) => new InputSurvey(router, routing, rows);
   return {
     openSnapshot: () => client.timestamps.next(),
     hold: (ts) => client.holds.hold(ts),

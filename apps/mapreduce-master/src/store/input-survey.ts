@@ -1,4 +1,4 @@
-import { rangeOf, type Routing, type ScanRange, type ShardRouter } from '@synod/client';
+import { rangeOf, type Routing, type ScanRange, type ShardRouter } from '@synod/routing';
 import { type Row, SCAN_ROWS_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { SizedSplit } from '../job';

@@ -1,4 +1,4 @@
-import type { SynodClient, Transaction } from '@synod/client';
+import type { StoreClient, Transaction } from '@synod/routing';
 import type { JobId } from '@synod/mapreduce';
 import { jobRowKey } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
@@ -11,7 +11,7 @@ import { SynodError } from '@synod/runtime';
  * - Otherwise, this transaction either commits before the output is closed, or aborts with a conflict.
  * @param confirm throws if another master has taken over
  */
-export function openOutput(client: SynodClient, job: JobId, confirm: () => Promise<void>): Promise<void> {
+export function openOutput(client: StoreClient, job: JobId, confirm: () => Promise<void>): Promise<void> {
   return transact(client, async (transaction) => {
     if ((await transaction.get(jobRowKey(job))) !== undefined) return;
     await confirm();
@@ -20,7 +20,7 @@ export function openOutput(client: SynodClient, job: JobId, confirm: () => Promi
 }
 
 /** Deletes the row of a job, and then the rows of its tasks. */
-export async function closeOutput(client: SynodClient, job: JobId): Promise<void> {
+export async function closeOutput(client: StoreClient, job: JobId): Promise<void> {
   const prefix = jobRowKey(job);
   // Even the deletion of a missing row makes a new version, which aborts an unfinished `openOutput`.
   await remove(client, [{ key: prefix }]);
@@ -31,7 +31,7 @@ export async function closeOutput(client: SynodClient, job: JobId): Promise<void
   }
 }
 
-function remove(client: SynodClient, rows: readonly { readonly key: Buffer }[]): Promise<void> {
+function remove(client: StoreClient, rows: readonly { readonly key: Buffer }[]): Promise<void> {
   return transact(client, async (transaction) => rows.forEach(({ key }) => transaction.delete(key)));
 }
 
@@ -39,7 +39,7 @@ function remove(client: SynodClient, rows: readonly { readonly key: Buffer }[]):
  * Runs a transaction. If the transaction expires, for example during a long pause of the master, throws `unavailable` instead of `expired`,
  * so that the master retries.
  */
-async function transact<T>(client: SynodClient, work: (transaction: Transaction) => Promise<T>): Promise<T> {
+async function transact<T>(client: StoreClient, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   try {
     return await client.transaction(work);
   } catch (cause) {

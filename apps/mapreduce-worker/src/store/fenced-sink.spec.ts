@@ -1,4 +1,4 @@
-import { MemoryCluster, serveMemoryCoordinator } from '@synod/client/testing';
+import { MemoryCluster, serveMemoryCoordinator } from '@synod/routing/testing';
 import { badRecord, type Checkpoint } from '@synod/engine';
 import { jobRowKey } from '@synod/messages';
 import { SynodError } from '@synod/runtime';

@@ -1,4 +1,4 @@
-import type { SynodClient } from '@synod/client';
+import type { StoreClient } from '@synod/routing';
 import type { Checkpoint, ResultSink } from '@synod/engine';
 import type { AttemptId } from '@synod/mapreduce';
 import { isJobRowKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
@@ -34,7 +34,7 @@ export class FencedSink implements ResultSink {
   }
 
   /** Makes an attempt the only writer of its task's output in the store. */
-  static async open(client: SynodClient, clock: Clock, attempt: AttemptId, prefix: Uint8Array): Promise<FencedSink> {
+  static async open(client: StoreClient, clock: Clock, attempt: AttemptId, prefix: Uint8Array): Promise<FencedSink> {
     const fence = new TaskFence(client, attempt);
     return new FencedSink(fence, clock, prefix, await fence.claim());
   }

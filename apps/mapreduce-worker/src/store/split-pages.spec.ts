@@ -1,4 +1,4 @@
-import type { ShardRouter } from '@synod/client';
+import type { ShardRouter } from '@synod/routing';
 import { packRows } from '@synod/messages';
 import { SynodError, systemTimers } from '@synod/runtime';
 import { splitPages } from './split-pages';

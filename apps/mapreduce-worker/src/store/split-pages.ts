@@ -1,4 +1,4 @@
-import type { ShardRouter } from '@synod/client';
+import type { ShardRouter } from '@synod/routing';
 import type { RowPage, ShardRange, SplitOrder } from '@synod/engine';
 import { packRows, rowBounds, type StorageResponse } from '@synod/messages';
 import { successor, SynodError, type Timers } from '@synod/runtime';

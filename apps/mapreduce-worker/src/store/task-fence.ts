@@ -1,4 +1,4 @@
-import type { SynodClient, Transaction } from '@synod/client';
+import type { StoreClient, Transaction } from '@synod/routing';
 import type { BadRecord, Checkpoint } from '@synod/engine';
 import { invariant } from '@synod/invariant';
 import {
@@ -37,7 +37,7 @@ export class TaskFence {
   private last: FenceRow<Saved> | undefined;
 
   constructor(
-    private readonly client: Pick<SynodClient, 'transaction'>,
+    private readonly client: Pick<StoreClient, 'transaction'>,
     id: AttemptId,
   ) {
     const attempt = parseAttemptId(id);

@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import { type Log, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';

@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import { FLOOR_SHARD, type FloorReport, type FloorTarget } from '@synod/messages';
 import { type Clock, type Log, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';

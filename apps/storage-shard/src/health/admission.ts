@@ -1,4 +1,4 @@
-import { type ClientPorts, FailoverClient } from '@synod/client';
+import { type ClientPorts, FailoverClient } from '@synod/routing';
 import { storageProtocol, type StorageResponse } from '@synod/messages';
 import {
   clusterCodec,

@@ -1,4 +1,4 @@
-import type { ClientPorts, Routing, ShardRouter } from '@synod/client';
+import type { ClientPorts, Routing, ShardRouter } from '@synod/routing';
 import type { GroupMember } from '@synod/groups';
 import { compareDigests } from '@synod/membership';
 import { type Cancel, type Probes, SynodError } from '@synod/runtime';

@@ -1,4 +1,4 @@
-import { type ClientPorts, FailoverClient, type Routing } from '@synod/client';
+import { type ClientPorts, FailoverClient, type Routing } from '@synod/routing';
 import type { GroupMember } from '@synod/groups';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { SynodError } from '@synod/runtime';

@@ -1,4 +1,4 @@
-import { type ClientPorts, Routing, ShardRouter } from '@synod/client';
+import { type ClientPorts, Routing, ShardRouter } from '@synod/routing';
 import { type CorruptFolder, notRepaired } from '@synod/membership';
 import { type Coordination, isSameFolder, type NodeFolder } from '@synod/metadata';
 import { type Disk, SynodError } from '@synod/runtime';

@@ -1,4 +1,4 @@
-import { noSpace, type Routing } from '@synod/client';
+import { noSpace, type Routing } from '@synod/routing';
 import { DiskReserve } from '@synod/membership';
 import { addsData, type StorageRequest } from '@synod/messages';
 import type { Registration } from '@synod/metadata';

@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import type { GroupMember } from '@synod/groups';
 import type { ShardReport } from '@synod/metadata';
 import type { ShardId } from '@synod/two-phase-commit';

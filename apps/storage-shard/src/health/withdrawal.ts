@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import type { GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
 import { isReady, leaderView, type Standing, withChanged, withoutMember } from '@synod/membership';
 import type { StorageRequest, StorageResponse } from '@synod/messages';

@@ -1,4 +1,4 @@
-import { checkRangeTags, checkScanBounds } from '@synod/client';
+import { checkRangeTags, checkScanBounds } from '@synod/routing';
 import { unreachable } from '@synod/invariant';
 import {
   checkAttemptNumber,

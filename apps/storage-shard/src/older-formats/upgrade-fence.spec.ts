@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey, StoreView } from '@synod/metadata';
 import { ManualTime, MemoryCoordination } from '@synod/metadata/testing';
 import { silentLog, storagePeerProtocol, systemRandom } from '@synod/runtime';

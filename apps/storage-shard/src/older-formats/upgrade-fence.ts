@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import { STORE_VERSION } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { StorageNodeOptions } from '../node-options';

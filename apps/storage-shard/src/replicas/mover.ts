@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import type { GroupConfiguration, GroupMember, NodeId, ReconfigurableGroup } from '@synod/groups';
 import { leaderView } from '@synod/membership';
 import { type MoveStep, nextStep, Roster, type ShardMember } from '@synod/metadata';

@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import type { Cancel } from '@synod/runtime';
 import type { BackgroundTask } from '../background-task';
 import type { ShardReplicas } from './shard-replicas';

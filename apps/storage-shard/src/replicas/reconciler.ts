@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import { isSameFolder, type ShardReport } from '@synod/metadata';
 import type { Cancel } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';

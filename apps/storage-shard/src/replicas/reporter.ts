@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import type { ReconfigurableGroup } from '@synod/groups';
 import { reportCodec, reportKey, type ShardMember, type ShardReport } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';

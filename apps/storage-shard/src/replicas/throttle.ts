@@ -1,4 +1,4 @@
-import type { Routing } from '@synod/client';
+import type { Routing } from '@synod/routing';
 import { isSameFolder } from '@synod/metadata';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { BackgroundTask } from '../background-task';

@@ -1,5 +1,5 @@
 import { openGuard } from '@synod/access';
-import { Routing, ShardRouter, TimestampClient } from '@synod/client';
+import { Routing, ShardRouter, TimestampClient } from '@synod/routing';
 import { SLOT_HASH } from '@synod/consistent-hashing';
 import { DEFAULT_LOG_LIMITS, type LogLimits } from '@synod/groups';
 import { MemoryCoordination } from '@synod/metadata/testing';

@@ -1,4 +1,4 @@
-import { MemoryCluster } from '@synod/client/testing';
+import { MemoryCluster } from '@synod/routing/testing';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { readManifest, writeManifest } from './manifest';
 import { PartWriter } from './part';

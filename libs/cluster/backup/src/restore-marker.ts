@@ -1,4 +1,4 @@
-import type { KeyValueClient } from '@synod/client';
+import type { KeyValueClient } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { sha256 } from './files';
 import type { Manifest } from './manifest';

@@ -1,4 +1,4 @@
-import type { SynodClient } from '@synod/client';
+import type { StoreClient } from '@synod/routing';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { Disk } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
@@ -28,7 +28,7 @@ const PARALLEL_INSERTS = 4_096;
  * @throws {SynodError} `corrupt` if the backup is damaged; `failed-precondition` if the store is not empty. Both are checked before the
  * first write.
  */
-export async function restoreBackup(client: SynodClient, folder: Disk, onProgress?: OnProgress): Promise<Restored> {
+export async function restoreBackup(client: StoreClient, folder: Disk, onProgress?: OnProgress): Promise<Restored> {
   const manifest = await verifyBackup(folder, onProgress);
   const marker = new RestoreMarker(client.kv, manifest);
   const finishedParts = await marker.claim();
@@ -50,7 +50,7 @@ export async function restoreBackup(client: SynodClient, folder: Disk, onProgres
 }
 
 /** Returns the milliseconds left until a key expires, rounded up. Concurrent calls share one request to the timestamp oracle. */
-async function remainingMs({ timestamps }: SynodClient, { timestamp }: Manifest, deadline: Timestamp): Promise<number> {
+async function remainingMs({ timestamps }: StoreClient, { timestamp }: Manifest, deadline: Timestamp): Promise<number> {
   const now = await timestamps.next();
   // A slow clock in the new cluster must not lengthen a time to live.
   const present = now > timestamp ? now : timestamp;
@@ -62,7 +62,7 @@ async function remainingMs({ timestamps }: SynodClient, { timestamp }: Manifest,
  * value.
  */
 async function restoreRow(
-  client: SynodClient,
+  client: StoreClient,
   manifest: Manifest,
   { key, value, deadline }: SavedRow,
 ): Promise<keyof Restored> {

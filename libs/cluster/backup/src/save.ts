@@ -1,4 +1,4 @@
-import type { SynodClient } from '@synod/client';
+import type { StoreClient } from '@synod/routing';
 import type { Row } from '@synod/messages';
 import { type Disk, successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
@@ -27,7 +27,7 @@ const UNBOUNDED: Buffer = Buffer.alloc(0);
  * at one timestamp.
  * @throws {SynodError} `already-exists` if the folder is not empty; `failed-precondition` if the store is only partly restored
  */
-export async function saveBackup(client: SynodClient, folder: Disk, options: SaveOptions = {}): Promise<Manifest> {
+export async function saveBackup(client: StoreClient, folder: Disk, options: SaveOptions = {}): Promise<Manifest> {
   await checkEmpty(folder);
   const { clusterId } = await client.routing.ready();
   const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
@@ -86,7 +86,7 @@ export async function checkEmpty(folder: Disk): Promise<void> {
 }
 
 async function copyShards(
-  client: SynodClient,
+  client: StoreClient,
   readTs: Timestamp,
   writer: PartWriter,
   { onProgress }: SaveOptions,
@@ -103,7 +103,7 @@ async function copyShards(
   });
 }
 
-async function* pagesOf({ router }: SynodClient, shard: ShardId, readTs: Timestamp): AsyncGenerator<readonly Row[]> {
+async function* pagesOf({ router }: StoreClient, shard: ShardId, readTs: Timestamp): AsyncGenerator<readonly Row[]> {
   for (let start = UNBOUNDED; ;) {
     const request = { kind: 'scan', shard, start, end: UNBOUNDED, limit: PAGE_ROWS, readTs } as const;
     const answer = await router.request(shard, request, { timeoutUs: PAGE_TIMEOUT_US });

@@ -1,7 +1,7 @@
 import type { DisputedRow, DisputePage, Ruling } from '@synod/messages';
 import { SynodError, type Timers } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { ShardRouter } from './routing/shard-router';
+import type { ShardRouter } from '@synod/routing';
 
 /** Interval between two looks at a shard that is comparing or settling. */
 const POLL_US = 250_000;

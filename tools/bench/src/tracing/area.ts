@@ -80,9 +80,8 @@ class Pair {
  */
 export async function tracingArea(say: (text: string) => void, other: string): Promise<string> {
   const others = other === '' ? [] : [path.resolve(other)];
-  for (const cwd of others)
-    execFileSync(process.execPath, ['tools/build/build.mjs', 'apps', 'libs/cluster/sdk'], { cwd });
-  execFileSync(process.execPath, ['tools/build/build.mjs', 'libs/cluster/sdk'], { cwd: WORKSPACE });
+  for (const cwd of [...others, WORKSPACE])
+    execFileSync(process.execPath, ['tools/run.mjs', 'package', 'dist'], { cwd });
   const collector = createServer((request, response) => request.resume().on('end', () => response.end()));
   await once(collector.listen(0, '127.0.0.1'), 'listening');
   // Export soon, so that the export of a turn's spans falls into that turn.

@@ -1,5 +1,5 @@
 import type { CoordinationEntry } from '@synod/metadata';
-import type { CoordinationKey } from './api/coordination';
+import type { CoordinationKey } from '../api/coordination';
 
 /** Converts an entry of the coordination store to the form that the SDK returns. */
 export function keyOf({ key, value, createRevision, modRevision, lease }: CoordinationEntry): CoordinationKey {

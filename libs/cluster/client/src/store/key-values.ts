@@ -1,12 +1,12 @@
-import type { SynodClient } from '@synod/client';
-import type { GetOptions, KeyRange, KeyValue, KeyValues, WriteOptions } from './api/key-values';
-import type { Bytes, CallOptions } from './api/options';
-import { bounded } from './bounded';
+import type { StoreClient } from '@synod/routing';
+import type { GetOptions, KeyRange, KeyValue, KeyValues, WriteOptions } from '../api/key-values';
+import type { Bytes, CallOptions } from '../api/options';
+import { bounded } from '../bounded';
 import { entryOf, jsonOf, textOf, toJson } from './values';
 
 /** Implements `Synod.kv`. */
 export class StoredKeyValues implements KeyValues {
-  constructor(private readonly client: SynodClient) {}
+  constructor(private readonly client: StoreClient) {}
 
   async get(key: Bytes, options?: GetOptions): Promise<string | undefined> {
     return textOf(key, await this.getBytes(key, options));

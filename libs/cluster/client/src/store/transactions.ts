@@ -1,6 +1,6 @@
-import { oneShot, type SynodClient, type Transaction as ClientTransaction } from '@synod/client';
-import type { KeyRange, KeyValue } from './api/key-values';
-import type { Bytes } from './api/options';
+import { oneShot, type StoreClient, type Transaction as ClientTransaction } from '@synod/routing';
+import type { KeyRange, KeyValue } from '../api/key-values';
+import type { Bytes } from '../api/options';
 import type {
   OneShot,
   OneShotResult,
@@ -8,13 +8,13 @@ import type {
   SnapshotOptions,
   Transaction,
   TransactionOptions,
-} from './api/transactions';
-import { bounded } from './bounded';
+} from '../api/transactions';
+import { bounded } from '../bounded';
 import { entryOf, jsonOf, textOf, toJson } from './values';
 
 /** Implements `Synod.transaction`. */
 export function runTransaction<T>(
-  client: SynodClient,
+  client: StoreClient,
   work: (tx: Transaction) => Promise<T>,
   options: TransactionOptions,
 ): Promise<T> {
@@ -23,7 +23,7 @@ export function runTransaction<T>(
 
 /** Implements `Synod.snapshot`. */
 export function runSnapshot<T>(
-  client: SynodClient,
+  client: StoreClient,
   work: (snapshot: Snapshot) => Promise<T>,
   options: SnapshotOptions,
 ): Promise<T> {
@@ -34,7 +34,7 @@ export function runSnapshot<T>(
 
 /** Implements `Synod.execute`. */
 export async function runOneShot(
-  client: SynodClient,
+  client: StoreClient,
   transaction: OneShot,
   options: TransactionOptions,
 ): Promise<OneShotResult> {
@@ -43,7 +43,7 @@ export async function runOneShot(
 }
 
 function runAttempts<T>(
-  client: SynodClient,
+  client: StoreClient,
   work: (transaction: ClientTransaction) => Promise<T>,
   options: TransactionOptions,
 ): Promise<T> {

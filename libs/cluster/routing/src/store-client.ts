@@ -41,7 +41,7 @@ export interface ClusterStatus {
 const STATUS_TIMEOUT_US = 3_000_000;
 
 /** Client of a cluster. Reads and writes keys, runs transactions, and returns the status of the cluster. */
-export class SynodClient<C extends Coordination = Coordination> {
+export class StoreClient<C extends Coordination = Coordination> {
   readonly kv: KeyValueClient;
   readonly routing: Routing;
   readonly router: ShardRouter;

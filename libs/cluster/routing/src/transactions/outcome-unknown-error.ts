@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 
-/** Error for a transaction that may or may not have committed. `SynodClient.outcome` returns the final result. */
+/** Error for a transaction that may or may not have committed. `StoreClient.outcome` returns the final result. */
 export class OutcomeUnknownError extends SynodError {
   constructor(
     readonly txn: TxnHandle,

@@ -10,9 +10,9 @@ import type {
   LeaseOptions,
   PutOptions,
   WatchOptions,
-} from './api/coordination';
-import type { Bytes, CallOptions } from './api/options';
-import { bounded } from './bounded';
+} from '../api/coordination';
+import type { Bytes, CallOptions } from '../api/options';
+import { bounded } from '../bounded';
 import { Changes } from './changes';
 import { keyOf } from './coordination-key';
 import { HeldLease } from './held-lease';

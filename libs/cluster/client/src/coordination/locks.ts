@@ -1,6 +1,6 @@
 import type { EtcdCoordination } from '@synod/metadata';
 import { serviceDefinition } from '@synod/messages';
-import type { Lock, LockOptions, Locks } from './api/locks';
+import type { Lock, LockOptions, Locks } from '../api/locks';
 import { HeldLease } from './held-lease';
 
 const LOCK = serviceDefinition('v3lockpb.Lock');

@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/runtime';
 import type { Coordination as Store, CoordinationEvent } from '@synod/metadata';
-import type { CoordinationChange } from './api/coordination';
+import type { CoordinationChange } from '../api/coordination';
 import { keyOf } from './coordination-key';
 
 /** Maximum size of the buffer for unread changes, in bytes. When the buffer is full, the watch pauses until the consumer catches up. */

@@ -1,16 +1,13 @@
-import {
-  type JobProgress as ClientProgress,
-  lastOf,
-  loadProgram,
-  MapReduceClient,
-  type SynodClient,
-} from '@synod/client';
+import type { StoreClient } from '@synod/routing';
 import type { EtcdCoordination } from '@synod/metadata';
 import { channelTls, GrpcChannels, type TlsFiles, TlsMaterial } from '@synod/rpc';
 import { silentLog, type Tracer } from '@synod/runtime';
-import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from './api/jobs';
-import type { CallOptions } from './api/options';
-import { bounded } from './bounded';
+import type { Job, JobOptions, JobProgress, Jobs, ListedJob } from '../api/jobs';
+import type { CallOptions } from '../api/options';
+import { bounded } from '../bounded';
+import type { JobProgress as ClientProgress } from './job-progress';
+import { loadProgram } from './job-request';
+import { lastOf, MapReduceClient } from './mapreduce';
 
 /** Implements `Synod.jobs`. */
 export class ClusterJobs implements Jobs {
@@ -19,7 +16,7 @@ export class ClusterJobs implements Jobs {
   private readonly client: MapReduceClient;
 
   constructor(
-    private readonly synod: SynodClient<EtcdCoordination>,
+    private readonly synod: StoreClient<EtcdCoordination>,
     tls: TlsFiles | undefined,
     tracer: Tracer | undefined,
   ) {

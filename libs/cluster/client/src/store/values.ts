@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/runtime';
-import type { KeyValue } from './api/key-values';
-import type { Bytes } from './api/options';
+import type { KeyValue } from '../api/key-values';
+import type { Bytes } from '../api/options';
 
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 

@@ -1,0 +1,30 @@
+// All parts, assembled for one caller.
+export { connectStore, type ConnectOptions } from './connect';
+export { tlsMismatch } from './tls-mismatch';
+export { StoreClient, type ClusterStatus, type ShardStatus } from './store-client';
+export type { ClientPorts } from './ports';
+
+// Routes to shards and to the timestamp oracle.
+export { Routing } from './routing/routing';
+export { FailoverClient, type Target } from './routing/failover-client';
+export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './routing/shard-router';
+export { TimestampClient } from './timestamp-client';
+export { readTimestamp } from './read-timestamp';
+export { type SnapshotHold, SnapshotHolds } from './snapshot-holds';
+export { noSpace } from './no-space';
+
+// Single keys and ranges.
+export type { Bytes } from './limits';
+export { DirectClient, type Mutated } from './key-value/direct-client';
+export { RecentReader } from './key-value/recent-reader';
+export { KeyValueClient, type ScanOptions, type ScanPage } from './key-value/key-value-client';
+export { scanShards } from './key-value/scan';
+export { checkRangeTags, checkScanBounds, rangeOf, type ScanRange } from './key-value/scan-range';
+
+// Transactions.
+export { SnapshotReader, type VersionedValue } from './transactions/snapshot-reader';
+export { BufferedTransaction, type Transaction } from './transactions/transaction';
+export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
+export { type Committed, TransactionClient, type TransactionOptions } from './transactions/transaction-client';
+export type { AttemptOutcome } from './transactions/committer';
+export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';
