@@ -24,6 +24,23 @@ import { memberHashes, serveHashes } from './services/member-hashes';
 const DRAIN_MS = 1_000;
 /** Maximum number of unsent bytes per client stream. The limit is low to bound memory use with thousands of watch streams. */
 const CLIENT_QUEUE_BYTES_MAX = 256 * 1024;
+/** Methods of the client port that each have a limit of their own. */
+const COUNTED_APART = [
+  // These calls last as long as the client likes, and must not displace the others.
+  '/v3lockpb.Lock/Lock',
+  '/v3electionpb.Election/Campaign',
+  '/v3electionpb.Election/Observe',
+  '/etcdserverpb.Watch/Watch',
+  // Leases, releases and timestamps must pass however busy the member is. The SDK sends its releases on `KvStream`.
+  '/etcdserverpb.Lease/LeaseGrant',
+  '/etcdserverpb.Lease/LeaseKeepAlive',
+  '/etcdserverpb.Lease/LeaseRevoke',
+  '/v3lockpb.Lock/Unlock',
+  '/v3electionpb.Election/Resign',
+  '/synod.consensus.v1.KvStream/Exchange',
+  '/synod.consensus.v1.TimestampOracle/Exchange',
+  '/synod.consensus.v1.TimestampOracle/GetTimestamp',
+];
 
 interface ServerPorts {
   readonly log: ServiceLog;
@@ -76,6 +93,7 @@ export class MemberServers {
       ...serving,
       observer: withVitals(metrics.rpc, this.vitals),
       limits: clientLimits,
+      countedApart: COUNTED_APART,
       pages: this.status.answer,
       access: config.httpAccess,
     });

@@ -548,3 +548,22 @@ it.each([90, 91])(
     expect(entries[0]?.value.toString()).toBe('new');
   },
 );
+
+it('a follower forwards a renewal and a release although puts have filled its link to the leader', async () => {
+  const cluster = new Cluster(3);
+  const leader = await cluster.bootstrapped();
+  const { host } = cluster.living.find((node) => node !== leader)!;
+  const [renewed, revoked] = await cluster.settle(
+    Promise.all([host.leases.grant(0n, 60n), host.leases.grant(0n, 60n)]),
+  );
+  const puts = Array.from({ length: 4_200 }, () =>
+    host.put(put('k', 'v'), 'client').catch((error: EtcdError) => error.code),
+  );
+  // The first rejected put shows that the link is full.
+  const vital = puts
+    .at(-1)!
+    .then((code) =>
+      Promise.all([Promise.resolve(code), host.leases.keepAlive(renewed.id), host.leases.revoke(revoked.id)]),
+    );
+  expect(await cluster.settle(vital)).toMatchObject(['too-many-requests', { ttlSeconds: 60n }, expect.any(BigInt)]);
+});

@@ -2,7 +2,7 @@ import { type Group, type NodeId, type ProposeResult, VALUE_BYTES_MAX } from '@s
 import { type Clock, mayResend, type Random, SynodError, type Timers, type Traced, type Tracer } from '@synod/runtime';
 import { failure } from '../leader/failure';
 import type { LeaderOperations } from '../leader/leader-operations';
-import { LinkBroken, type LeaderLink } from './leader-link';
+import { isDisplaced, LinkBroken, type LeaderLink } from './leader-link';
 import type { LeaderRequest, LeaderResponse } from '../leader/leader-requests';
 import { EtcdError } from '../state/errors';
 import type { ApplyResult } from '../state/results';
@@ -83,7 +83,8 @@ export class LeaderAccess {
         return (await this.attempt(request, leftUs)) as ResponseTo<R>;
       } catch (error) {
         if (!(error instanceof SynodError)) throw error;
-        if (!mayResend(error, { idempotent: isIdempotent(request) })) throw asEtcdError(error);
+        const again = mayResend(error, { idempotent: isIdempotent(request) }) || isDisplaced(request, error);
+        if (!again) throw asEtcdError(error);
       }
       await this.pause(RETRY_MIN_US + random.below(RETRY_SPREAD_US));
     }

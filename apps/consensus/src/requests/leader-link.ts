@@ -12,10 +12,11 @@ import {
 import type { NodeId } from '@synod/groups';
 import type { LeaderOperations } from '../leader/leader-operations';
 import { forwardProtocol, type LeaderRequest, type LeaderResponse } from '../leader/leader-requests';
+import { addsData } from '../state/alarm';
 import { decodeCommand } from '../state/command-codec';
 
-/** Maximum number of forwarded requests in progress on this member. */
-const FORWARDED_INFLIGHT_MAX = 16_384;
+/** Maximum number of forwarded requests in progress on this member. It exceeds the sum of what the links of six followers can carry. */
+const FORWARDED_INFLIGHT_MAX = 65_536;
 
 /** Error for a connection that broke after a request was sent. The leader may have executed the request. */
 export class LinkBroken extends SynodError {
@@ -61,6 +62,8 @@ interface Link {
 export class LeaderLinks implements LeaderLink {
   private readonly protocol = forwardProtocol();
   private readonly links = new Map<NodeId, Link>();
+  /** Connections for renewals and releases that find the usual connection full. */
+  private readonly spares = new Map<NodeId, Link>();
 
   constructor(
     private readonly ports: LinkPorts,
@@ -69,7 +72,15 @@ export class LeaderLinks implements LeaderLink {
   ) {}
 
   async ask(leader: NodeId, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {
-    const line = this.linkTo(leader);
+    try {
+      return await this.askOn(this.linkTo(leader, this.links), request, timeoutUs);
+    } catch (error) {
+      if (!isDisplaced(request, error)) throw error;
+      return this.askOn(this.linkTo(leader, this.spares), request, timeoutUs);
+    }
+  }
+
+  private async askOn(line: Link, request: LeaderRequest, timeoutUs: number): Promise<LeaderResponse> {
     if (!line.stream.isOpen) line.probed = undefined;
     await (line.probed ??= this.probe(line));
     try {
@@ -81,8 +92,8 @@ export class LeaderLinks implements LeaderLink {
     }
   }
 
-  private linkTo(member: NodeId): Link {
-    let line = this.links.get(member);
+  private linkTo(member: NodeId, links: Map<NodeId, Link>): Link {
+    let line = links.get(member);
     const address = this.addresses.get(member);
     if (address === undefined) throw new SynodError('unavailable', `the address of member ${member} is not known`);
     if (line?.stream.address !== address) {
@@ -90,7 +101,7 @@ export class LeaderLinks implements LeaderLink {
       // A silent leader is replaced by an election, which ends the requests to it (see `LeaderAccess`).
       const stream = new RequestStream(this.ports, this.protocol, address, false);
       line = { stream, probed: undefined };
-      this.links.set(member, line);
+      links.set(member, line);
     }
     return line;
   }
@@ -117,8 +128,18 @@ export class LeaderLinks implements LeaderLink {
   }
 
   close(): void {
-    for (const { stream } of this.links.values()) stream.close();
+    for (const { stream } of [...this.links.values(), ...this.spares.values()]) stream.close();
   }
+}
+
+/** Reports whether a renewal or a release was rejected for lack of room. Such a request is sent again, because a lock depends on it. */
+export function isDisplaced(request: LeaderRequest, error: unknown): boolean {
+  if (!(error instanceof SynodError) || error.kind !== 'overloaded') return false;
+  if (request.kind !== 'propose') return request.kind === 'keep-alive';
+  const { command } = decodeCommand(request.command);
+  return (
+    command.kind === 'lease-revoke' || command.kind === 'delete-range' || (command.kind === 'txn' && !addsData(command))
+  );
 }
 
 /**

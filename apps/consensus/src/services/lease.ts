@@ -1,7 +1,11 @@
-import type { ServiceHandlers } from '@synod/rpc';
+import type { etcdserverpb } from '@synod/messages';
+import type { CallContext, ResponseWriter, ServiceHandlers } from '@synod/rpc';
 import { callerOf } from './guards/caller-of';
 import { whileLed } from './leader-watch';
 import { wantsLeader, type ServedMember } from './member';
+
+/** Maximum number of renewals in progress on one stream. Concurrent renewals share the leader's round trip to a majority. */
+const RENEWALS_MAX = 256;
 
 export function leaseService(member: ServedMember): ServiceHandlers<'etcdserverpb.Lease'> {
   const { header, host } = member;
@@ -15,15 +19,8 @@ export function leaseService(member: ServedMember): ServiceHandlers<'etcdserverp
       member.answer(context, async () => ({ header: header(await host.leases.revoke(BigInt(ID), callerOf(context))) })),
     LeaseKeepAlive: (requests, responses, context) =>
       member.answer(context, async () => {
-        const serving = async (): Promise<void> => {
-          for await (const { ID } of requests) {
-            // For an expired lease, the answer contains a time to live of 0. This tells the client that the lease has ended.
-            const { revision, ttlSeconds } = await host.leases.keepAlive(BigInt(ID), callerOf(context));
-            const response = { header: header(revision), ID, TTL: ttlSeconds.toString() };
-            while (!context.aborted && !responses.send(response)) await responses.drained();
-          }
-        };
-        await (wantsLeader(context) ? whileLed(member, member.node.ports.timers, serving()) : serving());
+        const serving = renewAll(member, requests, responses, context);
+        await (wantsLeader(context) ? whileLed(member, member.node.ports.timers, serving) : serving);
       }),
     LeaseTimeToLive: ({ ID, keys }, context) =>
       member.answer(context, async () => {
@@ -42,4 +39,35 @@ export function leaseService(member: ServedMember): ServiceHandlers<'etcdserverp
         return { header: header(), leases };
       }),
   };
+}
+
+/** Renews leases concurrently, and answers in the order of the requests. The first failure in this order ends the stream. */
+function renewAll(
+  { host, header }: ServedMember,
+  requests: AsyncIterable<etcdserverpb.LeaseKeepAliveRequest__Output>,
+  responses: ResponseWriter<etcdserverpb.LeaseKeepAliveResponse>,
+  context: CallContext,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const answer = async (ID: string, earlier: Promise<void> | undefined): Promise<void> => {
+      const renewal = host.leases.keepAlive(BigInt(ID), callerOf(context));
+      await Promise.allSettled([earlier, renewal]);
+      await earlier;
+      // For an expired lease, the answer contains a time to live of 0. This tells the client that the lease has ended.
+      const { revision, ttlSeconds } = await renewal;
+      const response = { header: header(revision), ID, TTL: ttlSeconds.toString() };
+      while (!context.aborted && !responses.send(response)) await responses.drained();
+    };
+    const read = async (): Promise<void> => {
+      let last: Promise<void> | undefined;
+      let count = 0;
+      for await (const { ID } of requests) {
+        last = answer(ID, last);
+        last.catch(reject);
+        if (++count % RENEWALS_MAX === 0) await last;
+      }
+      await last;
+    };
+    read().then(resolve, reject);
+  });
 }

@@ -4,8 +4,9 @@ import type { BackgroundTask } from '../background-task';
 import { entryOf, type KeySpace, type Version } from '../state/key-space';
 import type { KeyValue, Revision } from '../state/requests';
 import type { ChangeEvent, VersionPlace } from '../state/results';
-import { spanIncludes, type Span } from '../state/span';
+import type { Span } from '../state/span';
 import type { Applied } from '../state/state-machine';
+import { SpanIndex } from './span-index';
 
 /** Keys, start revision and options of a watch. */
 export interface WatchRequest {
@@ -58,12 +59,11 @@ interface Watcher {
   readonly request: WatchRequest;
   readonly sink: WatchSink;
   /**
-   * First revision that this watch still has to process.
+   * First revision that this watch still has to process. For a live watch it is only a lower bound, because changes of other keys do not
+   * advance it.
    * Invariant `watch-loses-nothing`: the watch receives every event that matches its request.
    */
   next: Revision;
-  /** Whether the watch is up to date and receives events live. If false, it is catching up from the stored history. */
-  live: boolean;
   /** Whether the receiver has room for more events. */
   ready: boolean;
   cancelled: boolean;
@@ -76,6 +76,9 @@ interface Watcher {
  */
 export class WatchHub implements BackgroundTask {
   private readonly watchers = new Set<Watcher>();
+  /** Watches that catch up from the stored history. All others are live: they receive each event when it is applied. */
+  private readonly lagging = new Set<Watcher>();
+  private readonly index = new SpanIndex<Watcher>();
   private cancelCatchUp: Cancel | undefined;
   private now: Revision;
 
@@ -98,32 +101,36 @@ export class WatchHub implements BackgroundTask {
 
   /** Number of watches that are still catching up. */
   get behindCount(): number {
-    return [...this.watchers].filter(({ live }) => !live).length;
+    return this.lagging.size;
   }
 
   list(): { readonly span: Span; readonly live: boolean }[] {
-    return [...this.watchers].map(({ request, live }) => ({ span: request.span, live }));
+    return [...this.watchers].map((watcher) => ({ span: watcher.request.span, live: !this.lagging.has(watcher) }));
   }
 
   watch(request: WatchRequest, sink: WatchSink): Watch {
     const next = request.startRevision > 0n ? request.startRevision : this.now + 1n;
-    const watcher: Watcher = { request, sink, next, live: next > this.now, ready: true, cancelled: false };
+    const watcher: Watcher = { request, sink, next, ready: true, cancelled: false };
+    const { lagging } = this;
     this.watchers.add(watcher);
-    if (!watcher.live) this.catchUpLater();
+    this.index.add(request.span, watcher);
+    if (next <= this.now) lagging.add(watcher);
+    if (lagging.has(watcher)) this.catchUpLater();
     const revision = (): Revision => this.now;
+    const through = (): Revision => this.nextOf(watcher) - 1n;
     return {
       get caughtUp() {
-        return watcher.live && !watcher.cancelled;
+        return !lagging.has(watcher) && !watcher.cancelled;
       },
       get through() {
-        return watcher.next - 1n;
+        return through();
       },
       get revision() {
         return revision();
       },
       resume: () => {
         watcher.ready = true;
-        if (!watcher.live) this.catchUpLater();
+        if (lagging.has(watcher)) this.catchUpLater();
       },
       cancel: () => this.end(watcher),
     };
@@ -134,14 +141,7 @@ export class WatchHub implements BackgroundTask {
     for (const { revision, events } of changes) {
       invariant(revision === this.now + 1n, 'watch-loses-nothing', () => `${revision} after ${this.now}`);
       this.now = revision;
-      const next = revision + 1n;
-      for (const watcher of this.watchers) {
-        // A watch that starts at a future revision is not behind, but must not get earlier events.
-        if (!watcher.live || revision < watcher.next) continue;
-        // Most changes match few watches. So test for a match before building the events.
-        if (wantsAny(watcher.request, events)) this.deliver(watcher, events, revision);
-        else watcher.next = next;
-      }
+      this.deliver(events, revision, (watcher) => !this.lagging.has(watcher));
     }
   }
 
@@ -155,8 +155,9 @@ export class WatchHub implements BackgroundTask {
 
   /** Resumes the watches after a snapshot is installed. Each watch reads its missed events from the new state. */
   reloaded(): void {
+    for (const watcher of this.watchers) watcher.next = this.nextOf(watcher);
     this.now = this.keySpace.meta(this.store).revision;
-    for (const watcher of this.watchers) if (watcher.next <= this.now) watcher.live = false;
+    for (const watcher of this.watchers) if (watcher.next <= this.now) this.lagging.add(watcher);
     if (this.behind().length > 0) this.catchUpLater();
   }
 
@@ -168,18 +169,37 @@ export class WatchHub implements BackgroundTask {
   private end(watcher: Watcher): void {
     watcher.cancelled = true;
     this.watchers.delete(watcher);
+    this.lagging.delete(watcher);
+    this.index.delete(watcher.request.span, watcher);
   }
 
-  private deliver(watcher: Watcher, events: readonly ChangeEvent[], revision: Revision): void {
-    const wanted = events.filter((event) => wants(watcher.request, event));
-    invariant(revision >= watcher.next, 'watch-loses-nothing', () => `${revision} again, before ${watcher.next}`);
-    watcher.next = revision + 1n;
-    if (wanted.length === 0) return;
-    watcher.ready = watcher.sink.deliver(
-      wanted.map((event) => this.watched(event, watcher.request.previous)),
-      revision,
-    );
-    if (!watcher.ready) watcher.live = false;
+  /** Returns the first revision that a watch still has to process. */
+  private nextOf(watcher: Watcher): Revision {
+    return this.lagging.has(watcher) || watcher.next > this.now ? watcher.next : this.now + 1n;
+  }
+
+  /**
+   * Delivers events up to `revision` to the watches that want them. The cost does not depend on the number of other watches.
+   * @param takesPart selects the live watches or the lagging ones
+   */
+  private deliver(events: readonly ChangeEvent[], revision: Revision, takesPart: (watcher: Watcher) => boolean): void {
+    if (this.watchers.size === 0) return;
+    const batches = new Map<Watcher, WatchedEvent[]>();
+    for (const event of events) {
+      this.index.forEachAt(event.entry.key, (watcher) => {
+        if (!takesPart(watcher) || !wants(watcher, event)) return;
+        const batch = batches.get(watcher) ?? [];
+        batch.push(this.watched(event, watcher.request.previous));
+        batches.set(watcher, batch);
+      });
+    }
+    for (const [watcher, batch] of batches) {
+      // The receiver of an earlier batch may have cancelled this watch.
+      if (watcher.cancelled) continue;
+      watcher.next = revision + 1n;
+      watcher.ready = watcher.sink.deliver(batch, revision);
+      if (!watcher.ready && this.watchers.has(watcher)) this.lagging.add(watcher);
+    }
   }
 
   private watched({ type, entry, previous }: ChangeEvent, withPrevious: boolean): WatchedEvent {
@@ -206,29 +226,24 @@ export class WatchHub implements BackgroundTask {
     }
     const behind = this.behind();
     const start = behind.reduce<Revision>((least, { next }) => (next < least ? next : least), this.now + 1n);
-    const reached = start <= this.now ? this.walk(behind, start) : this.now;
+    const reached = start <= this.now ? this.walk(start) : this.now;
     for (const watcher of behind) {
       if (!watcher.ready || watcher.cancelled || watcher.next > reached + 1n) continue;
       watcher.next = reached + 1n;
       if (reached < this.now) continue;
-      watcher.live = true;
+      this.lagging.delete(watcher);
       watcher.sink.caughtUp?.();
     }
     if (this.behind().length > 0) this.catchUpLater();
   }
 
   /**
-   * Replays one batch of past events to the given watches.
+   * Replays one batch of past events to the lagging watches that have room.
    * @returns the last revision read
    */
-  private walk(watchers: readonly Watcher[], start: Revision): Revision {
+  private walk(start: Revision): Revision {
     const { events, reached } = this.historyFrom(start);
-    for (const watcher of watchers) {
-      const { next, ready, cancelled } = watcher;
-      if (!ready || cancelled || next > reached) continue;
-      const missed = next === start ? events : events.filter(({ entry }) => entry.modRevision >= next);
-      this.deliver(watcher, missed, reached);
-    }
+    this.deliver(events, reached, (watcher) => this.lagging.has(watcher) && watcher.ready);
     return reached;
   }
 
@@ -248,7 +263,7 @@ export class WatchHub implements BackgroundTask {
   }
 
   private behind(): Watcher[] {
-    return [...this.watchers].filter((watcher) => !watcher.live && watcher.ready);
+    return [...this.lagging].filter(({ ready }) => ready);
   }
 }
 
@@ -266,13 +281,9 @@ export function byRevision(
   return groups;
 }
 
-function wants({ span, withoutPuts, withoutDeletes }: WatchRequest, { type, entry }: ChangeEvent): boolean {
-  return !(type === 'put' ? withoutPuts : withoutDeletes) && spanIncludes(span, entry.key);
-}
-
-function wantsAny(request: WatchRequest, events: readonly ChangeEvent[]): boolean {
-  for (const event of events) if (wants(request, event)) return true;
-  return false;
+/** Reports whether a watch needs an event in its range. A watch that starts at a later revision must not get earlier events. */
+function wants({ request, next }: Watcher, { type, entry }: ChangeEvent): boolean {
+  return entry.modRevision >= next && !(type === 'put' ? request.withoutPuts : request.withoutDeletes);
 }
 
 function eventOf(version: Version): ChangeEvent {

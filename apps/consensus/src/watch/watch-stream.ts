@@ -217,9 +217,10 @@ export class WatchStream {
     const delayUs = PROGRESS_US + this.ports.random.below(PROGRESS_JITTER_US);
     this.cancelProgress ??= this.ports.timers.after(delayUs, () => {
       this.cancelProgress = undefined;
+      const caughtUp = this.caughtUp();
       for (const [watchId, open] of this.watches) {
         if (!open.progressNotify) continue;
-        if (!open.informed && this.caughtUp()) this.sendProgress(watchId, [open]);
+        if (!open.informed && caughtUp) this.sendProgress(watchId, [open]);
         open.informed = false;
       }
       this.notifyProgressLater();

@@ -12,6 +12,11 @@ export interface RpcLimits {
   /** Maximum number of open streams. Further streams fail with RESOURCE_EXHAUSTED. */
   readonly streamsMax: number;
   /**
+   * Maximum number of calls or streams of one method that is counted apart; see `GrpcServerOptions.countedApart`. It is four times the limit
+   * of a connection, so that one client cannot reach it.
+   */
+  readonly apartMax: number;
+  /**
    * Maximum number of concurrent streams per connection, at most 4,096. The server advertises this limit, and clients queue further
    * streams.
    */
@@ -43,6 +48,7 @@ export const DEFAULT_RPC_LIMITS: RpcLimits = {
   partialBytesMax: 64 * 1024 * 1024,
   inflightMax: 1024,
   streamsMax: 4096,
+  apartMax: 16_384,
   connectionStreamsMax: 4_096,
   probeStreamsMax: 512,
   queueMessagesMax: 16_384,

@@ -245,7 +245,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     breaks:
       'After a member has installed a snapshot, its watches read the missed events from the history in the snapshot.',
     file: 'apps/consensus/src/watch/watch-hub.ts',
-    find: 'for (const watcher of this.watchers) if (watcher.next <= this.now) watcher.live = false;',
+    find: 'for (const watcher of this.watchers) if (watcher.next <= this.now) this.lagging.add(watcher);',
     replace: '',
     killedBy: HISTORIES,
     seed: 1,

@@ -307,6 +307,22 @@ it("requests beyond the limit for all streams fail with etcd's error", async () 
   expect(sixth.answers[0]?.outcome).toBe('put');
 });
 
+it('the release of a lock passes while the member is at its limit', async () => {
+  const { kv, release } = held();
+  const service = kvStreamService({ ...kv, Txn: () => ({ succeeded: true }) } as Kv);
+  const streams = Array.from({ length: 4 }, () => new StreamBench(kv, service).send(...many(4_096)));
+  await turns();
+  const key = bytes('lock/1');
+  const fifth = new StreamBench(kv, service).send(
+    { id: 1, txn: { success: [{ requestPut: { key } }] } },
+    { id: 2, txn: { success: [{ requestDeleteRange: { key } }] } },
+  );
+  await fifth.end();
+  expect(fifth.answers.map(({ outcome }) => outcome)).toEqual(['error', 'txn']);
+  release();
+  await Promise.all(streams.map((stream) => stream.end()));
+});
+
 it('no further request starts after the client has gone', async () => {
   const { kv, release, count } = held();
   const stream = new StreamBench(kv).send(...many(5_000));

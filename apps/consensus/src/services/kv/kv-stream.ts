@@ -7,7 +7,7 @@ import { DirectPuts } from './direct-puts';
 import { bytesOf } from './kv-answer-bytes';
 import { asStatus, type ServedMember } from '../member';
 
-/** Limit on a member's in-flight requests across all streams. Further requests fail with `too-many-requests`. */
+/** Limit on a member's in-flight requests across all streams. Further requests fail with `too-many-requests`, except releases. */
 const INFLIGHT_MAX = 16_384;
 /** Maximum number of outstanding requests per stream. At this limit, the member stops reading the stream. */
 const STREAM_INFLIGHT_MAX = 4_096;
@@ -102,7 +102,9 @@ class KvExchange {
   private start(request: Request): void {
     this.unsent++;
     invariant(this.unsent <= STREAM_INFLIGHT_MAX, 'stream-inflight-bounded');
-    if (this.load.inProgress >= INFLIGHT_MAX) return this.fail(request, asStatus(new EtcdError('too-many-requests')));
+    if (this.load.inProgress >= INFLIGHT_MAX && !isRelease(request)) {
+      return this.fail(request, asStatus(new EtcdError('too-many-requests')));
+    }
     this.load.inProgress++;
     const { id, body, put } = request;
     if (body === 'put' && put != null && this.directPuts?.areAllowed) this.directPuts.start(id, put);
@@ -170,4 +172,11 @@ class KvExchange {
     this.answered = answered.slice(count);
     return answered.slice(0, count);
   }
+}
+
+/** Reports whether a request has the form in which a client releases a lock: a transaction that only deletes one key. */
+function isRelease({ txn }: Request): boolean {
+  return (
+    txn?.failure.length === 0 && txn.success.length === 1 && txn.success[0]?.requestDeleteRange?.rangeEnd.length === 0
+  );
 }

@@ -34,24 +34,42 @@ export type Tracing = 'ambient' | 'explicit';
 /** Maximum delay of a Node timer, about 24 days. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
+/** Calls that share a limit. */
+interface Pool {
+  count: number;
+  readonly bound: number;
+  /** Description of the calls, for the error message. */
+  readonly what: string;
+}
+
 /** Applies the same rules to all calls of a server: admission, trace ids, deadlines, error statuses and metrics. */
 export class CallGate {
   private inflight = 0;
   private readonly streams = new Set<CallContext>();
-  /** Health-check and reflection streams that are currently open. They do not count towards the limit for other streams. */
-  private readonly probeStreams = new Set<CallContext>();
+  private readonly pools: Readonly<Record<'calls' | 'streams' | 'probes', Pool>>;
+  /** Pools of the methods that are counted apart, by method. */
+  private readonly apart: ReadonlyMap<string, Pool>;
   private stopping = false;
   private whenIdle: (() => void) | undefined;
 
   constructor(
-    private readonly limits: RpcLimits,
+    limits: RpcLimits,
     private readonly log: Log,
     private readonly observer: RpcObserver,
     /** Called when a handler has broken an invariant. The process must stop. */
     private readonly fault: (error: InvariantViolation) => void,
     private readonly tracing: Tracing,
     private readonly tracer?: Tracer,
-  ) {}
+    countedApart: readonly string[] = [],
+  ) {
+    const pool = (bound: number, what: string): Pool => ({ count: 0, bound, what });
+    this.pools = {
+      calls: pool(limits.inflightMax, 'calls are being served'),
+      streams: pool(limits.streamsMax, 'streams are open'),
+      probes: pool(limits.probeStreamsMax, 'streams of its kind are open'),
+    };
+    this.apart = new Map(countedApart.map((method) => [method, pool(limits.apartMax, `calls of ${method} are open`)]));
+  }
 
   /** Runs one call. The promise never rejects, because a failure is part of the result. */
   async run<T>(
@@ -86,7 +104,7 @@ export class CallGate {
 
   /** Ends every stream with UNAVAILABLE. */
   endStreams(): void {
-    for (const context of [...this.streams, ...this.probeStreams]) context.abort(stopping());
+    for (const context of [...this.streams]) context.abort(stopping());
   }
 
   /** Starts the span of a call that continues a sampled trace. Streams have no span, because they may stay open for days. */
@@ -106,14 +124,13 @@ export class CallGate {
     policy: CallPolicy,
     work: (context: CallContext) => Promise<T>,
   ): Promise<Outcome<T>> {
+    const pool = this.poolOf(policy);
     try {
-      this.admit(policy);
+      this.admit(policy, pool);
     } catch (error) {
       return this.failed(error, context);
     }
-    const running = policy.stream
-      ? this.runStream(context, this.streamsLike(policy), work)
-      : this.runUnary(context, work);
+    const running = policy.stream ? this.runStream(context, pool, work) : this.runUnary(context, pool, work);
     try {
       return { kind: 'done', value: await running, trailers: { [TRACE_ID_KEY]: context.traceId } };
     } catch (error) {
@@ -121,30 +138,26 @@ export class CallGate {
     }
   }
 
-  private admit(policy: CallPolicy): void {
-    const { exempt, stream } = policy;
+  private admit({ exempt, stream }: CallPolicy, { count, bound, what }: Pool): void {
     if (exempt && !stream) return;
     if (this.stopping && !exempt) throw stopping();
-    const { inflightMax, streamsMax, probeStreamsMax } = this.limits;
-    const count = stream ? this.streamsLike(policy).size : this.inflight;
-    const bound = !stream ? inflightMax : exempt ? probeStreamsMax : streamsMax;
-    if (count < bound) return;
-    const what = !stream ? 'calls are being served' : exempt ? 'streams of its kind are open' : 'streams are open';
-    throw new SynodError('overloaded', `${bound} ${what}, which is this server's bound; back off`);
+    if (count >= bound) throw new SynodError('overloaded', `${bound} ${what}, which is this server's bound; back off`);
   }
 
-  private streamsLike({ exempt }: CallPolicy): Set<CallContext> {
-    return exempt ? this.probeStreams : this.streams;
+  private poolOf({ method, stream, exempt }: CallPolicy): Pool {
+    return this.apart.get(method) ?? this.pools[!stream ? 'calls' : exempt ? 'probes' : 'streams'];
   }
 
   /** Runs a unary call. The call counts towards the concurrency limit until its handler finishes, even after the deadline has passed. */
-  private runUnary<T>(context: CallContext, work: (context: CallContext) => Promise<T>): Promise<T> {
+  private runUnary<T>(context: CallContext, pool: Pool, work: (context: CallContext) => Promise<T>): Promise<T> {
     this.inflight++;
+    pool.count++;
     return new Promise<T>((resolve, reject) => {
       const timer = atDeadline(context, reject);
       const over = (): void => {
         clearTimeout(timer);
         this.inflight--;
+        pool.count--;
         if (this.inflight === 0) this.whenIdle?.();
       };
       work(context).then(
@@ -160,14 +173,11 @@ export class CallGate {
     });
   }
 
-  private async runStream<T>(
-    context: CallContext,
-    streams: Set<CallContext>,
-    work: (context: CallContext) => Promise<T>,
-  ): Promise<T> {
+  private async runStream<T>(context: CallContext, pool: Pool, work: (context: CallContext) => Promise<T>): Promise<T> {
     // Check this first, because an aborted signal does not notify new listeners.
     if (context.aborted) throw context.signal.reason as Error;
-    streams.add(context);
+    this.streams.add(context);
+    pool.count++;
     this.observer.streamOpened(context.method);
     const timer = atDeadline(context, () => undefined);
     const aborted = new Promise<never>((_, reject) => {
@@ -178,7 +188,8 @@ export class CallGate {
       return await Promise.race([(async () => work(context))(), aborted]);
     } finally {
       clearTimeout(timer);
-      streams.delete(context);
+      this.streams.delete(context);
+      pool.count--;
       this.observer.streamClosed(context.method);
     }
   }

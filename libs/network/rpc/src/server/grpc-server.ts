@@ -39,6 +39,11 @@ export interface GrpcServerOptions {
   readonly observer?: RpcObserver;
   readonly limits?: Partial<RpcLimits>;
   /**
+   * Methods that each have a limit of their own, as `/package.Service/Method`. Their calls neither displace other calls nor are displaced
+   * by them.
+   */
+  readonly countedApart?: readonly string[];
+  /**
    * Source of the trace id for handlers:
    * - `ambient` (default): `currentTraceId()`. This mode slows down every promise in the process.
    * - `explicit`: the call context.
@@ -96,7 +101,7 @@ export class GrpcServer {
   constructor(options: GrpcServerOptions) {
     this.limits = { ...DEFAULT_RPC_LIMITS, ...options.limits };
     const { log, observer = noObserver, fault, tracing = 'ambient' } = options;
-    this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer);
+    this.gate = new CallGate(this.limits, log, observer, fault, tracing, options.tracer, options.countedApart);
     const pages = options.pages && new Pages(options.pages);
     const serveHttp =
       pages &&

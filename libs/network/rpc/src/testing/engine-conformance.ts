@@ -195,6 +195,21 @@ export function describeEngine(engine: GrpcEngine): void {
       });
     });
 
+    it('a method that is counted apart neither displaces other calls nor is displaced', async () => {
+      const { opened, open } = gate();
+      const { Put } = serviceDefinition('etcdserverpb.KV');
+      const wait = () => opened.then(() => ({}));
+      const limits = { inflightMax: 1, apartMax: 2, countedApart: [Put.path] };
+      await withServer(limits, kv({ Range: wait, Put: wait }), async (bench) => {
+        const put = () => bench.channels.callUnary(bench.address, Put, {}, { deadlineMs: DEADLINE_MS });
+        const admitted = [put(), range(bench), put()];
+        await expect(put()).rejects.toThrow('2 calls of /etcdserverpb.KV/Put are open');
+        open();
+        await Promise.all(admitted);
+        await put();
+      });
+    });
+
     it('answers health while it is at its bound', async () => {
       const { opened, open } = gate();
       const handlers: ServiceHandlers<'etcdserverpb.KV'> = { Range: () => opened.then(() => ({})) };

@@ -17,7 +17,7 @@ export interface TestServer {
 }
 
 export async function withServer(
-  limits: Partial<RpcLimits>,
+  { countedApart = [], ...limits }: Partial<RpcLimits> & { readonly countedApart?: readonly string[] },
   prepare: (server: GrpcServer) => void,
   scenario: (bench: TestServer) => Promise<void>,
   engine: GrpcEngine = 'built-in',
@@ -33,6 +33,7 @@ export async function withServer(
   const server = new GrpcServer({
     log,
     limits,
+    countedApart,
     engine,
     fault: (error) => faults.push(error),
     observer: {
