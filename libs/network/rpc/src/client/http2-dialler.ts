@@ -4,6 +4,7 @@ import { formatAddress, parseAddress } from '../address';
 import { headerBlock } from '../http2/frames';
 import { Http2Socket } from '../http2/socket';
 import type { RpcLimits } from '../limits';
+import { limitDial } from './dial-limit';
 import { Http2OutgoingCall, type CallEvents, type OutgoingCall } from './outgoing-call';
 import type { TlsMaterial } from '../tls/tls-material';
 
@@ -69,12 +70,12 @@ export class Http2Dialler {
     const connection = new Http2Socket(socket, undefined, this.limits);
     this.connections.set(url, known.add(connection));
     // Give up after a time limit, because the operating system would try to connect for minutes.
-    const patience = setTimeout(() => {
+    const cancelLimit = limitDial(this.limits.dialTimeoutMs, () => {
       if (socket.connecting) socket.destroy();
-    }, this.limits.dialTimeoutMs);
-    socket.once('connect', () => clearTimeout(patience));
+    });
+    socket.once('connect', cancelLimit);
     connection.onClose(() => {
-      clearTimeout(patience);
+      cancelLimit();
       known.delete(connection);
       if (known.size === 0) this.connections.delete(url);
     });

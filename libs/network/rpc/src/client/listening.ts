@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { parseAddress } from '../address';
+import { limitDial } from './dial-limit';
 
 /** Time limit for a connection attempt. Needed because a powered-off machine never answers. */
 const CONNECT_MS = 1_000;
@@ -28,12 +29,12 @@ function connected(address: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port });
     const end = (settle: () => void): void => {
-      clearTimeout(limit);
+      cancelLimit();
       socket.destroy();
       settle();
     };
     const late = (): void => end(() => reject(new Error(`${address} does not answer`)));
-    const limit = setTimeout(late, CONNECT_MS);
+    const cancelLimit = limitDial(CONNECT_MS, late);
     socket.on('connect', () => end(resolve));
     socket.on('error', (error) => end(() => reject(error)));
   });

@@ -55,8 +55,11 @@ export class Recorder implements ConnectionHandler<unknown> {
     this.happened('closed');
   }
 
+  /** Waits for a number of messages, and returns all that have arrived. Rejects if the connection closes first. */
   async count(messages: number): Promise<unknown[]> {
-    await this.until(() => this.received.length >= messages);
+    await this.until(() => this.received.length >= messages || this.closedBecause !== undefined);
+    if (this.received.length < messages)
+      throw new Error(`closed after ${this.received.length} of ${messages} messages: ${this.closedBecause}`);
     return this.received;
   }
 
@@ -200,7 +203,8 @@ async function connected(
   });
   const up = bench.dialler.connect(protocol, await bench.listen(), here);
   up.send('hello');
-  await there.count(1);
+  // If the dial fails, only this end learns of it.
+  await Promise.race([there.count(1), here.count(Infinity)]);
   if (down === undefined) throw new Error('a message came over a connection that was not accepted');
   return { up, down };
 }

@@ -3,7 +3,7 @@ import { type Codec, type Connection, silentLog, type Transport } from '@synod/r
 import { GrpcChannels } from '../client/channels';
 import { GrpcServer } from '../server/grpc-server';
 import { grpcTransport } from './grpc-transport';
-import type { RpcLimits } from '../limits';
+import { DEFAULT_RPC_LIMITS, type RpcLimits } from '../limits';
 import { GRPC_ENGINES, type GrpcEngine } from '../server/server-engine';
 import { describeTransport, Recorder, testProtocol } from '../testing/transport-conformance';
 
@@ -163,6 +163,17 @@ describe('grpcTransport', () => {
       expect(await here.end()).toBe('no answer within 50 ms');
     });
     silent.close();
+  });
+
+  it.each(GRPC_ENGINES)('keeps a dial on %s while its own process stands still', async (engine) => {
+    const scenario = async ({ dialler, serving, listen }: Ends) => {
+      const [here, protocol] = [new Recorder(), testProtocol()];
+      serving.serve(protocol, (down) => ({ receive: (message) => void down.send(message), closed: () => undefined }));
+      dialler.connect(protocol, await listen(), here).send('hello');
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, DEFAULT_RPC_LIMITS.dialTimeoutMs);
+      expect(await here.count(1)).toEqual(['hello']);
+    };
+    await withEnds({}, scenario, engine);
   });
 
   it('tells an address where nobody listens from a server that it does not understand, or that hangs up', async () => {

@@ -14,6 +14,7 @@ import {
 import { BatchConnection, type BatchStream } from './batch-connection';
 import type { CallContext } from '../server/call-context';
 import type { GrpcChannels } from '../client/channels';
+import { limitDial } from '../client/dial-limit';
 import type { GrpcServer } from '../server/grpc-server';
 import { receiveIdentified, rejectionIn } from './identified-stream';
 import type { IncomingCall, MessageSink } from '../server/incoming-call';
@@ -66,7 +67,7 @@ function dial<Up, Down>(
     end: () => call?.close(),
     breakOff: (reason) => {
       log.warn('a stream is broken off', { protocol: name, address, reason });
-      clearTimeout(patience);
+      cancelLimit();
       call?.cancel();
     },
     batchSent: (messages, bytes) => observer.batchSent?.(name, messages, bytes),
@@ -75,24 +76,24 @@ function dial<Up, Down>(
   const connection = new BatchConnection(stream, protocol.up, protocol.down, channels.limits, fault);
   connection.attach(handler);
   // Without this timeout, a call to a silent address would wait for minutes, until the operating system gives up.
-  const patience = setTimeout(() => {
+  const cancelLimit = limitDial(channels.limits.dialTimeoutMs, () => {
     call?.cancel();
     connection.ended(`no answer within ${channels.limits.dialTimeoutMs} ms`);
-  }, channels.limits.dialTimeoutMs);
+  });
   let call: OutgoingCall | undefined;
   try {
     const events: CallEvents = {
-      answered: () => clearTimeout(patience),
+      answered: cancelLimit,
       message: (bytes) => connection.arrived(bytes),
       ended: ({ code, details, refused }) => {
-        clearTimeout(patience);
+        cancelLimit();
         if (code === status.OK) connection.ended(CLOSED_BY_OTHER);
         else connection.ended(`${status[code]}: ${details}`, refused, rejectionIn(details));
       },
     };
     call = channels.dial(address, name, events, token === undefined ? {} : { token });
   } catch (error) {
-    clearTimeout(patience);
+    cancelLimit();
     setImmediate(() => connection.ended(error instanceof Error ? error.message : String(error)));
   }
   return connection;
