@@ -17,6 +17,23 @@ import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
 export type AreaName =
   'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup' | 'jobs';
 
+/** Size of a run over all areas: `few` for `npm test`, `many` for `npm test -- all`, and `campaign`. */
+export const SIZES = ['few', 'many', 'campaign'] as const;
+export type Size = (typeof SIZES)[number];
+
+/** Number of seeds of each area, by size. A campaign is expected to reach every rare state, and to catch every mutant. */
+export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
+  cluster: { few: 5, many: 200, campaign: 1_000 },
+  store: { few: 10, many: 400, campaign: 1_000 },
+  elastic: { few: 3, many: 120, campaign: 1_000 },
+  forgetting: { few: 2, many: 80, campaign: 1_000 },
+  healing: { few: 5, many: 200, campaign: 1_000 },
+  backup: { few: 3, many: 120, campaign: 1_000 },
+  consensus: { few: 20, many: 800, campaign: 1_000 },
+  users: { few: 20, many: 800, campaign: 1_000 },
+  jobs: { few: 1_000, many: 40_000, campaign: 100_000 },
+};
+
 interface Area {
   /** Simulates one run. Never rejects: errors are part of the result. */
   readonly runSeed: (options: SeedOptions) => Promise<SeedResult>;

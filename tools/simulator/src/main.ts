@@ -1,28 +1,31 @@
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { AREAS, type AreaName } from './areas';
+import { AREAS, type AreaName, SEEDS, type Size, SIZES } from './areas';
 import { Campaign } from './campaign';
-import { MutantBuilder } from './mutant-builder';
-import { hunt } from './mutant-hunt';
+import { huntAll, recordSeed } from './mutant-hunt';
 import { MUTANTS, SAMPLED_MUTANTS } from './mutants';
-import { runSeeds, SeedProcess } from './seed-pool';
+import { runSeeds } from './seed-pool';
 import type { SeedResult } from './seed-result';
-import { SoundSeeds } from './sound-seeds';
 
 /** Path of the bundled `seed-main.ts`. */
 const SEED_PROGRAM = path.join(__dirname, 'seed-main.js');
+
+/** Time between two lines of progress. */
+const PROGRESS_MS = 30_000;
 
 type NumbersByArea = Partial<Record<AreaName, number>>;
 
 interface Options {
   readonly area?: AreaName;
   readonly areas?: NumbersByArea;
+  readonly size?: Size;
   readonly seeds: number;
   readonly first: number;
   readonly seed?: number;
   readonly mutants?: boolean | readonly string[];
   readonly recorded?: boolean;
+  readonly record?: boolean;
   readonly sample?: boolean;
   readonly soundThrough: NumbersByArea;
   readonly counts?: boolean;
@@ -44,11 +47,17 @@ async function main(): Promise<void> {
         .argParser(withPair)
         .conflicts(['area', 'seeds', 'seed', 'mutants']),
     )
+    .addOption(
+      new Option('--size <size>', 'all areas, with the seeds of npm test, of npm test -- all, or of a campaign')
+        .choices(SIZES)
+        .conflicts(['area', 'areas', 'seeds', 'seed', 'mutants']),
+    )
     .option('--first <seed>', 'first seed', whole, 1)
     .option('--seed <seed>', 'run only this seed, and print the digest of its trace', whole)
     .option('--trace', 'with --seed: print the full trace')
     .option('--mutants [name...]', 'plant known bugs, all or the named ones, and check that each is caught')
     .option('--recorded', 'with --mutants: run only the seed recorded for each mutant; it must pass without the bug')
+    .option('--record', 'with --mutants: write the seeds that a search finds into the sources')
     .option('--sample', 'with --mutants: plant only the first three of each area')
     .option(
       '--sound-through <area=seed...>',
@@ -85,19 +94,21 @@ async function one(seed: number, options: Options): Promise<void> {
 
 /** Simulates many seeds. All test areas share one process pool, because a new process needs several runs to warm up. */
 async function campaign(options: Options): Promise<{ passed: number; failed: number }> {
-  const plan = Object.entries(options.areas ?? { [areaOf(options)]: options.seeds }) as [AreaName, number][];
+  const plan = planOf(options);
   const sums = new Map(plan.map(([area]) => [area, new Campaign()]));
   const runs = plan.flatMap(([area, length]) =>
     Array.from({ length }, (_, index) => ({ area, seed: options.first + index })),
   );
   const total = { passed: 0, failed: 0 };
+  let nextReportAt = performance.now() + PROGRESS_MS;
   for await (const result of runSeeds(SEED_PROGRAM, runs, { processes: availableParallelism() })) {
     sums.get(result.area)?.add(result);
     total[result.fault === undefined ? 'passed' : 'failed']++;
     if (result.fault !== undefined) printFailure(result, result.area);
     const done = total.passed + total.failed;
-    if (done % Math.max(50, Math.ceil(runs.length / 20)) === 0)
-      process.stderr.write(`${done} of ${runs.length} seeds, ${total.failed} failed\n`);
+    if (performance.now() < nextReportAt) continue;
+    nextReportAt = performance.now() + PROGRESS_MS;
+    process.stderr.write(`${done} of ${runs.length} seeds, ${total.failed} failed, now in ${result.area}\n`);
   }
   for (const [area, sum] of sums) {
     if (sums.size > 1) process.stdout.write(`\narea ${area}\n`);
@@ -119,43 +130,38 @@ function printSum(sum: Campaign, area: AreaName): number {
 }
 
 async function mutants(options: Options): Promise<{ passed: number; failed: number }> {
-  let passed = 0;
-  let byHistory = 0;
-  const { area, mutants: names, soundThrough, recorded: recordedOnly = false, sample = false } = options;
+  const { area, mutants: names, soundThrough, recorded = false, record = false, sample = false } = options;
+  const unknown = typeof names === 'object' ? names.filter((name) => !MUTANTS.some((each) => each.name === name)) : [];
+  for (const name of unknown) process.stdout.write(`FAILED  no mutant has the name ${name}\n`);
   const wanted = (sample ? SAMPLED_MUTANTS : MUTANTS).filter(
     (mutant) =>
       (area === undefined || mutant.area === area) && (typeof names !== 'object' || names.includes(mutant.name)),
   );
-  const queue = wanted.values();
-  const sound = new SoundSeeds();
-  const hunts = async (): Promise<void> => {
-    // Use one process for all runs without a mutant, because a process is faster after its first run.
-    const unpatched = new SeedProcess(SEED_PROGRAM);
-    const runSound = sound.runOn(unpatched);
-    const builder = new MutantBuilder();
-    for (const mutant of queue) {
-      const verdict = await hunt(mutant, runSound, {
-        recordedOnly,
-        soundThrough: soundThrough[mutant.area] ?? 0,
-        builder,
-      });
-      process.stdout.write(`${verdict.caught ? 'caught' : 'FAILED'}  ${mutant.name.padEnd(36)} ${verdict.how}\n`);
-      if (verdict.caught) passed++;
-      if (verdict.caught && verdict.by === 'history') byHistory++;
-    }
-    unpatched.kill();
-    builder.close();
-  };
-  // A hunt over many seeds uses all processors by itself. A hunt with one recorded seed uses one processor, so several
-  // run at once.
-  const atOnce = recordedOnly ? availableParallelism() : 1;
-  await Promise.all(Array.from({ length: atOnce }, hunts));
+  let [passed, byHistory, moved] = [0, 0, 0];
+  await huntAll(wanted, { program: SEED_PROGRAM, searches: !recorded, soundThrough }, (mutant, verdict) => {
+    process.stdout.write(`${verdict.caught ? 'caught' : 'FAILED'}  ${mutant.name.padEnd(36)} ${verdict.how}\n`);
+    if (!verdict.caught) return;
+    passed++;
+    if (verdict.by === 'history') byHistory++;
+    if (verdict.seed === mutant.seed) return;
+    if (record) recordSeed(mutant, verdict.seed);
+    else moved++;
+  });
+  if (moved > 0)
+    process.stdout.write(`${moved} mutants needed a search; --record keeps their seeds for the next run\n`);
   // A selection says nothing about the share among all mutants.
   const half = wanted.length < MUTANTS.length || byHistory * 2 >= wanted.length;
   process.stdout.write(
     `${passed} of ${wanted.length} mutants caught, ${byHistory} of them from client histories alone${half ? '' : ': FEWER THAN HALF'}\n`,
   );
-  return { passed, failed: wanted.length - passed + (half ? 0 : 1) };
+  return { passed, failed: wanted.length - passed + unknown.length + (half ? 0 : 1) };
+}
+
+/** Returns the number of seeds to run in each area. */
+function planOf(options: Options): [AreaName, number][] {
+  const { size, areas = { [areaOf(options)]: options.seeds } } = options;
+  if (size === undefined) return Object.entries(areas) as [AreaName, number][];
+  return Object.entries(SEEDS).map(([area, seeds]) => [area as AreaName, seeds[size]]);
 }
 
 function printFailure({ seed, fault, trace }: SeedResult, area: AreaName): void {

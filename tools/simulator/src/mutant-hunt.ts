@@ -1,76 +1,120 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
-import { type MutantBuilder, WORKSPACE } from './mutant-builder';
+import { type AreaName, SEEDS } from './areas';
+import { MutantBuilder, WORKSPACE } from './mutant-builder';
 import type { Mutant } from './mutants';
-import { runSeeds } from './seed-pool';
+import { type PoolOptions, runSeeds, SeedProcess } from './seed-pool';
 import type { SeedFault } from './seed-result';
-import type { RunSeed } from './sound-seeds';
+import { type RunSeed, SoundSeeds } from './sound-seeds';
 
-/** Maximum number of simulations in which `hunt` looks for one planted bug. */
-const SEEDS_MAX = 1_000;
-
-export interface Verdict {
-  readonly caught: boolean;
-  readonly by: SeedFault['by'] | undefined;
-  /** Text that explains how the planted bug was found, or why the search failed. */
-  readonly how: string;
-}
+/** Result of a hunt. `how` explains how the planted bug was found, or why the hunt failed. */
+export type Verdict =
+  | { readonly caught: true; readonly how: string; readonly by: SeedFault['by']; readonly seed: number }
+  | { readonly caught: false; readonly how: string };
 
 export interface HuntOptions {
-  /** Whether to try only the seed recorded for the mutant. */
-  readonly recordedOnly: boolean;
-  /** Highest seed known to pass on the unmodified code. Seeds up to this one need no control run (a run without the planted bug). */
-  readonly soundThrough: number;
-  readonly builder: MutantBuilder;
+  /** Path of the bundled `seed-main.ts` without a planted bug. */
+  readonly program: string;
+  /** Whether a mutant that its recorded seed misses gets the seeds of a campaign. */
+  readonly searches: boolean;
+  /** Highest seed of each area that is known to pass without a bug. Seeds up to this one need no control run. */
+  readonly soundThrough: Partial<Record<AreaName, number>>;
 }
 
-/**
- * Plants a bug, and searches for a seed with which one of the expected checks detects the bug. The same seed must pass without the bug.
- * @param sound runs a control simulation without the bug
- */
-export async function hunt(
-  mutant: Mutant,
-  sound: RunSeed,
-  { recordedOnly, soundThrough, builder }: HuntOptions,
-): Promise<Verdict> {
-  // Create the folder inside the workspace, so that the bundle finds its npm packages.
-  const folder = mkdtempSync(path.join(WORKSPACE, 'dist/mutant-'));
-  try {
-    const program = path.join(folder, 'seed-main.js');
-    const wrong = await builder.plant(mutant, program);
-    if (wrong !== undefined) return missed(wrong);
-    const seeds = recordedOnly ? [mutant.seed] : [mutant.seed, ...upTo(SEEDS_MAX, mutant.seed)];
-    let tried = 0;
-    // Disable V8's optimizing compiler for a single run, because the optimization would take longer than it saves.
-    const pool = recordedOnly ? { processes: 1, flags: ['--no-opt'] } : { processes: availableParallelism() };
-    const runs = seeds.map((seed) => ({ area: mutant.area, seed }));
-    for await (const result of runSeeds(program, runs, pool)) {
-      tried++;
-      if (result.fault === undefined) continue;
-      if (!mutant.killedBy.includes(result.fault.name)) {
-        // Many planted bugs also stall or crash a run. That proves nothing about the expected checks.
-        if (result.fault.by !== 'invariant' && result.fault.by !== 'history') continue;
-        return missed(
-          `seed ${result.seed}: caught by ${result.fault.name}, which is not an expected check: ${result.fault.message}`,
-        );
-      }
-      const clean = result.seed <= soundThrough ? undefined : await sound(mutant.area, result.seed);
-      if (clean?.fault !== undefined)
-        return missed(`seed ${result.seed} fails without the mutant, too: ${clean.fault.message}`);
-      const how = `by ${result.fault.name} (${result.fault.by}), seed ${result.seed}, ${tried} tried`;
-      return { caught: true, by: result.fault.by, how };
+/** Plants each bug in turn, and reports whether an expected check detects it. Tries all recorded seeds first, and searches afterwards. */
+export async function huntAll(
+  mutants: readonly Mutant[],
+  options: HuntOptions,
+  report: (mutant: Mutant, verdict: Verdict) => void,
+): Promise<void> {
+  const sound = new SoundSeeds();
+  const queue = mutants.values();
+  const missed: Mutant[] = [];
+  const tryRecorded = async (hunter: Hunter): Promise<void> => {
+    for (const mutant of queue) {
+      // V8's optimizing compiler takes longer than it saves in a single run.
+      const verdict = await hunter.hunt(mutant, [mutant.seed], { processes: 1, flags: ['--no-opt'] });
+      if (verdict.caught || !options.searches) report(mutant, verdict);
+      else missed.push(mutant);
     }
-    return missed(`not caught in ${tried} seeds`);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
+  };
+  const first = new Hunter(sound, options);
+  const hunters = [first, ...Array.from({ length: availableParallelism() - 1 }, () => new Hunter(sound, options))];
+  await Promise.all(hunters.map(tryRecorded));
+  for (const mutant of missed) {
+    const seeds = Array.from({ length: SEEDS[mutant.area].campaign }, (_, index) => index + 1);
+    report(mutant, await first.hunt(mutant, seeds, { processes: availableParallelism() }));
+  }
+  for (const hunter of hunters) hunter.close();
+}
+
+/** Replaces the recorded seed of a mutant in its source file. */
+export function recordSeed({ name }: Mutant, seed: number): void {
+  const folder = path.join(WORKSPACE, 'tools/simulator/src/mutants');
+  const entry = new RegExp(`(name: '${name}',[^]*?\\n +seed: )[\\d_]+`);
+  for (const file of readdirSync(folder).map((each) => path.join(folder, each))) {
+    const source = readFileSync(file, 'utf8');
+    if (entry.test(source)) return writeFileSync(file, source.replace(entry, `$1${seed}`));
+  }
+  throw new Error(`no file in ${folder} gives the seed of ${name}`);
+}
+
+/** Hunts one mutant at a time. Keeps one process for its control runs, because a process is faster after its first run. */
+class Hunter {
+  private readonly builder = new MutantBuilder();
+  private readonly unpatched: SeedProcess;
+  private readonly control: RunSeed;
+
+  constructor(
+    sound: SoundSeeds,
+    private readonly options: HuntOptions,
+  ) {
+    this.unpatched = new SeedProcess(options.program);
+    this.control = sound.runOn(this.unpatched);
+  }
+
+  /** Plants a bug, and looks for a seed with which one of the expected checks detects it. The same seed must pass without the bug. */
+  async hunt(mutant: Mutant, seeds: readonly number[], pool: PoolOptions): Promise<Verdict> {
+    // Create the folder inside the workspace, so that the bundle finds its npm packages.
+    const folder = mkdtempSync(path.join(WORKSPACE, 'dist/mutant-'));
+    try {
+      const program = path.join(folder, 'seed-main.js');
+      const wrong = await this.builder.plant(mutant, program);
+      if (wrong !== undefined) return missed(wrong);
+      let tried = 0;
+      const runs = seeds.map((seed) => ({ area: mutant.area, seed }));
+      for await (const { seed, fault } of runSeeds(program, runs, pool)) {
+        tried++;
+        if (fault === undefined) continue;
+        if (!mutant.killedBy.includes(fault.name)) {
+          // Many planted bugs also stall or crash a run. That proves nothing about the expected checks.
+          if (fault.by !== 'invariant' && fault.by !== 'history') continue;
+          return missed(`seed ${seed}: caught by ${fault.name}, which is not an expected check: ${fault.message}`);
+        }
+        const known = seed <= (this.options.soundThrough[mutant.area] ?? 0);
+        const clean = known ? undefined : await this.control(mutant.area, seed);
+        if (clean?.fault !== undefined)
+          return missed(`seed ${seed} fails without the mutant, too: ${clean.fault.message}`);
+        return {
+          caught: true,
+          by: fault.by,
+          seed,
+          how: `by ${fault.name} (${fault.by}), seed ${seed}, ${tried} tried`,
+        };
+      }
+      return missed(`not caught in ${tried} seeds`);
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  }
+
+  close(): void {
+    this.unpatched.kill();
+    this.builder.close();
   }
 }
 
 function missed(how: string): Verdict {
-  return { caught: false, by: undefined, how };
-}
-
-function* upTo(count: number, without: number): Generator<number> {
-  for (let seed = 1; seed < count; seed++) if (seed !== without) yield seed;
+  return { caught: false, how };
 }

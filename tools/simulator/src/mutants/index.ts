@@ -28,7 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
 
 const SAMPLED_PER_AREA = 3;
 
-/** First mutants of each area. `npm test` plants only these, because each mutant needs a build and a process of its own. */
+/** First mutants of each area, for a short check. */
 export const SAMPLED_MUTANTS: readonly Mutant[] = MUTANTS.filter(
   (mutant) => MUTANTS.filter(({ area }) => area === mutant.area).indexOf(mutant) < SAMPLED_PER_AREA,
 );

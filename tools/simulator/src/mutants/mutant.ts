@@ -13,7 +13,7 @@ export interface Mutant {
   readonly replace: string;
   /** Invariants and checkers that are expected to catch the mutant. Any other failure does not count as catching it. */
   readonly killedBy: readonly string[];
-  /** Seed that is known to catch the mutant. */
+  /** Seed that last caught the mutant, and is tried first. Any change of the simulated code may shift the traces, so that a search is needed. */
   readonly seed: number;
 }
 
