@@ -3,5 +3,5 @@
 module.exports = {
   ...require('./jest.e2e.config.cjs'),
   globals: { SYNOD_CAMPAIGN: true },
-  testMatch: ['**/e2e/**/*.e2e.spec.ts', '**/e2e/**/*.campaign.spec.ts'],
+  testMatch: ['**/e2e/**/*.spec.ts'],
 };

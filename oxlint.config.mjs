@@ -2,6 +2,11 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { projectsBelow } from './tools/build/projects.mjs';
 
+/** Scripts that are older than the checks of scripts. The list may only shrink. */
+const UNCHECKED_SCRIPTS = JSON.parse(
+  readFileSync(path.join(import.meta.dirname, 'tools/build/unchecked-scripts.json'), 'utf8'),
+);
+
 /** Allowed imports for each layer, lowest layer first. Specs and tools may also import `testing`. */
 const MAY_IMPORT = {
   core: [],
@@ -118,7 +123,7 @@ const UNWANTED = [
 ];
 
 export default {
-  ignorePatterns: ['**/gen/**', '**/assembly/**', '**/testdata/**', '**/*.{js,cjs,mjs}'],
+  ignorePatterns: ['**/gen/**', '**/assembly/**', '**/testdata/**', ...UNCHECKED_SCRIPTS],
   plugins: ['typescript', 'import'],
   env: { node: true },
   categories: { correctness: 'error' },
@@ -161,6 +166,7 @@ export default {
       excludeFiles: ['**/*.spec.ts'],
       rules: ports,
     },
+    { files: ['**/*.cjs'], rules: { 'typescript/no-require-imports': 'off' } },
     {
       files: ['**/*.spec.ts', '**/testing/**/*.ts'],
       rules: { 'typescript/unbound-method': 'off' },

@@ -1,21 +1,21 @@
 #!/usr/bin/env node
-// Starts one of the project's programs on a machine that has only Node and npm. Installs missing packages, generates the
-// contracts, and bundles what the program needs. Uses Node built-ins only, because the packages may be missing.
+// Starts one of the project's programs on a machine that has only Node and npm. Installs missing packages, and lets Nx
+// build what the program needs. Uses Node built-ins only, because the packages may be missing.
 //   node tools/run.mjs demo|test|campaign|sim|bench|pictures|package [arguments …]
 import { spawn, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { ensureBuilt, WORKSPACE } from './build/ensure.mjs';
+import { APPS, build, WORKSPACE } from './build/workspace.mjs';
 
-/** Build targets and entry point of each program. */
+/** Nx projects to build, and entry point of each program. */
 const PROGRAMS = {
-  demo: { build: ['apps', 'tools/demo'], main: 'dist/tools/demo/main.js' },
+  demo: { build: [APPS, 'demo'], main: 'dist/tools/demo/main.js' },
   test: { build: [], main: 'tools/test/main.mjs' },
-  campaign: { build: ['apps', 'tools/simulator', 'tools/storm'], main: 'tools/test/campaign.mjs' },
-  sim: { build: ['tools/simulator'], main: 'dist/tools/simulator/main.js' },
-  pictures: { build: ['apps', 'tools/playground'], main: 'tools/pictures.mjs' },
-  package: { build: ['apps', 'tools/playground'], main: 'tools/package/main.mjs' },
-  bench: { build: ['apps', 'tools/bench', 'tools/playground'], main: 'dist/tools/bench/main.js' },
+  campaign: { build: [APPS, 'playground', 'simulator', 'storm'], main: 'tools/test/campaign.mjs' },
+  sim: { build: ['simulator'], main: 'dist/tools/simulator/main.js' },
+  pictures: { build: [APPS, 'playground'], main: 'tools/pictures.mjs' },
+  package: { build: [APPS, 'playground'], main: 'tools/package/main.mjs' },
+  bench: { build: [APPS, 'bench', 'playground'], main: 'dist/tools/bench/main.js' },
 };
 
 const [name, ...args] = process.argv.slice(2);
@@ -33,7 +33,7 @@ if (!installed()) {
     process.exit(1);
   }
 }
-ensureBuilt(program.build);
+build(program.build);
 run(program.main, args);
 
 /**

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
-import { WORKSPACE } from './ensure.mjs';
+import { WORKSPACE } from './workspace.mjs';
 import { importNames, projectsBelow } from './projects.mjs';
 export { WORKSPACE };
 

@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { WORKSPACE } from './ensure.mjs';
+import { WORKSPACE } from './workspace.mjs';
 
 const SOURCES = path.join(WORKSPACE, 'libs/jobs/kernel/assembly');
 const TARGET = path.join(WORKSPACE, 'libs/jobs/kernel/src/gen/binary.ts');

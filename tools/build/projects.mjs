@@ -1,7 +1,7 @@
 // Project folders and import names of the workspace. Uses Node built-ins only.
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { WORKSPACE } from './ensure.mjs';
+import { WORKSPACE } from './workspace.mjs';
 
 /** Returns all projects below a folder, such as `libs/algorithms/paxos`. A project is a folder with a project.json. */
 export function projectsBelow(folder) {

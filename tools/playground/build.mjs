@@ -3,7 +3,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
-import { WORKSPACE } from '../build/ensure.mjs';
+import { WORKSPACE } from '../build/workspace.mjs';
 import { importNames } from '../build/projects.mjs';
 import { bugSwitch } from './build/bug-switch.mjs';
 import { excerptOf, patchOf } from './build/excerpts.mjs';

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
-import { WORKSPACE } from '../build/ensure.mjs';
+import { WORKSPACE } from '../build/workspace.mjs';
 
 /** Pictures by file name. Each shows a chapter after some steps of its tour. */
 const PICTURES = {

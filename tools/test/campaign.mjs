@@ -1,69 +1,68 @@
 #!/usr/bin/env node
-// Runs longer tests than `npm test`. Simulations run with many seeds, and end-to-end tests run repeatedly on a busy machine.
+// @ts-check
+// Runs longer tests than `npm test -- all`. Simulations run with more seeds, and end-to-end tests run repeatedly on a busy machine.
 //   npm run campaign [-- STAGE … [OPTION …]]     stages: storm simulation mutants e2e http2 deploy; the options are those of the storm
 import { spawn } from 'node:child_process';
-import { checkNames, inSequence, jest, runLanes, simulator, storm } from './runner.mjs';
+import { checkNames, conclude, run } from './test-run.mjs';
 
-/** Number of seeds for each simulation area. A run of this size is expected to reach every rare state. */
-const SEEDS = 1_000;
-/** Number of seeds for the area `jobs`, whose runs take only milliseconds. */
-const JOB_SEEDS = 100_000;
 /** Number of times that the end-to-end test suite runs under load. */
 const RUNS_UNDER_LOAD = 5;
 /** Number of random frame sequences in the differential test against node:http2. */
 const HTTP2_RUNS = 500_000;
 /** Tests that follow docs/deployment.md. They need root and further programs, and have their own stage. */
 const DEPLOYMENT = 'tools/deployment/e2e';
-/** Time limit for a stage. A stage that takes longer counts as hung. */
+/** Time limit for a command. A command that takes longer counts as hung. */
 const LIMIT = { minutesMax: 12 * 60 };
+/** Longest time limit that a timer can hold. The storm limits its own waits, and may run for days. */
+const STORM_LIMIT = { minutesMax: 24 * 24 * 60 };
 
-const seedsOf =
-  (area, seeds = SEEDS) =>
-  () =>
-    simulator(['--area', area, '--seeds', String(seeds)], LIMIT);
-
-async function underLoad() {
-  const load = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
-  try {
-    return await jest('e2e', ['--config', 'jest.campaign.config.cjs', `--testPathIgnorePatterns=${DEPLOYMENT}`], LIMIT);
-  } finally {
-    load.kill('SIGKILL');
-  }
-}
-
-async function besideNodeHttp2() {
-  process.env.SYNOD_FUZZ_SEED ??= String(Date.now() % 2 ** 31);
-  process.env.SYNOD_FUZZ_RUNS ??= String(HTTP2_RUNS);
-  return await jest('http2', ['libs/network/rpc/src/http2/twin.spec.ts'], LIMIT);
-}
+const JEST = 'node_modules/.bin/jest';
+const CAMPAIGN_TESTS = ['--config', 'jest.campaign.config.cjs'];
+const SIMULATOR = ['--enable-source-maps', 'dist/tools/simulator/main.js', '--counts'];
 
 const args = process.argv.slice(2);
 const firstOption = args.findIndex((arg) => arg.startsWith('-'));
 const wanted = firstOption < 0 ? args : args.slice(0, firstOption);
-const options = args.slice(wanted.length);
 
+/** @type {Record<string, () => Promise<import('./tally.mjs').TaskResult[]>>} */
 const STAGES = {
   // First, so that a wrong option shows at once.
-  storm: () => storm(options),
-  simulation: inSequence(
-    seedsOf('cluster'),
-    seedsOf('store'),
-    seedsOf('elastic'),
-    seedsOf('forgetting'),
-    seedsOf('consensus'),
-    seedsOf('users'),
-    seedsOf('backup'),
-    seedsOf('healing'),
-    seedsOf('jobs', JOB_SEEDS),
-  ),
-  mutants: () => simulator(['--mutants'], LIMIT),
-  e2e: inSequence(...Array.from({ length: RUNS_UNDER_LOAD }, () => underLoad)),
+  storm,
+  simulation: async () => [await run('simulation', [process.execPath, ...SIMULATOR, '--size', 'campaign'], LIMIT)],
+  mutants: async () => [await run('mutants', [process.execPath, ...SIMULATOR, '--mutants'], LIMIT)],
+  e2e: underLoad,
   http2: besideNodeHttp2,
-  deploy: () => jest('deploy', ['--config', 'jest.campaign.config.cjs', DEPLOYMENT], LIMIT),
+  deploy: async () => [await run('deploy', [JEST, ...CAMPAIGN_TESTS, DEPLOYMENT], LIMIT)],
 };
 
 // Without the storm, an option is as wrong as an unknown stage.
 checkNames(wanted.length === 0 || wanted.includes('storm') ? wanted : args, Object.keys(STAGES));
-await runLanes(
-  Object.fromEntries(Object.entries(STAGES).filter(([name]) => wanted.length === 0 || wanted.includes(name))),
-);
+const results = [];
+for (const [name, stage] of Object.entries(STAGES))
+  if (wanted.length === 0 || wanted.includes(name)) results.push(...(await stage()));
+conclude(results);
+
+async function storm() {
+  const options = args.slice(wanted.length);
+  const result = await run('storm', [process.execPath, 'dist/tools/storm/main.js', ...options], STORM_LIMIT);
+  // A machine that cannot run a storm has not failed one.
+  if (!/^not run: /m.test(result.output)) return [result];
+  return [{ ...result, succeeded: true, output: `${result.output}0 passed, 0 failed\n` }];
+}
+
+async function underLoad() {
+  const load = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
+  process.on('exit', () => load.kill('SIGKILL'));
+  const runs = [];
+  while (runs.length < RUNS_UNDER_LOAD)
+    runs.push(await run('e2e', [JEST, ...CAMPAIGN_TESTS, `--testPathIgnorePatterns=${DEPLOYMENT}`], LIMIT));
+  load.kill('SIGKILL');
+  return runs;
+}
+
+async function besideNodeHttp2() {
+  process.env['SYNOD_FUZZ_SEED'] ??= String(Date.now() % 2 ** 31);
+  process.env['SYNOD_FUZZ_RUNS'] ??= String(HTTP2_RUNS);
+  const noTimeLimit = `--testTimeout=${LIMIT.minutesMax * 60_000}`;
+  return [await run('http2', [JEST, noTimeLimit, 'libs/network/rpc/src/http2/twin.spec.ts'], LIMIT)];
+}

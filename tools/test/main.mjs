@@ -1,84 +1,83 @@
 #!/usr/bin/env node
-// Runs the tests that continuous integration runs: style, types, contracts, unit tests, the simulation, its mutants, and end-to-end tests.
-//   npm test [-- STAGE …]     stages: lint format typecheck contracts unit simulation mutants e2e
-//   npm test -- quick         format, types, lint and unit tests of the files that differ from `main`
-import { ensureBuilt, ensureGenerated } from '../build/ensure.mjs';
-import { changedFiles, specsFor } from './changes.mjs';
-import { bin, check, checkNames, inSequence, jest, runLanes, simulator } from './runner.mjs';
+// @ts-check
+// Runs targets of Nx, and adds up their results.
+//   npm test                  style, types, contracts, unit tests, a few seeds, and one real cluster
+//   npm test -- rest          end-to-end tests, many seeds, and all mutants
+//   npm test -- all           both
+//   npm test -- quick         style and types, and the unit tests of the projects that a change affects
+//   npm test -- STAGE …       single stages
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import path from 'node:path';
+import { NX, WORKSPACE } from '../build/workspace.mjs';
+import { checkNames, conclude, run, SCRATCH } from './test-run.mjs';
 
-/** Project to build before each test stage, by stage name. */
-const BUNDLES = { simulation: 'tools/simulator', mutants: 'tools/simulator', e2e: 'apps' };
-
-/** Number of simulated seeds for each area. */
-const SEEDS = {
-  cluster: 5,
-  store: 10,
-  elastic: 3,
-  forgetting: 2,
-  healing: 5,
-  backup: 3,
-  consensus: 20,
-  users: 20,
-  jobs: 1000,
-};
-/** `SEEDS` as `area=count` pairs. The `simulation` stage runs these seeds, so the `mutants` stage needs no control runs for them. */
-const SEED_PAIRS = Object.entries(SEEDS).map(([area, seeds]) => `${area}=${seeds}`);
-
-// `GOMAXPROCS` limits the linter to one type checker, for the same reason as in `tsc` below.
-const lint = (files = []) =>
-  check(bin('oxlint'), ['--type-aware', '-c', 'oxlint.config.mjs', ...files], { env: { GOMAXPROCS: '1' } });
-// Parallel checkers each check the shared types again, which nearly doubles the CPU time. The other lane can use the second core.
-const tsc = (project) => () =>
-  check(process.execPath, ['node_modules/ts7/bin/tsc', '--noEmit', '--checkers', '1', '-p', project]);
-// Code for the browser has its own project, so that no other code sees the types of the DOM.
-const typecheck = inSequence(tsc('tsconfig.json'), tsc('tools/playground/browser'), tsc('apps/console/browser'));
-const contracts = () => check(process.execPath, ['tools/contracts/check.mjs']);
+// `lint-all` and `typecheck-all` read shared types once. The same checks project by project need five times the processor time.
+const QUICK = ['lint-all', 'check-format', 'typecheck-all', 'contracts', 'test'];
+const FIRST = [...QUICK, 'simulate', 'smoke'];
+const REST = ['e2e', 'simulate-many', 'mutants'];
 
 /**
- * Test stages, in two lists that run concurrently. Both lists need about the same CPU time. In each list, the stages that fail most often
- * come first.
+ * Nx targets of each stage.
+ * @type {Record<string, readonly string[]>}
  */
-const LANES = [
-  {
-    e2e: () => jest('e2e', ['--config', 'jest.e2e.config.cjs']),
-  },
-  {
-    lint: () => lint(),
-    format: () => check(process.execPath, ['tools/test/format.mjs']),
-    typecheck,
-    contracts,
-    // The heap of a worker grows with each file, which slows garbage collection. The limit makes Jest replace the worker.
-    unit: () => jest('unit', ['--config', 'jest.config.cjs', '--workerIdleMemoryLimit=600MB']),
-    simulation: () => simulator(['--areas', ...SEED_PAIRS]),
-    mutants: () => simulator(['--mutants', '--recorded', '--sample', '--sound-through', ...SEED_PAIRS]),
-  },
-];
+const STAGES = {
+  lint: ['lint-all'],
+  format: ['check-format'],
+  typecheck: ['typecheck-all'],
+  contracts: ['contracts'],
+  unit: ['test'],
+  simulation: ['simulate'],
+  smoke: ['smoke'],
+  e2e: ['e2e'],
+  seeds: ['simulate-many'],
+  mutants: ['mutants'],
+  rest: REST,
+  all: [...FIRST, ...REST],
+  quick: QUICK,
+};
+
+/** Time limit that detects a hang. */
+const MINUTES_MAX = 80;
 
 const wanted = process.argv.slice(2);
-if (wanted[0] === 'quick') await runLanes(...quickLanes(changedFiles()));
+checkNames(wanted, Object.keys(STAGES));
+const targets = wanted.length === 0 ? FIRST : wanted.flatMap((stage) => STAGES[stage] ?? []);
+const selection = wanted.includes('quick') ? ['affected', `--base=${baseOfChange()}`] : ['run-many'];
+const results = [];
+// The short tests come first, because they fail most often, and because their time limits leave no room for several clusters beside them.
+for (const phase of [FIRST, REST]) {
+  const chosen = phase.filter((target) => targets.includes(target));
+  if (chosen.length > 0) results.push(...(await nx([...selection, '--targets', chosen.join()])));
+}
+conclude(results);
 
-const names = LANES.flatMap(Object.keys);
-checkNames(wanted, [...names, 'quick']);
-const chosen = wanted.length === 0 ? names : wanted;
-ensureGenerated();
-ensureBuilt([...new Set(chosen.flatMap((name) => BUNDLES[name] ?? []))]);
-await runLanes(
-  ...LANES.map((lane) => Object.fromEntries(Object.entries(lane).filter(([name]) => chosen.includes(name)))),
-);
+/**
+ * Runs Nx, and returns the results of its tasks.
+ * @param {readonly string[]} args
+ */
+async function nx(args) {
+  const file = path.join(SCRATCH, 'tasks.json');
+  rmSync(file, { force: true });
+  const flags = [`--parallel=${Math.min(availableParallelism(), 8)}`, '--outputStyle=static'];
+  const whole = await run('nx', [NX, ...args, ...flags], {
+    minutesMax: MINUTES_MAX,
+    env: { SYNOD_TASK_RESULTS: file },
+  });
+  /** @type {unknown} */
+  const written = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [];
+  const tasks = /** @type {import('./tally.mjs').TaskResult[]} */ (written);
+  // Nx may fail outside its tasks, for example on a broken project.json.
+  const explained = whole.succeeded || tasks.some(({ succeeded }) => !succeeded);
+  return explained ? tasks : [...tasks, { ...whole, output: whole.output.replaceAll(/^\d+ passed.*$/gm, '') }];
+}
 
-/** Returns the stages of a quick check. They cover only the changed files, except for the workspace-wide type check. */
-function quickLanes(files) {
-  ensureGenerated();
-  const sources = files.filter((file) => /\.tsx?$/.test(file));
-  const specs = specsFor(files);
-  const format = () => check(bin('prettier'), ['--check', '--log-level', 'warn', '--ignore-unknown', ...files]);
-  const unit = () => jest('unit', ['--config', 'jest.config.cjs', '--runTestsByPath', ...specs]);
-  return [
-    { typecheck, ...(sources.length > 0 && { lint: () => lint(sources) }) },
-    {
-      ...(files.length > 0 && { format }),
-      ...(files.some((file) => file.startsWith('protos/')) && { contracts }),
-      ...(specs.length > 0 && { unit }),
-    },
-  ];
+/** Returns the commit that `quick` compares with: `main`, or the commit before it if nothing differs from `main`. */
+function baseOfChange() {
+  /** @param {string[]} args */
+  const git = (...args) => spawnSync('git', args, { cwd: WORKSPACE, encoding: 'utf8' }).stdout.trim();
+  const base =
+    git('merge-base', 'HEAD', 'main') || git('merge-base', 'HEAD', 'origin/main') || git('rev-parse', 'HEAD');
+  return base === git('rev-parse', 'HEAD') && git('status', '--porcelain') === '' ? 'HEAD~1' : base;
 }

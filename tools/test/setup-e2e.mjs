@@ -1,10 +1,15 @@
-// Runs before end-to-end tests: bundles the programs that they start, unless the bundles are up to date.
-import { ensureBuilt } from '../build/ensure.mjs';
+// @ts-check
+// Runs before end-to-end tests: builds the programs that they start.
+import { APPS, build } from '../build/workspace.mjs';
+import setUpUnitTests from './setup.mjs';
 
-export default () => {
-  ensureBuilt(['apps', 'tools/playground']);
+export default function setUp() {
+  setUpUnitTests();
+  build([APPS, 'playground']);
+  // A test that runs `npx synod up` must not build again while other tests start the programs.
+  process.env['SYNOD_BUILT'] = 'yes';
   // Node parses these certificates at every start of a process. Only npm needs them, to reach its registry.
   const { NODE_EXTRA_CA_CERTS } = process.env;
-  if (NODE_EXTRA_CA_CERTS !== undefined) process.env.NPM_EXTRA_CA_CERTS = NODE_EXTRA_CA_CERTS;
-  delete process.env.NODE_EXTRA_CA_CERTS;
-};
+  if (NODE_EXTRA_CA_CERTS !== undefined) process.env['NPM_EXTRA_CA_CERTS'] = NODE_EXTRA_CA_CERTS;
+  delete process.env['NODE_EXTRA_CA_CERTS'];
+}

@@ -1,4 +1,13 @@
-// Runs before unit tests: generates the contracts that sources import, so that `npx jest FILE` works right after `npm ci`.
-import { ensureGenerated } from '../build/ensure.mjs';
+// @ts-check
+// Runs before unit tests: generates the code that sources import, so that `npx jest FILE` works right after `npm ci`.
+import { execFileSync } from 'node:child_process';
+import { IN_NX_TASK, WORKSPACE } from '../build/workspace.mjs';
 
-export default ensureGenerated;
+export default function setUp() {
+  // Nx asks its tasks for colours. The programs that tests start must decide by themselves.
+  delete process.env['FORCE_COLOR'];
+  delete process.env['NO_COLOR'];
+  if (IN_NX_TASK) return;
+  for (const generator of ['tools/contracts/generate.mjs', 'tools/build/compile-kernel.mjs'])
+    execFileSync(process.execPath, [generator], { cwd: WORKSPACE, stdio: ['ignore', 2, 2] });
+}

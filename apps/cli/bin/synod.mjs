@@ -1,9 +1,15 @@
 #!/usr/bin/env node
-// The `synod` command. If a source file has changed, rebuilds the program. Then runs the program in this process.
-import path from 'node:path';
+// @ts-check
+// The `synod` command of a clone. Commands that start servers build first. The others use the last build, because Nx needs a second to start.
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { ensureBuilt, WORKSPACE } from '../../../tools/build/ensure.mjs';
+import path from 'node:path';
+import { APPS, build, WORKSPACE } from '../../../tools/build/workspace.mjs';
+
+const PROGRAM = path.join(WORKSPACE, 'dist/apps/cli/main.js');
+const command = process.argv[2];
 
 process.setSourceMapsEnabled(true);
-ensureBuilt(process.argv[2] === 'play' ? ['apps', 'tools/playground'] : ['apps']);
-createRequire(import.meta.url)(path.join(WORKSPACE, 'dist/apps/cli/main.js'));
+if (command === 'play') build([APPS, 'playground']);
+else if (command === 'up' || !existsSync(PROGRAM)) build([APPS]);
+createRequire(import.meta.url)(PROGRAM);

@@ -4,6 +4,7 @@ import { mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { where } from '@synod/harness';
 import { lockFolder, lockHolder } from '.';
 
 let folder = '';
@@ -73,17 +74,19 @@ describe('an older release, which takes no lock of the file system,', () => {
     await (await lockFolder(folder)).release();
   });
 
-  (process.platform === 'linux' ? it : it.skip)('competes for the same abstract socket', async () => {
-    const { dev, ino } = await stat(folder);
-    const bind = () => createServer().listen({ path: `\0synod ${dev} ${ino} synod.lock` });
-    const lock = await lockFolder(folder);
-    await expect(once(bind(), 'listening')).rejects.toMatchObject({ code: 'EADDRINUSE' });
-    await lock.release();
-    const older = bind();
-    await once(older, 'listening');
-    await expect(lockFolder(folder)).rejects.toThrow('in use by another process');
-    expect(await readdir(folder)).toEqual([]);
-    older.close();
+  where(process.platform === 'linux', 'Linux', 'with abstract sockets', () => {
+    it('competes for the same abstract socket', async () => {
+      const { dev, ino } = await stat(folder);
+      const bind = () => createServer().listen({ path: `\0synod ${dev} ${ino} synod.lock` });
+      const lock = await lockFolder(folder);
+      await expect(once(bind(), 'listening')).rejects.toMatchObject({ code: 'EADDRINUSE' });
+      await lock.release();
+      const older = bind();
+      await once(older, 'listening');
+      await expect(lockFolder(folder)).rejects.toThrow('in use by another process');
+      expect(await readdir(folder)).toEqual([]);
+      older.close();
+    });
   });
 });
 

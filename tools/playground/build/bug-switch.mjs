@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
-import { WORKSPACE } from '../../build/ensure.mjs';
+import { WORKSPACE } from '../../build/workspace.mjs';
 
 /** Returns an esbuild plugin that adds the given mutants. */
 export function bugSwitch(mutants) {

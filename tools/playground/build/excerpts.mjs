@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
-import { WORKSPACE } from '../../build/ensure.mjs';
+import { WORKSPACE } from '../../build/workspace.mjs';
 
 /** Returns a function or method with its doc comment. Throws if the file has no function of that name. */
 export function excerptOf([file, name]) {

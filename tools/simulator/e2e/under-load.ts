@@ -17,18 +17,27 @@ const REAL_TIME = {
   },
 };
 
+type Faults = (cluster: ProcessCluster, progress: () => Promise<void>) => Promise<void>;
+
 /**
  * Runs the simulator's workloads against real processes while `faults` runs, and checks their histories.
  * @param faults function that injects the faults. Its `progress` argument waits until every shard answers and every workload has completed
  * more operations.
  */
-export async function underLoad(
-  faults: (cluster: ProcessCluster, progress: () => Promise<void>) => Promise<void>,
-): Promise<void> {
+export async function underLoad(faults: Faults): Promise<void> {
   const cluster = await ProcessCluster.plan();
-  const load = new Load(cluster.endpoints);
   try {
     await cluster.heal();
+    await underLoadOn(cluster, faults);
+  } finally {
+    await cluster.remove();
+  }
+}
+
+/** Like `underLoad`, on a cluster that runs already. */
+export async function underLoadOn(cluster: ProcessCluster, faults: Faults): Promise<void> {
+  const load = new Load(cluster.endpoints);
+  try {
     const host = await load.connect();
     await load.start(host);
     await load.progress(host);
@@ -37,7 +46,6 @@ export async function underLoad(
     expect(cluster.crashes).toEqual([]);
   } finally {
     load.close();
-    await cluster.remove();
   }
 }
 

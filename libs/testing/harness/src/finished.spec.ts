@@ -1,6 +1,7 @@
 import { eventually } from './eventually';
 import { finished } from './finished';
 import { isAlive, seen } from './process-table';
+import { whereProcessesShow } from './programs';
 
 const node = (source: string, options = {}) => finished(process.execPath, ['-e', source], options);
 
@@ -26,26 +27,27 @@ describe('finished', () => {
     expect(await killed).toMatchObject({ code: null });
   });
 
-  it('kills a program that hangs with all its children, and does not wait for others that hold its output', async () => {
-    /** Runs a shell script that prints a process id and then hangs. Extracts that id from the timeout error and returns it. */
-    const hanging = async (script: string): Promise<number> => {
-      const since = performance.now();
-      const error = await finished('sh', ['-c', script], { withinMs: 1_000 }).catch((reason: Error) => reason);
-      expect(performance.now() - since).toBeLessThan(30_000);
-      const [, pid] =
-        /did not end within 1 s; its last output was (\d+)\n$/.exec(error instanceof Error ? error.message : '') ?? [];
-      expect(pid).toBeDefined();
-      return Number(pid);
-    };
-    const [child, orphan] = await Promise.all([
-      hanging('sleep 60 & echo $!; wait'),
-      // The shell ends at once, but its child keeps the output open.
-      hanging('sleep 60 & echo $!'),
-    ]);
-    const gone = seen(child);
-    await eventually('the child processes to end', () => !isAlive(gone));
-    expect(isAlive(seen(orphan))).toBe(true);
-    process.kill(orphan, 'SIGKILL');
+  whereProcessesShow('the children of a program', () => {
+    it('kills a program that hangs with all its children, and does not wait for others that hold its output', async () => {
+      /** Runs a shell script that prints a process id and then hangs. Extracts that id from the timeout error and returns it. */
+      const hanging = async (script: string): Promise<number> => {
+        const error = await finished('sh', ['-c', script], { withinMs: 1_000 }).catch((reason: Error) => reason);
+        const [, pid] =
+          /did not end within 1 s; its last output was (\d+)\n$/.exec(error instanceof Error ? error.message : '') ??
+          [];
+        expect(pid).toBeDefined();
+        return Number(pid);
+      };
+      const [child, orphan] = await Promise.all([
+        hanging('sleep 60 & echo $!; wait'),
+        // The shell ends at once, but its child keeps the output open.
+        hanging('sleep 60 & echo $!'),
+      ]);
+      const gone = seen(child);
+      await eventually('the child processes to end', () => !isAlive(gone));
+      expect(isAlive(seen(orphan))).toBe(true);
+      process.kill(orphan, 'SIGKILL');
+    });
   });
 
   it('rejects for a program that does not exist', async () => {

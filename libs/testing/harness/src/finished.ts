@@ -26,7 +26,7 @@ export interface RunOptions {
   readonly withinMs?: number;
 }
 
-/** Default time limit. Must be shorter than the time limit of a test (`testTimeout` in `jest.preset.cjs`). */
+/** Default time limit. Must be shorter than the time limit of a test (`testTimeout` in `jest.e2e.config.cjs`). */
 const WITHIN_MS = 100_000;
 /** Maximum number of characters of process output to include in an error message. */
 const QUOTED_MAX = 1_000;

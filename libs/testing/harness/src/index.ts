@@ -1,9 +1,18 @@
 // Programs that tests run.
-export { builtProgram, PYTHON, synod, whereInstalled, wherePythonHas, WORKSPACE } from './programs';
+export {
+  builtProgram,
+  PYTHON,
+  synod,
+  where,
+  whereInstalled,
+  whereProcessesShow,
+  wherePythonHas,
+  WORKSPACE,
+} from './programs';
 export { finished, type Finished, type RunOptions } from './finished';
 export { LoggedProcess, type Start } from './logged-process';
 export { descendantsOf, isAlive, msUntilGone, processesNaming, seen, type Seen } from './process-table';
-// Variants of a test that `npm test` leaves out.
+// Variants of a test that only a campaign runs.
 export { IN_CAMPAIGN } from './campaign';
 // Free ports for tests.
 export { freePortBase, freePorts, type PortsFrom } from './free-ports';

@@ -1,5 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { eventually } from './eventually';
+
+/** Whether this system lists its processes in /proc. Without it, the functions of this file find no process. */
+export const PROCESSES_SHOW = existsSync('/proc/self/stat');
 
 /** Process id and start time. The id alone is not unique, because the operating system reuses ids. */
 export interface Seen {
@@ -43,6 +46,7 @@ function commandOf(pid: number): string {
 }
 
 function allPids(): number[] {
+  if (!PROCESSES_SHOW) return [];
   return readdirSync('/proc')
     .map(Number)
     .filter((pid) => pid > 0);

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { finished, type Finished, type RunOptions } from './finished';
+import { PROCESSES_SHOW } from './process-table';
 
 /** Root folder of the repository. */
 export const WORKSPACE = path.resolve(__dirname, '../../../..');
@@ -39,8 +40,14 @@ export function wherePythonHas(module: string, what: string, tests: () => void):
   where(status === 0, `${PYTHON} with the module ${module}`, what, tests);
 }
 
-function where(isInstalled: boolean, needs: string, what: string, tests: () => void): void {
-  if (isInstalled) return describe(what, tests);
+/** Declares tests that look at other processes, which needs Linux's /proc. Elsewhere, prints that they are skipped. */
+export function whereProcessesShow(what: string, tests: () => void): void {
+  where(PROCESSES_SHOW, '/proc', what, tests);
+}
+
+/** Declares tests if a condition holds. Otherwise, prints what they need. */
+export function where(holds: boolean, needs: string, what: string, tests: () => void): void {
+  if (holds) return describe(what, tests);
   process.stdout.write(`not run: ${what} (needs ${needs})\n`);
   it.todo(`needs ${needs}`); // Jest fails a file without any test.
 }

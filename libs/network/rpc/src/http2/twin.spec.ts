@@ -6,7 +6,6 @@ import { Frame } from './frames';
 /** Seed and number of runs for the HTTP/2 fuzz test, read from environment variables. `npm run campaign -- http2` raises the number of runs. */
 const seed = Number(process.env['SYNOD_FUZZ_SEED'] ?? 1);
 const numRuns = Number(process.env['SYNOD_FUZZ_RUNS'] ?? 300);
-const HOURS_MS = 12 * 3_600_000;
 
 const AUTHORITY = ':authority: 127.0.0.1:2379\n';
 const SETTINGS: RandomFrame = { type: Frame.settings, flags: 0, stream: 0, payload: Buffer.alloc(0) };
@@ -24,44 +23,36 @@ const ENDS = [
 describe.each(ENDS)(
   'our HTTP/2 $end and that of node:http2',
   ({ end, randomFrames, understoodByOwn, understoodByNode }) => {
-    it(
-      'accept the same headers and data, and reject the same errors',
-      async () => {
-        const property = fc.asyncProperty(randomFrames, async (frames) => {
-          const sent = [SETTINGS, ...frames];
-          const [own, node] = [understoodByOwn(sent), await understoodByNode(sent)];
-          // An error may end the connection instead of a stream (RFC 9113 §5.4.2).
-          if (own.error || node.error) expect(own.rejects).toBe(node.rejects);
-          else expect(own).toEqual(node);
-        });
-        await fc.assert(property, { seed, numRuns });
-      },
-      HOURS_MS,
-    );
+    it('accept the same headers and data, and reject the same errors', async () => {
+      const property = fc.asyncProperty(randomFrames, async (frames) => {
+        const sent = [SETTINGS, ...frames];
+        const [own, node] = [understoodByOwn(sent), await understoodByNode(sent)];
+        // An error may end the connection instead of a stream (RFC 9113 §5.4.2).
+        if (own.error || node.error) expect(own.rejects).toBe(node.rejects);
+        else expect(own).toEqual(node);
+      });
+      await fc.assert(property, { seed, numRuns });
+    });
 
-    it(
-      'understand the same if some bytes are wrong, unless our layer rejects them',
-      async () => {
-        const change = fc.tuple(fc.nat(), fc.nat(), fc.nat(255));
-        const changes = fc.array(change, { minLength: 1, maxLength: 3 });
-        const property = fc.asyncProperty(randomFrames, changes, async (valid, wrong) => {
-          const frames = valid.map((frame) => ({ ...frame, payload: Buffer.from(frame.payload) }));
-          for (const [index, at, byte] of wrong) {
-            const payload = frames[index % frames.length]?.payload;
-            if (payload !== undefined && payload.length > 0) payload[at % payload.length] = byte;
-          }
-          const sent = [SETTINGS, ...frames];
-          const own = understoodByOwn(sent);
-          const fieldsDiffer = Object.values(own.messages).some(
-            ({ headers }) =>
-              (end === 'server' && !headers.includes(AUTHORITY)) ||
-              /^(host|content-length):|: [ \t]|[^:][ \t]$/m.test(headers),
-          );
-          if (!own.rejects && !fieldsDiffer && !frames.some(differs)) expect(own).toEqual(await understoodByNode(sent));
-        });
-        await fc.assert(property, { seed, numRuns });
-      },
-      HOURS_MS,
-    );
+    it('understand the same if some bytes are wrong, unless our layer rejects them', async () => {
+      const change = fc.tuple(fc.nat(), fc.nat(), fc.nat(255));
+      const changes = fc.array(change, { minLength: 1, maxLength: 3 });
+      const property = fc.asyncProperty(randomFrames, changes, async (valid, wrong) => {
+        const frames = valid.map((frame) => ({ ...frame, payload: Buffer.from(frame.payload) }));
+        for (const [index, at, byte] of wrong) {
+          const payload = frames[index % frames.length]?.payload;
+          if (payload !== undefined && payload.length > 0) payload[at % payload.length] = byte;
+        }
+        const sent = [SETTINGS, ...frames];
+        const own = understoodByOwn(sent);
+        const fieldsDiffer = Object.values(own.messages).some(
+          ({ headers }) =>
+            (end === 'server' && !headers.includes(AUTHORITY)) ||
+            /^(host|content-length):|: [ \t]|[^:][ \t]$/m.test(headers),
+        );
+        if (!own.rejects && !fieldsDiffer && !frames.some(differs)) expect(own).toEqual(await understoodByNode(sent));
+      });
+      await fc.assert(property, { seed, numRuns });
+    });
   },
 );

@@ -77,5 +77,4 @@ it.each([1, 2, 3, 4, 5, 6])(
     expect(starts).toBeGreaterThan(30);
     expect(durable).toBeGreaterThan(100);
   },
-  60_000,
 );

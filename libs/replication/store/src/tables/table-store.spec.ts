@@ -66,10 +66,8 @@ describe('against a model', () => {
     return run.counts;
   };
 
-  it.each([1, 2])(
-    'seed %i gets right answers, or none while a bit is flipped',
-    async (seed) => expect((await play(seed)).refusals).toBeGreaterThan(4),
-    120_000,
+  it.each([1, 2])('seed %i gets right answers, or none while a bit is flipped', async (seed) =>
+    expect((await play(seed)).refusals).toBeGreaterThan(4),
   );
 
   it('an engine that reports a damaged row as absent is caught', async () => {
@@ -85,7 +83,7 @@ describe('against a model', () => {
       return engine;
     };
     await expect(play(1, lenient)).rejects.toThrow(/wrong answer .* is absent/);
-  }, 120_000);
+  });
 
   it('an engine whose snapshots see later writes is caught', async () => {
     const leaky = (engine: Engine) => {
@@ -94,7 +92,7 @@ describe('against a model', () => {
       return engine;
     };
     await expect(play(1, leaky)).rejects.toThrow('wrong answer');
-  }, 120_000);
+  });
 });
 
 describe('damage', () => {
@@ -114,7 +112,7 @@ describe('damage', () => {
       writeFileSync(file, sound);
     }
     await readAll();
-  }, 60_000);
+  });
 
   it('an intact but older table in the place of a newer one is found', async () => {
     await write(0, 3, bytes('old'));

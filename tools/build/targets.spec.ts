@@ -1,0 +1,34 @@
+// Nx runs only what a project declares. These tests notice a file that no target covers.
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { WORKSPACE } from '@synod/harness';
+import UNCHECKED_SCRIPTS from './unchecked-scripts.json';
+
+const read = (file: string) => readFileSync(path.join(WORKSPACE, file), 'utf8');
+const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
+  cwd: WORKSPACE,
+  encoding: 'utf8',
+})
+  .split('\n')
+  .filter((file) => file !== '' && !file.includes('/testdata/') && existsSync(path.join(WORKSPACE, file)));
+const projects = files
+  .filter((file) => file.endsWith('/project.json'))
+  .map((file) => ({ root: `${path.dirname(file)}/`, ...(JSON.parse(read(file)) as { targets: object }) }));
+
+it.each([
+  ['lint', /\.tsx?$/],
+  ['typecheck', /\.tsx?$/],
+  ['test', /^(?!.*\/e2e\/).*\.spec\.ts$/],
+  ['e2e', /\.e2e\.spec\.ts$/],
+])('every file that %s is for belongs to a project with that target', (target, pattern) => {
+  const covering = projects.filter(({ targets }) => target in targets);
+  const wanted = files.filter((file) => pattern.test(file));
+  expect(wanted).not.toEqual([]);
+  expect(wanted.filter((file) => !covering.some(({ root }) => file.startsWith(root)))).toEqual([]);
+});
+
+it('every new script asks for the type check', () => {
+  const unchecked = files.filter((file) => /\.[cm]?js$/.test(file) && !/^\/\/ @ts-check$/m.test(read(file)));
+  expect(unchecked.filter((file) => !UNCHECKED_SCRIPTS.includes(file))).toEqual([]);
+});

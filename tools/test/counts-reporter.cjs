@@ -1,0 +1,36 @@
+// @ts-check
+'use strict';
+const path = require('node:path');
+
+/** @typedef {{ testFilePath: string, testExecError?: object, testResults: { status: string, fullName: string }[] }} FileResult */
+/** @typedef {Record<'numPassedTests' | 'numFailedTests' | 'numRuntimeErrorTestSuites', number> & { testResults: FileResult[] }} RunResult */
+
+/** Time limit for Jest to exit after the last test. */
+const REMAINS_MS_MAX = 20_000;
+
+/** Jest reporter that ends with the line `N passed, N failed`, like the simulator and the storm. It also fails a run that does not exit. */
+module.exports = class CountsReporter {
+  /** @param {{ watch: boolean, watchAll: boolean }} config */
+  constructor({ watch, watchAll }) {
+    this.watches = watch || watchAll;
+  }
+
+  /**
+   * @param {unknown} _contexts
+   * @param {RunResult} results
+   */
+  onRunComplete(_contexts, { numPassedTests, numFailedTests, numRuntimeErrorTestSuites, testResults }) {
+    for (const { testFilePath, testExecError, testResults: tests } of testResults) {
+      const file = path.relative('', testFilePath);
+      if (testExecError !== undefined) process.stderr.write(`failed: ${file}\n`);
+      for (const { status, fullName } of tests)
+        if (status === 'failed') process.stderr.write(`failed: ${file}: ${fullName}\n`);
+    }
+    process.stderr.write(`${numPassedTests} passed, ${numFailedTests + numRuntimeErrorTestSuites} failed\n`);
+    if (this.watches) return;
+    setTimeout(() => {
+      process.stderr.write('failed: the tests are over, but Jest does not exit\n');
+      process.exit(1);
+    }, REMAINS_MS_MAX).unref();
+  }
+};

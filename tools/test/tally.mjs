@@ -1,0 +1,72 @@
+// @ts-check
+// Adds up the results of test commands, and writes the summary that ends with `N passed, N failed`.
+import { stripVTControlCharacters } from 'node:util';
+
+/**
+ * Result of one command. A command that runs several tests prints `N passed, N failed`; any other counts as one test.
+ * @typedef {object} TaskResult
+ * @property {string} name
+ * @property {string} stage row of the summary
+ * @property {boolean} succeeded
+ * @property {number} seconds
+ * @property {string} output
+ */
+
+/** Stages that prepare tests. They count only if they fail. */
+const PREPARATIONS = ['generate', 'build'];
+/** Number of last lines of a failed command that the summary repeats, because a long log is often cut in the middle. */
+const FAILURE_LINES_MAX = 60;
+const FAILURE_COLUMNS_MAX = 300;
+
+/**
+ * Returns the summary of a run, and its number of failures.
+ * @param {readonly TaskResult[]} results
+ * @param {{ notRunFails: boolean }} rules whether a test that lacks its tool counts as failed
+ * @returns {{ text: string, failed: number }}
+ */
+export function tally(results, { notRunFails }) {
+  const counted = results
+    .filter(({ stage, succeeded }) => !succeeded || !PREPARATIONS.includes(stage))
+    .map((result) => ({ ...result, output: stripVTControlCharacters(result.output).replaceAll('\r', '') }))
+    .map((result) => ({ ...result, ...countsOf(result) }));
+  const notRun = [...new Set(counted.flatMap(({ output }) => output.match(/(?<=^\s*)not run: .+$/gm) ?? []))];
+  const rows = [...new Set(counted.map(({ stage }) => stage))].map((stage) => {
+    const tasks = counted.filter((task) => task.stage === stage);
+    const [passed, failed, seconds] = [sum(tasks, 'passed'), sum(tasks, 'failed'), sum(tasks, 'seconds')];
+    return `${stage.padEnd(14)} ${padded(passed, 6)} passed ${padded(failed, 4)} failed ${padded(seconds, 5)} s`;
+  });
+  const failed = sum(counted, 'failed') + (notRunFails ? notRun.length : 0);
+  const failures = counted.filter((task) => task.failed > 0).map(quoted);
+  const lines = [...failures, ...rows, ...notRun, `${sum(counted, 'passed')} passed, ${failed} failed`];
+  return { text: `\n${lines.join('\n')}\n`, failed };
+}
+
+/** @param {TaskResult} result */
+function countsOf({ succeeded, output }) {
+  const last = [...output.matchAll(/^(\d+) passed, (\d+) failed$/gm)].at(-1);
+  const [passed, failed] = last === undefined ? [Number(succeeded), 0] : [Number(last[1]), Number(last[2])];
+  return { passed, failed: succeeded ? failed : Math.max(1, failed) };
+}
+
+/** @param {TaskResult} result */
+function quoted({ name, output }) {
+  const lines = output.split('\n').filter((line) => line.trim() !== '' && !/^(PASS|caught) /.test(line));
+  const shown = lines.slice(-FAILURE_LINES_MAX).map((line) => `  ${line.slice(0, FAILURE_COLUMNS_MAX)}\n`);
+  return `failed: ${name}\n${shown.join('')}`;
+}
+
+/**
+ * @param {readonly Record<'passed' | 'failed' | 'seconds', number>[]} tasks
+ * @param {'passed' | 'failed' | 'seconds'} field
+ */
+function sum(tasks, field) {
+  return tasks.reduce((total, task) => total + task[field], 0);
+}
+
+/**
+ * @param {number} number
+ * @param {number} width
+ */
+function padded(number, width) {
+  return number.toFixed(0).padStart(width);
+}
