@@ -26,6 +26,7 @@ import { Lockstep } from './lockstep';
 import { COORDINATOR_DEFAULTS, type CoordinatorOptions } from './options';
 import { AUDIENCES, authorizeOutcome } from './request-access';
 import { ThinTransactions } from './thin-transactions';
+import { UndatedTransactions } from './undated-transactions';
 
 export interface CoordinatorIdentity {
   readonly nodeId: string;
@@ -69,6 +70,8 @@ export class CoordinatorNode {
   private readonly timestamps: TimestampClient;
   private readonly holds: SnapshotHolds;
   private readonly commits: Commits;
+  /** Entry for requests whose transaction id comes from a client. */
+  private readonly undated: UndatedTransactions;
   private readonly registration: Registration;
   private readonly options: CoordinatorOptions;
 
@@ -85,6 +88,7 @@ export class CoordinatorNode {
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
     const reader = new SnapshotReader(this.routing, this.router);
     const { routing, router, timestamps, commits, holds } = this;
+    this.undated = new UndatedTransactions({ commits, shards: router, routing, timestamps }, this.options);
     this.transactions = new TransactionClient(ports, {
       routing,
       router,
@@ -95,7 +99,7 @@ export class CoordinatorNode {
     });
     this.thin = new ThinTransactions(
       identity.nodeId,
-      { ...ports, routing, reader, timestamps, commits, holds },
+      { ...ports, routing, reader, timestamps, commits: this.undated, holds },
       this.options,
     );
     this.registration = new Registration(ports, { service: 'txn-coordinator', ...identity });
@@ -174,10 +178,10 @@ export class CoordinatorNode {
       case 'commit':
         permit.checkFootprint(request);
         permit.checkOwnTxn(request.attempt.txn);
-        return { kind: 'outcome', ...(await this.commits.commit(request.attempt, request)) };
+        return { kind: 'outcome', ...(await this.undated.commit(request.attempt, request)) };
       case 'outcome':
         authorizeOutcome(request.txn, permit);
-        return { kind: 'outcome', ...(await this.commits.outcome(request.txn, request.attempt)) };
+        return { kind: 'outcome', ...(await this.undated.outcome(request.txn, request.attempt)) };
     }
   }
 }

@@ -59,7 +59,7 @@ export class ThinTransactions {
       readonly reader: SnapshotReader;
       readonly holds: SnapshotHolds;
       readonly timestamps: TimestampClient;
-      readonly commits: Commits;
+      readonly commits: Pick<Commits, 'commit' | 'outcome'>;
     },
     private readonly options: CoordinatorOptions,
   ) {}

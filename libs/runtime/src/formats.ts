@@ -58,6 +58,7 @@ export const STORE_VERSIONS = [
       'disputed-rows',
       'comparison-after-upgrade',
       'begins-in-current-layout',
+      'transaction-aliases',
     ],
   },
 ] as const;

@@ -137,9 +137,7 @@ export function snapshotExpired(readTs: Timestamp): SynodError {
 
 export function outcomeExpired(txn: TxnHandle): SynodError {
   const cause =
-    beginTsOf(txn) === undefined
-      ? 'comes from a client that needs an upgrade'
-      : "is older than the store's retention time";
+    beginTsOf(txn) === undefined ? 'has an id without a timestamp' : "is older than the store's retention time";
   return new SynodError(
     'expired',
     `transaction ${txnName(txn)} ${cause}, and may have committed or aborted; read its keys to find out`,

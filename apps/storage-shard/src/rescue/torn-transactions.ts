@@ -118,7 +118,8 @@ function blindSpots(copies: Copies): Map<ShardId, Timestamp> {
     const bounds = copy.inDoubt
       .filter(({ lock }) => beganBefore(lock.txn, horizon, cutoverTs))
       .filter(({ lock }) => copies.get(lock.txn.anchor)?.outcomeOf(lock.txn) === undefined)
-      .map(({ lock }) => later(lock.prepTs, beginTsOf(lock.txn) ?? 0n));
+      // The timestamp in an alias lies ahead of the transaction's begin.
+      .map(({ lock }) => later(lock.prepTs, earlier(beginTsOf(lock.txn) ?? 0n, lock.priority)));
     if (copy.certainFloor < horizon) bounds.push(copy.completeThroughTs);
     if (bounds.length > 0) spots.set(copy.shard, bounds.reduce(earlier));
   }
