@@ -419,7 +419,10 @@ describe('synod snapshot', () => {
     expect((await printed(['snapshot', 'save', file])).toString()).toMatch(/^saved .*saved, \d+ bytes from 127/);
     expect(await failure(['snapshot', 'save', file], 1)).toContain('EEXIST');
     const status = JSON.parse((await printed(['snapshot', 'status', file, '--json'])).toString()) as object;
-    expect(status).toMatchObject({ revision: expect.stringMatching(/^\d+$/) as string });
+    expect(status).toMatchObject({
+      revision: expect.stringMatching(/^\d+$/) as string,
+      member: expect.stringMatching(/^consensus-/) as string,
+    });
     const folder = path.join(place.folder, 'restored');
     const args = ['snapshot', 'restore', file, '--data', folder];
     expect(JSON.parse((await printed(args)).toString())).toMatchObject({ cluster: expect.any(String) as string });

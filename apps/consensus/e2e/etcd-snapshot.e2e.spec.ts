@@ -94,6 +94,8 @@ async function save(server: Server, name: string): Promise<string> {
   const { hash, revision } = await etcdctl.json('snapshot', 'status', file);
   const status = await snapshotStatus(file);
   expect([Number.parseInt(status.hash, 16), status.revision]).toEqual([hash, String(revision)]);
+  const { count } = await etcdctl.json('get', '', '--prefix', '--limit', '1');
+  expect(status.keys).toBe(count);
   return file;
 }
 

@@ -112,6 +112,7 @@ describe('after the loss of two members out of three, with authentication enable
     });
     expect(digests(survivor.folder)).toEqual(before);
     expect(readdirSync(secured.cluster.folder).filter((name) => name.startsWith('saved'))).toEqual(['saved']);
+    expect(await snapshotStatus(served)).toMatchObject({ member: 'n3' });
     expect(await snapshotStatus(file)).toEqual(await snapshotStatus(served));
     expect(await restored(file, contents.revision)).toEqual(contents);
   });

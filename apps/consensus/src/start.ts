@@ -24,7 +24,7 @@ import { DATA_FOLDER } from './data-format';
 import { diskLatencies, exposeAsEtcd } from './health/etcd-metrics';
 import { checkInitialState } from './health/initial-check';
 import { LeaderChanges } from './health/leader-changes';
-import { exposeNode } from './health/node-metrics';
+import { exposeNode, firstSyncHistogram } from './health/node-metrics';
 import { NodeStorage } from './health/node-storage';
 import { QuorumProbe } from './health/quorum-probe';
 import { ClusterPlanner } from './leader/cluster-planner';
@@ -44,7 +44,7 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   const refusals = countedRefusals(log, metrics);
   const data = await DataFolder.open({ folder: config.dataDir, nodeId: config.nodeId, ...DATA_FOLDER });
   const latencies = diskLatencies(metrics);
-  const disk = timedDisk(openDisk(data.folder), metrics, latencies.log);
+  const disk = timedDisk(openDisk(data.folder), metrics, latencies.log, firstSyncHistogram(metrics));
   exposeSpace(metrics, data.folder);
   const ports = {
     clock: systemClock,

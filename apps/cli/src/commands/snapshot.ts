@@ -180,7 +180,10 @@ async function tokenFor(
 async function status(file: string, json: boolean): Promise<void> {
   const found = await runTool({ kind: 'status', file });
   if (json) process.stdout.write(`${JSON.stringify(found)}\n`);
-  else process.stdout.write(table(Object.entries(found).map(([name, value]) => [name, String(value)])));
+  else {
+    const rows = Object.entries(found).map(([name, value]) => [name, String(value)]);
+    process.stdout.write(table(rows.filter(([, value]) => value !== '')));
+  }
 }
 
 async function restore(file: string, options: RestoreOptions): Promise<void> {

@@ -256,7 +256,12 @@ describe('a snapshot', () => {
     const pieces: Buffer[] = [];
     const saved = bench.host.snapshots.with(async (snapshot) => {
       void bench.host.put(put('k', 'later'), 'client');
-      const { size, pieces: read } = await snapshotFile(snapshot);
+      const { size, pieces: read } = await snapshotFile(snapshot, {
+        release: '1.0.0',
+        cluster: 'c',
+        member: 'm',
+        instance: 1,
+      });
       for await (const piece of read) {
         pieces.push(piece);
         void bench.host.put(put(`k${pieces.length}`, 'later'), 'client');

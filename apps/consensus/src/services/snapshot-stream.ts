@@ -1,5 +1,6 @@
 import type { etcdserverpb } from '@synod/messages';
 import type { CallContext } from '@synod/rpc';
+import { RELEASE } from '@synod/runtime';
 import { snapshotFile } from '../snapshot/snapshot-file';
 import type { StateSnapshot } from '../snapshot/state-snapshot';
 import { ETCD_API_VERSION } from './wire/api-version';
@@ -23,7 +24,10 @@ export async function* streamSnapshot(
     throw asStatus(error);
   }
   try {
-    const { size, pieces } = await snapshotFile(snapshot, context.signal);
+    const { cluster, nodeId } = member.node;
+    const instance = member.host.group.status().appliedThrough;
+    const origin = { release: RELEASE, cluster: cluster.clusterId, member: nodeId, instance };
+    const { size, pieces } = await snapshotFile(snapshot, origin, context.signal);
     let remaining = size;
     for await (const piece of pieces) {
       for (let at = 0; at < piece.length; at += PIECE_BYTES) {

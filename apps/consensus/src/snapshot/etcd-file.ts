@@ -1,19 +1,23 @@
 import { createHash } from 'node:crypto';
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
-import { SynodError } from '@synod/runtime';
+import { type Entry, SynodError } from '@synod/runtime';
+import * as z from 'zod';
 import { DatabaseReader } from './bbolt/reader';
 import { crc32c } from './crc32c';
-import { compactionOf, EtcdImport } from './etcd-import';
-import { BUCKETS, decodePlace } from './etcd-records';
+import { compactionOf, EtcdImport, valuesOf } from './etcd-import';
+import { BUCKETS, decodePlace, decodeVersion, NAMES } from './etcd-records';
 import { DIGEST_BYTES } from './snapshot-file';
-import type { RestoreStep, SnapshotSource, SnapshotStatus } from './snapshot-source';
+import type { RestoreStep, SnapshotOrigin, SnapshotSource, SnapshotStatus } from './snapshot-source';
 
 /**
  * Block size used to detect whether a snapshot file ends with a digest. The size of a file without a digest is a multiple of this number.
  */
 const ALIGNMENT = 512;
 const READ_BYTES = 1 << 20;
+
+const originSchema = z.object({ release: z.string(), cluster: z.string(), member: z.string(), instance: z.number() });
+const NO_ORIGIN: SnapshotOrigin = { release: '', cluster: '', member: '', instance: 0 };
 
 /**
  * Policy for verifying the SHA-256 digest at the end of a snapshot file. A database file copied directly from etcd has no digest.
@@ -25,12 +29,20 @@ export type DigestCheck = 'required' | 'if-present' | 'skipped';
 
 /** File in etcd's database format: an etcd or Synod snapshot, or a raw database copy. See `snapshotFile`. */
 export class EtcdFile implements SnapshotSource {
+  private readonly import: EtcdImport;
+
   private constructor(
     private readonly path: string,
     private readonly file: FileHandle,
     private readonly size: number,
     private readonly database: DatabaseReader,
-  ) {}
+  ) {
+    this.import = new EtcdImport(database);
+  }
+
+  get leftOut(): number {
+    return this.import.leftOut;
+  }
 
   /**
    * Opens an etcd snapshot file, and verifies its digest according to `check`.
@@ -58,6 +70,7 @@ export class EtcdFile implements SnapshotSource {
   /** Returns the snapshot's status, including its record count and the same hash that `etcdctl snapshot status` prints. */
   status(): SnapshotStatus {
     const counts = new Map<string, number>();
+    const keys = new LiveKeys();
     let hash = 0;
     let last: Buffer | undefined;
     for (const bucket of this.database.bucketNames) {
@@ -65,14 +78,18 @@ export class EtcdFile implements SnapshotSource {
       for (const page of this.database.records(bucket)) {
         for (const { key, value } of page) hash = crc32c(value, crc32c(key, hash));
         counts.set(bucket, (counts.get(bucket) ?? 0) + page.length);
-        if (bucket === BUCKETS.keys) last = page.at(-1)?.key ?? last;
+        if (bucket !== BUCKETS.keys) continue;
+        for (const record of page) keys.apply(record);
+        last = page.at(-1)?.key ?? last;
       }
     }
     const { started } = compactionOf(this.database);
     const written = last === undefined ? 1n : decodePlace(last).revision;
     return {
+      ...this.origin(),
       revision: String(written > started ? written : started),
       compacted: String(started),
+      keys: keys.count,
       versions: counts.get(BUCKETS.keys) ?? 0,
       leases: counts.get(BUCKETS.leases) ?? 0,
       hash: hash.toString(16).padStart(8, '0'),
@@ -81,7 +98,7 @@ export class EtcdFile implements SnapshotSource {
   }
 
   *restore(): Generator<RestoreStep> {
-    for (const step of new EtcdImport(this.database).steps()) {
+    for (const step of this.import.steps()) {
       yield (transaction) => {
         try {
           return step(transaction);
@@ -95,6 +112,35 @@ export class EtcdFile implements SnapshotSource {
 
   close(): Promise<void> {
     return this.file.close();
+  }
+
+  private origin(): SnapshotOrigin {
+    const meta = valuesOf(this.database, BUCKETS.meta);
+    const record = meta.get(NAMES.origin);
+    // An etcd that was restored from a file of Synod passes that file's origin on to its own snapshots.
+    if (record === undefined || meta.has(NAMES.consistentIndex)) return NO_ORIGIN;
+    try {
+      return originSchema.parse(JSON.parse(record.toString()));
+    } catch (cause) {
+      throw new SynodError('corrupt', `${this.path} is corrupt: its origin cannot be read`, { cause });
+    }
+  }
+}
+
+/** Keys that exist after a sequence of versions. */
+class LiveKeys {
+  /** Keys by their last byte, because one `Set` holds only 16 million. */
+  private readonly sets = Array.from({ length: 256 }, () => new Set<string>());
+
+  get count(): number {
+    return this.sets.reduce((sum, { size }) => sum + size, 0);
+  }
+
+  apply(record: Entry): void {
+    const { key, version } = decodeVersion(record);
+    const set = this.sets[key.at(-1) ?? 0];
+    if (version === 0n) set?.delete(key.toString('latin1'));
+    else set?.add(key.toString('latin1'));
   }
 }
 

@@ -23,6 +23,8 @@ const STEP_BYTES = 1 << 20;
 
 /** Writes the content of etcd's database to an empty store, in Synod's layout. */
 export class EtcdImport {
+  /** Number of skipped versions of the keys that Synod reserves. */
+  leftOut = 0;
   private readonly keySpace = new KeySpace(STORE_PREFIX);
   private readonly authSpace = new AuthSpace(STORE_PREFIX);
   private revision: Revision = 1n;
@@ -78,7 +80,11 @@ export class EtcdImport {
     const { place, key, lease } = stored;
     this.revision = place.revision;
     // etcd's own restore raises the revision with a record of the empty key, as `revisionMark` does.
-    if (key.length === 0 || spanIncludes(RESERVED, key)) return;
+    if (key.length === 0) return;
+    if (spanIncludes(RESERVED, key)) {
+      this.leftOut++;
+      return;
+    }
     if (key.length > KEY_BYTES_MAX) {
       throw new SynodError(
         'invalid-argument',
@@ -123,7 +129,7 @@ export function compactionOf(database: DatabaseReader): { readonly started: Revi
   return { started: started > finished ? started : finished, finished };
 }
 
-function valuesOf(database: DatabaseReader, bucket: string): Map<string, Buffer> {
+export function valuesOf(database: DatabaseReader, bucket: string): Map<string, Buffer> {
   const records = [...database.records(bucket)].flat();
   return new Map(records.map(({ key, value }) => [key.toString(), value]));
 }

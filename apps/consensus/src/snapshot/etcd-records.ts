@@ -27,6 +27,10 @@ export const NAMES = {
   compactionFinished: 'finishedCompactRev',
   authEnabled: 'authEnabled',
   authRevision: 'authRevision',
+  /** Log position that a running etcd has applied. Synod does not write it. */
+  consistentIndex: 'consistent_index',
+  /** Synod's `SnapshotOrigin` as JSON. etcd ignores the record, but keeps it. */
+  origin: 'synodOrigin',
 } as const;
 
 const KEY_VALUE = messageCodec('mvccpb.KeyValue');

@@ -53,6 +53,7 @@ type Header = z.output<typeof headerSchema>;
  * to end.
  */
 export class FirstFormatFile implements SnapshotSource {
+  leftOut = 0;
   private offset = 0;
   private readonly digest: Hash = createHash('sha256');
 
@@ -76,7 +77,7 @@ export class FirstFormatFile implements SnapshotSource {
     );
   }
 
-  async status(): Promise<SnapshotStatus & Header> {
+  async status(): Promise<SnapshotStatus> {
     const header = await this.header();
     const hash = new SetHash();
     let counts: RecordCounts = { keys: 0, versions: 0, leases: 0 };
@@ -93,6 +94,7 @@ export class FirstFormatFile implements SnapshotSource {
       yield (transaction) => {
         const kept = page.filter((record) => !isReserved(record));
         for (const { key, value } of kept) transaction.put(Buffer.concat([STORE_PREFIX, key]), value);
+        this.leftOut += page.length - kept.length;
         return kept.length;
       };
     }

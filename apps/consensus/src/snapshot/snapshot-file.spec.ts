@@ -19,7 +19,7 @@ async function joined(pieces: AsyncIterable<Buffer>): Promise<Buffer> {
 async function saved({ machine, store }: StateBench): Promise<Buffer> {
   const pause = (): Promise<void> => Promise.resolve();
   const snapshot = new StateSnapshot(machine.keySpace.copy(), machine.authSpace.copy(), store.snapshot(), pause);
-  const { size, pieces } = await snapshotFile(snapshot);
+  const { size, pieces } = await snapshotFile(snapshot, { release: '1.0.0', cluster: 'c', member: 'm', instance: 1 });
   const file = await joined(pieces);
   expect(file.length).toBe(size);
   return file.subarray(0, -DIGEST_BYTES);

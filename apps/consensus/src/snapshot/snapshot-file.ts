@@ -14,6 +14,7 @@ import {
   NAMES,
   revisionMark,
 } from './etcd-records';
+import type { SnapshotOrigin } from './snapshot-source';
 import type { StateSnapshot } from './state-snapshot';
 
 /** Size of the SHA-256 digest at the end of a snapshot file. */
@@ -33,8 +34,12 @@ export interface SnapshotFile {
  * The database header contains the page count, so the state is read twice: this function counts the pages, and `pieces` produces them. No
  * disk space is needed, and only a few pages are in memory at a time.
  */
-export async function snapshotFile(snapshot: StateSnapshot, signal?: AbortSignal): Promise<SnapshotFile> {
-  const buckets = bucketsOf(snapshot);
+export async function snapshotFile(
+  snapshot: StateSnapshot,
+  origin: SnapshotOrigin,
+  signal?: AbortSignal,
+): Promise<SnapshotFile> {
+  const buckets = bucketsOf(snapshot, origin);
   let bodyBytes = 0;
   for await (const piece of databaseBody(buckets)) {
     signal?.throwIfAborted();
@@ -58,7 +63,7 @@ async function* withDigest(start: Buffer, body: AsyncIterable<Buffer>): AsyncGen
  * Returns the bbolt buckets of an etcd-format snapshot. `members` and `cluster` are empty, because etcd fills them during a restore.
  * `alarm` is empty, because alarms apply only to the original cluster.
  */
-function bucketsOf(snapshot: StateSnapshot): Bucket[] {
+function bucketsOf(snapshot: StateSnapshot, origin: SnapshotOrigin): Bucket[] {
   const { authSpace, reader } = snapshot;
   const bucket = (name: string, records: () => Entry[] = () => []): Bucket => ({
     name,
@@ -74,7 +79,10 @@ function bucketsOf(snapshot: StateSnapshot): Bucket[] {
     { name: BUCKETS.leases, records: () => leaseRecords(snapshot) },
     bucket(BUCKETS.members),
     bucket(BUCKETS.removedMembers),
-    bucket(BUCKETS.meta, () => compactionRecords(snapshot)),
+    bucket(BUCKETS.meta, () => [
+      ...compactionRecords(snapshot),
+      { key: Buffer.from(NAMES.origin), value: Buffer.from(JSON.stringify(origin)) },
+    ]),
   ];
 }
 

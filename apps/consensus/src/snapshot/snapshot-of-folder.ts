@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { copyFile, mkdtemp, open, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { readOfflineGroup, type OfflineGroup } from '@synod/groups';
-import { type Disk, FolderInUse, openDisk, type Store, SynodError } from '@synod/runtime';
+import { type Disk, FolderInUse, openDisk, RELEASE, type Store, SynodError } from '@synod/runtime';
 import { DataFolder } from '@synod/service-kit';
 import { checkStorePages, openStore } from '@synod/store';
 import { DATA_FOLDER, STORE_PREFIX, WAL_FOLDER } from '../data-format';
@@ -143,7 +143,8 @@ async function write(
   const snapshot = openSnapshot(store, prefix, entries);
   try {
     const revision = snapshot.meta.revision.toString();
-    const sizeBytes = await writeFile(file, (await snapshotFile(snapshot)).pieces);
+    const origin = { release: RELEASE, cluster: from.bootstrap.clusterId, member: from.member, instance };
+    const sizeBytes = await writeFile(file, (await snapshotFile(snapshot, origin)).pieces);
     const unconfirmed = entries.filter(({ learned }) => !learned).length;
     return {
       member: from.member,

@@ -37,6 +37,8 @@ export interface Restored {
   readonly cluster: string;
   readonly revision: string;
   readonly records: number;
+  /** Number of records of the old cluster's own keys, which mean nothing to a new cluster. */
+  readonly leftOut: number;
   readonly folders: readonly string[];
 }
 
@@ -104,7 +106,7 @@ async function load(
   folder: string,
   source: SnapshotSource,
   { bumpRevision, markCompacted }: RestoreOptions,
-): Promise<Pick<Restored, 'revision' | 'records'>> {
+): Promise<Pick<Restored, 'revision' | 'records' | 'leftOut'>> {
   const store = await openStore({ folder });
   try {
     let records = 0;
@@ -114,7 +116,7 @@ async function load(
       await store.flush();
     }
     const revision = adaptMeta(store, bumpRevision, markCompacted);
-    return { revision: revision.toString(), records };
+    return { revision: revision.toString(), records, leftOut: source.leftOut };
   } finally {
     await store.close();
   }

@@ -1,10 +1,24 @@
 import type { StoreTransaction } from '@synod/runtime';
 
-/** Description of a snapshot file. Revisions are strings of decimal digits. */
-export interface SnapshotStatus {
+/** Member that has saved a snapshot. */
+export interface SnapshotOrigin {
+  /** Release of Synod. */
+  readonly release: string;
+  readonly cluster: string;
+  readonly member: string;
+  /** Last log instance that the snapshot contains. */
+  readonly instance: number;
+}
+
+/**
+ * Description of a snapshot file. Revisions are strings of decimal digits. The origin is empty in a file of etcd or of release 0.2.0.
+ */
+export interface SnapshotStatus extends SnapshotOrigin {
   readonly revision: string;
   /** Lowest revision that clients can read; −1 before the first compaction. */
   readonly compacted: string;
+  /** Number of keys that exist at `revision`. */
+  readonly keys: number;
   /** Number of stored versions of all keys, including replaced versions and deletions. */
   readonly versions: number;
   readonly leases: number;
@@ -18,6 +32,8 @@ export type RestoreStep = (transaction: StoreTransaction) => number;
 
 /** Snapshot file that is open for reading. */
 export interface SnapshotSource {
+  /** Number of records that the steps of `restore` have skipped so far, because they belong to the old cluster's own keys. */
+  readonly leftOut: number;
   /**
    * Reads and verifies the whole snapshot file, and returns its status.
    * @throws {SynodError} `corrupt`
