@@ -5,6 +5,14 @@ import { bytesOf, type JobPayloads } from '../job';
 /** Causes of job failure that the scheduler itself detects. All other causes are `SynodError` kinds. */
 const TASK_CAUSES = ['user', 'input', 'nondeterministic', 'too-many-skips'];
 
+/** Counters that every job shows. Workers report only the counters above 0. */
+const NO_COUNTS = Object.fromEntries(
+  [
+    ...['map-input-bytes', 'map-input-records', 'map-output-pairs', 'map-written-pairs', 'map-written-bytes', 'spills'],
+    ...['shuffle-bytes', 'reduce-input-pairs', 'reduce-groups', 'output-lines', 'output-bytes'],
+  ].map((name) => [name, 0]),
+);
+
 const FINAL_STATES = {
   succeeded: 'JOB_STATE_SUCCEEDED',
   failed: 'JOB_STATE_FAILED',
@@ -21,7 +29,8 @@ export function jobMessage(view: JobView<JobPayloads>): mapreduceV1.Job {
   const { spec, outcome, owner, maps, reduces, mapsRerun, progress, counters, remainingMs } = view;
   const fault = view.faults.at(-1);
   return {
-    ...{ owner, maps, reduces, mapsRerun, progress, counters },
+    ...{ owner, maps, reduces, mapsRerun, progress },
+    counters: { ...NO_COUNTS, ...counters },
     jobId: view.job,
     state: stateOf(view),
     program: spec.program.name,

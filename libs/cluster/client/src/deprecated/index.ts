@@ -47,3 +47,4 @@ export {
   type VersionedValue,
 } from '@synod/routing';
 export { KEY_BYTES_MAX, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX, VALUE_BYTES_MAX } from '@synod/messages';
+export { bundleProgram, type ProgramBundle, runJob, type RunOptions } from './first-jobs';
