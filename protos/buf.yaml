@@ -15,7 +15,7 @@ lint:
     - v3lockpb
     - v3electionpb
     - grpc
-# Against baseline.binpb: nothing that was ever released may vanish from its package, or change its bytes or its JSON.
+# Against the protos of every release: nothing that was ever released may vanish from its package, or change its bytes or its JSON.
 breaking:
   use:
     - PACKAGE

@@ -1,19 +1,29 @@
 #!/usr/bin/env node
-// Checks protos/ with buf: lint rules, format, and compatibility with the baseline. Exits with 1 if a check fails.
+// Checks protos/ with buf: lint rules, format, and compatibility with every release. Exits with 1 if a check fails.
 //   node tools/contracts/check.mjs [FOLDER]      checks protos/ or a copy of it
-//   node tools/contracts/check.mjs --rebaseline  makes the present protos the new baseline. Only for a release,
-//                                                after all checks have passed
-import { buf, PROTOS } from './buf.mjs';
+//   node tools/contracts/check.mjs --freeze      keeps the present protos as those of the version in package.json
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { buf, PROTOS, WORKSPACE } from './buf.mjs';
 
 const [folder = PROTOS] = process.argv.slice(2).filter((argument) => !argument.startsWith('--'));
-const BASELINE = 'baseline.binpb';
+const RELEASED = path.join(import.meta.dirname, 'testdata');
+
+if (process.argv.includes('--freeze')) {
+  const { version } = JSON.parse(readFileSync(path.join(WORKSPACE, 'package.json'), 'utf8'));
+  const image = buf(['build', '--exclude-source-info', '--output', '-'], folder);
+  writeFileSync(path.join(RELEASED, `${version}.binpb`), image, { flag: 'wx' });
+}
+
 const CHECKS = [
   { name: 'lint', args: ['lint'] },
   { name: 'format', args: ['format', '--diff', '--exit-code'] },
-  { name: 'breaking changes', args: ['breaking', '--against', BASELINE] },
+  ...readdirSync(RELEASED).map((image) => ({
+    name: `compatibility with ${path.basename(image, '.binpb')}`,
+    args: ['breaking', '--against', path.join(RELEASED, image)],
+  })),
 ];
 
-if (process.argv.includes('--rebaseline')) buf(['build', '--exclude-source-info', '--output', BASELINE], folder);
 const failed = CHECKS.filter(({ args }) => !passes(args)).map(({ name }) => name);
 if (failed.length > 0) {
   process.stderr.write(`protos: ${failed.join(', ')} failed; see protos/synod/README.md for the conventions\n`);

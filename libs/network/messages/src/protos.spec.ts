@@ -13,7 +13,7 @@ function check(folder: string): { readonly passed: boolean; readonly said: strin
 }
 
 describe('protos', () => {
-  it('the protos pass lint and format checks, and are compatible with the baseline', () => {
+  it('the protos pass lint and format checks, and are compatible with every release', () => {
     expect(check(path.join(WORKSPACE, 'protos'))).toEqual({ passed: true, said: '' });
   });
 
@@ -36,7 +36,7 @@ describe('protos', () => {
       writeFileSync(file, text);
       const { passed, said } = check(copy);
       expect(passed).toBe(false);
-      expect(said).toContain('breaking changes failed');
+      expect(said).toContain('compatibility with 0.1.0, compatibility with 0.2.0');
       expect(said).toContain('etcdserverpb/rpc.proto');
       expect(said).toContain('RPC "Put" on service "KV" was deleted');
       expect(said).toContain('field "2" with name "range_end" on message "RangeRequest" was deleted');

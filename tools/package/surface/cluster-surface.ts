@@ -1,0 +1,174 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { finished, freePortBase, LoggedProcess } from '@synod/harness';
+import { type ClusterPlan, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
+import { addJsonRoutes } from '../../../apps/consensus/src/services/http/json-routes';
+
+const SHAPE = ['--consensus', '1', '--storage', '3', '--coordinators', '1', '--workers', '1'];
+const PAGES = ['/', '/metrics', '/healthz', '/readyz', '/health', '/version'];
+
+/** Job that skips one record. */
+const SKIPPING_JOB = `import { defineJob } from 'synod/jobs';
+export default defineJob({
+  onError: 'skip',
+  map({ line }, emit) { if (line === 'bad') throw new Error('a bad line'); emit(line, 1); },
+  reduce(key, values, emit) { emit(key, [...values].length); },
+});`;
+
+/**
+ * Runs a cluster from a built checkout, and returns the facts that scripts and monitoring can observe:
+ *
+ * - `json COMMAND .FIELD:TYPE` for each field of a command's JSON output
+ * - `metric SERVICE NAME TYPE`, and `label SERVICE NAME LABEL`
+ * - `route SERVICE PORT PATH` for each HTTP path that the service knows
+ */
+export async function observeCluster(checkout: string): Promise<Set<string>> {
+  const folder = mkdtempSync(path.join(tmpdir(), 'synod-surface-'));
+  const program = path.join(checkout, 'dist/apps/cli/main.js');
+  const portBase = await freePortBase((base) =>
+    planCluster(DEFAULT_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
+  );
+  const flags = ['up', '--data', 'data', '--port-base', String(portBase), ...SHAPE];
+  const up = new LoggedProcess('synod up', { program, flags, folder });
+  try {
+    const ready = JSON.parse(await up.logged('"ready":true')) as { console?: string };
+    const { processes } = JSON.parse(readFileSync(path.join(folder, 'data/cluster.json'), 'utf8')) as ClusterPlan;
+    const commands = new JsonCommands(program, folder, `127.0.0.1:${portBase}`);
+    commands.add('up', ready);
+    await commands.runOnCluster();
+    const facts = commands.facts;
+    for (const { service, ports } of processes) {
+      const http = `http://127.0.0.1:${ports.http}`;
+      facts.push(...metricFacts(service, await (await fetch(`${http}/metrics`)).text()));
+      facts.push(...(await routeFacts(`${service} http`, http, PAGES)));
+    }
+    facts.push(
+      ...(await routeFacts('consensus client', `http://127.0.0.1:${portBase}`, [...PAGES, ...gatewayPaths()])),
+    );
+    if (ready.console !== undefined) facts.push(...(await routeFacts('console http', ready.console, PAGES)));
+    await up.end('SIGTERM');
+    await commands.runOnFiles();
+    return new Set(facts);
+  } finally {
+    await up.end('SIGTERM');
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** Returns the frozen facts that do not hold. Labels show only in samples, so a metric without a sample passes. */
+export function brokenFacts(frozen: readonly string[], observed: ReadonlySet<string>): string[] {
+  const metricOf = (fact: string): string => fact.slice(0, fact.lastIndexOf(' '));
+  const sampled = new Set([...observed].map(metricOf));
+  return frozen.filter((fact) => !observed.has(fact) && (!fact.startsWith('label ') || sampled.has(metricOf(fact))));
+}
+
+/** Runs the commands that print JSON, and collects their fields. A command that a release lacks has no fields. */
+class JsonCommands {
+  readonly facts: string[] = [];
+
+  constructor(
+    private readonly program: string,
+    private readonly folder: string,
+    private readonly endpoint: string,
+  ) {}
+
+  add(command: string, value: unknown): void {
+    this.facts.push(...fieldsOf(value, '').map((field) => `json ${command} ${field}`));
+  }
+
+  async runOnCluster(): Promise<void> {
+    writeFileSync(path.join(this.folder, 'lines.txt'), 'good\nbad\n');
+    writeFileSync(path.join(this.folder, 'skipping.js'), SKIPPING_JOB);
+    await this.run('kv put', 'a b');
+    await this.run('txn', '', 'put "x" "1"\nput "y" "2"\nput "z" "3"\nget "a"\n');
+    await this.json('kv scan', 'a --json');
+    const [{ jobId = '' } = {}] = await this.json('mr run', 'wordcount --input lines.txt --output words --json');
+    const skipping = (await this.run('mr submit', 'skipping.js --input lines.txt --output kept')).trim();
+    await this.json('mr watch', `${skipping} --json`);
+    await this.json('mr skipped', `${skipping} --json`);
+    await this.json('mr show', `${jobId} --json`);
+    await this.run('role add', 'reader');
+    await this.run('role grant', 'reader --read a --write a --jobs');
+    await this.run('user add', 'ada --no-password');
+    await this.run('user grant', 'ada reader');
+    const views = ['status', 'ring', 'shards', 'node list', 'moves list', 'settings', 'upgrade status', 'doctor'];
+    for (const view of [...views, 'mr list', 'user list', 'role list']) await this.json(view, '--json');
+    await this.watch();
+    await this.run('snapshot save', 'snapshot');
+  }
+
+  async runOnFiles(): Promise<void> {
+    await this.json('snapshot status', 'snapshot --json');
+    await this.json('snapshot restore', 'snapshot --data restored --consensus 1');
+    await this.json('backup save', 'backup --data-dir data/storage-shard-1 --data-dir data/storage-shard-2 --json');
+    await this.run('certs create', '--certs-dir certs');
+    await this.json('certs list', '--certs-dir certs --json');
+  }
+
+  /** Writes a key until `synod watch` prints a change, because the command does not say when it is ready. */
+  private async watch(): Promise<void> {
+    const watching = finished(process.execPath, [this.program, 'watch', 'w', '--json', '--endpoints', this.endpoint], {
+      until: /\n/,
+    });
+    const key = Buffer.from('w').toString('base64');
+    const put = (): void =>
+      void fetch(`http://${this.endpoint}/v3/kv/put`, { method: 'POST', body: JSON.stringify({ key }) }).catch(
+        () => undefined,
+      );
+    const timer = setInterval(put, 200);
+    const { out } = await watching.finally(() => clearInterval(timer));
+    this.parse('watch', out.toString());
+  }
+
+  private async json(command: string, args: string): Promise<{ jobId?: string }[]> {
+    return this.parse(command, await this.run(command, args));
+  }
+
+  private parse(command: string, output: string): object[] {
+    const values = output.match(/^[{[].*$/gm)?.map((line) => JSON.parse(line) as object) ?? [];
+    for (const value of values) this.add(command, value);
+    return values;
+  }
+
+  private async run(command: string, args: string, input = ''): Promise<string> {
+    const words = `${command} ${args}`.trim().split(' ');
+    const env = { SYNOD_ENDPOINTS: this.endpoint };
+    return (
+      await finished(process.execPath, [this.program, ...words], { cwd: this.folder, env, input })
+    ).out.toString();
+  }
+}
+
+function fieldsOf(value: unknown, at: string): string[] {
+  if (value === null) return [];
+  if (Array.isArray(value)) return [`${at}:array`, ...value.flatMap((each) => fieldsOf(each, `${at}[]`))];
+  if (typeof value !== 'object') return [`${at}:${typeof value}`];
+  return Object.entries(value).flatMap(([name, each]) => fieldsOf(each, `${at}.${name}`));
+}
+
+function metricFacts(service: string, text: string): string[] {
+  const types = [...text.matchAll(/^# TYPE (\w+ \w+)$/gm)].map(([, type]) => `metric ${service} ${type}`);
+  const labels = [...text.matchAll(/^(\w+)\{(.*)\} /gm)].flatMap(([, name, all = '']) =>
+    [...all.matchAll(/(\w+)="/g)].map(([, label]) => `label ${service} ${name} ${label}`),
+  );
+  return [...types, ...labels];
+}
+
+/** Returns the paths that a server knows. A path that needs another method answers with 405, not with 404. */
+async function routeFacts(server: string, url: string, paths: readonly string[]): Promise<string[]> {
+  const facts: string[] = [];
+  for (const each of paths) {
+    // The client port of 0.1.0 speaks only HTTP/2.
+    const response = await fetch(new URL(each, url)).catch(() => undefined);
+    await response?.arrayBuffer();
+    if (response !== undefined && response.status !== 404) facts.push(`route ${server} ${each}`);
+  }
+  return facts;
+}
+
+function gatewayPaths(): string[] {
+  const paths: string[] = [];
+  addJsonRoutes({ addJson: (url) => void paths.push(url) });
+  return paths;
+}

@@ -1,0 +1,64 @@
+import { WORKSPACE } from '@synod/harness';
+import { commandsInHelp, commandsOf, presentProgram, presentServiceFlags } from './command-surface';
+import { CHECKOUT_TO_FREEZE, freeze, frozen, RELEASES } from './frozen';
+import { TypeSurface } from './type-surface';
+
+/** Calls of 0.1.0 that are not restored yet. */
+const MISSING = /MapReduceClient \.(cancel \(1|job \(1|job \(\) \.(job|tasks)\b|submit \(\) \.)/;
+
+const brokenTypes = (surface: TypeSurface, release: string): string[] =>
+  frozen(release, 'types').filter((fact) => !surface.holds(fact) && !MISSING.test(fact));
+
+function brokenCommands(release: string, program = presentProgram()): string[] {
+  const present = new Set([...commandsOf(program), ...presentServiceFlags()]);
+  return frozen(release, 'commands').filter((fact) => !present.has(fact));
+}
+
+if (CHECKOUT_TO_FREEZE === undefined) {
+  describe('the exports and their types', () => {
+    let present: TypeSurface;
+    beforeAll(() => {
+      present = new TypeSurface(WORKSPACE);
+    });
+
+    it.each(RELEASES)('have all that %s had', (release) => {
+      expect(brokenTypes(present, release)).toEqual([]);
+    });
+
+    it('fail the check if an export, a member or an alternative goes, but not if one is added', () => {
+      const edited = new TypeSurface(WORKSPACE, (text) =>
+        text
+          .replace('export async function startCluster', 'export async function startNodes')
+          .replace(/(interface Lock extends[^]*?readonly )fencingToken/, '$1token')
+          .replace('export type ErrorKind =', "export type ErrorKind = | 'added'")
+          .replace(/(export type ErrorKind =[^;]*?)\| 'already-exists'/, '$1'),
+      );
+      const broken = brokenTypes(edited, '0.2.0');
+      const planted = [/^synod\/testing startCluster /, /^synod type:Lock \.fencingToken /, /is:"already-exists"$/];
+      for (const pattern of planted) expect(broken).toContainEqual(expect.stringMatching(pattern));
+      expect(broken.filter((fact) => present.holds(fact) && !planted.some((each) => each.test(fact)))).toEqual([]);
+    });
+  });
+
+  describe('the commands and flags', () => {
+    it.each(RELEASES)('have all that %s had', (release) => {
+      expect(brokenCommands(release)).toEqual([]);
+    });
+
+    it('fail the check if a command or a flag goes, but not if one is added', () => {
+      const program = presentProgram();
+      const kv = program.commands.find((command) => command.name() === 'kv');
+      const [put, get] = kv?.commands ?? [];
+      put?.option('--added');
+      Object.assign(put?.options.find(({ long }) => long === '--ttl') ?? {}, { long: '--time-to-live' });
+      get?.name('fetch');
+      const broken = brokenCommands('0.2.0', program);
+      expect(broken).toContain('synod kv get');
+      expect(broken.filter((fact) => !fact.startsWith('synod kv get'))).toEqual(['synod kv put --ttl=']);
+    });
+  });
+} else {
+  const checkout = CHECKOUT_TO_FREEZE;
+  it('the types of a release are frozen', () => freeze(checkout, 'types', new TypeSurface(checkout).facts()));
+  it('the commands of a release are frozen', () => freeze(checkout, 'commands', commandsInHelp(checkout)), 300_000);
+}

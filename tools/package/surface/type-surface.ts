@@ -1,0 +1,192 @@
+import path from 'node:path';
+import ts from 'typescript';
+
+/** Heading in an index file above names that are internal. The next blank line ends the section. */
+const INTERNAL_SECTION = /^\/\/ (Its parts|Parts of the client|Doubles for specs)[^]*?\n\n/gm;
+
+/** Public modules. A list limits a module to these names. */
+const MODULES: Readonly<Record<string, readonly string[] | undefined>> = {
+  synod: undefined,
+  'synod/jobs': undefined,
+  'synod/testing': undefined,
+  '@synod/sdk': undefined,
+  '@synod/client': undefined,
+  '@synod/engine': ['defineJob', 'runLocal'],
+  '@synod/mapreduce': ['Emit', 'MapRecord', 'MapReduceJob'],
+};
+
+/** Members and parameters that lead from a public class to the internal parts of the client. */
+const INTERNAL_PATH = new RegExp(
+  [
+    String.raw`^@synod/client .* \.(routing|router|timestamps|direct|recent|holds|tracer|log)$`,
+    String.raw`^@synod/client .*(\.coordination|type:NodeClient) \.(read|write|wait|stream|call)$`,
+    String.raw`^@synod/client \S+ new\(\d\)$`,
+  ].join('|'),
+);
+
+const PRIMITIVES = {
+  string: ts.TypeFlags.String,
+  number: ts.TypeFlags.NumberLike,
+  bigint: ts.TypeFlags.BigIntLike,
+  boolean: ts.TypeFlags.BooleanLike,
+};
+
+/**
+ * Exports of a checkout's public modules, as the compiler sees them. A fact is a path from an export, such as
+ * `synod type:KeyValues .put (2) .ttlMs is:number`. A path follows the structure, so that a renamed or moved type still has its facts.
+ *
+ * | step | leads to |
+ * | --- | --- |
+ * | `.name` | a public member |
+ * | `(0)`, `new(0)` | a parameter of any overload |
+ * | `()` | the awaited result |
+ * | `[]` | an element of an array or iterable |
+ * | `is:KIND` | the alternative of a union that is this primitive, literal or built-in class |
+ */
+export class TypeSurface {
+  private readonly checker: ts.TypeChecker;
+  private readonly program: ts.Program;
+  private readonly modules = new Map<string, ts.SourceFile>();
+
+  /** @param edit changes the text of a source file, to plant a break */
+  constructor(checkout: string, edit: (text: string, file: string) => string = (text) => text) {
+    const { config } = ts.readConfigFile(path.join(checkout, 'tsconfig.base.json'), ts.sys.readFile) as {
+      config: { compilerOptions: unknown };
+    };
+    const parsed = ts.parseJsonConfigFileContent({ ...config, files: [] }, ts.sys, checkout).options;
+    const options = { ...parsed, types: ['node'], typeRoots: [path.join(checkout, 'node_modules/@types')] };
+    const host = ts.createCompilerHost(options);
+    host.jsDocParsingMode = ts.JSDocParsingMode.ParseNone;
+    host.readFile = (file) => {
+      const text = ts.sys.readFile(file);
+      return text && edit(text, file);
+    };
+    const files = Object.keys(MODULES).flatMap((name) => {
+      const file =
+        name === 'synod/testing'
+          ? path.join(checkout, 'apps/cli/src/start-cluster.ts')
+          : ts.resolveModuleName(name, path.join(checkout, 'any.ts'), options, host).resolvedModule?.resolvedFileName;
+      return file === undefined ? [] : [{ name, file }];
+    });
+    this.program = ts.createProgram(
+      files.map(({ file }) => file),
+      options,
+      host,
+    );
+    this.checker = this.program.getTypeChecker();
+    for (const { name, file } of files) {
+      const source = this.program.getSourceFile(file);
+      if (source !== undefined) this.modules.set(name, source);
+    }
+  }
+
+  /** Returns the facts to freeze. Describes each type once, on a shortest path. */
+  facts(): string[] {
+    const queue = [...this.modules].flatMap(([module, source]) => {
+      const internal = source.text.match(INTERNAL_SECTION)?.join().split(/\W+/) ?? [];
+      const isPublic = (name: string): boolean => MODULES[module]?.includes(name) ?? !internal.includes(name);
+      return [...this.exportsOf(module)]
+        .filter(([step]) => isPublic(step.replace('type:', '')))
+        .map(([step, type]) => ({ fact: `${module} ${step}`, type }));
+    });
+    const described = new Set<ts.Type>();
+    for (const { fact, type } of queue) {
+      for (const each of this.alternativesOf(type)) {
+        const kind = this.kindOf(each);
+        if (kind !== undefined) queue.push({ fact: `${fact} is:${kind}`, type: this.checker.getNeverType() });
+        else if (!described.has(each)) {
+          // Types with the same elements share one instance, such as the array in every `string[]`.
+          if (this.elementOf(each) === undefined) described.add(each);
+          for (const [step, next] of this.stepsFrom(each))
+            if (!INTERNAL_PATH.test(`${fact} ${step}`)) queue.push({ fact: `${fact} ${step}`, type: next });
+        }
+      }
+    }
+    const all = [...new Set(queue.map(({ fact }) => fact))].sort();
+    // A longer path implies the paths that it continues.
+    return all.filter((fact, index) => all[index + 1]?.startsWith(`${fact} `) !== true);
+  }
+
+  holds(fact: string): boolean {
+    const [module = '', name = '', ...steps] = fact.split(' ');
+    const root = this.exportsOf(module).get(name);
+    let types = root === undefined ? [] : [root];
+    for (const step of steps) {
+      const alternatives = types.flatMap((type) => this.alternativesOf(type));
+      types = step.startsWith('is:')
+        ? alternatives.filter((type) => `is:${this.kindOf(type)}` === step)
+        : alternatives.flatMap((type) => this.stepsFrom(type).flatMap(([each, next]) => (each === step ? [next] : [])));
+    }
+    return types.length > 0;
+  }
+
+  /** Returns the type of each exported value, and each exported type as `type:NAME`. A class is both. */
+  private exportsOf(module: string): Map<string, ts.Type> {
+    const { checker } = this;
+    const source = this.modules.get(module);
+    const symbol = source && checker.getSymbolAtLocation(source);
+    const found = new Map<string, ts.Type>();
+    for (const exported of symbol === undefined ? [] : checker.getExportsOfModule(symbol)) {
+      const target = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+      const isTypeOnly = exported.declarations?.some(ts.isTypeOnlyImportOrExportDeclaration) === true;
+      if (target.flags & ts.SymbolFlags.Value && !isTypeOnly) found.set(exported.name, checker.getTypeOfSymbol(target));
+      if (target.flags & ts.SymbolFlags.Type)
+        found.set(`type:${exported.name}`, checker.getDeclaredTypeOfSymbol(target));
+    }
+    return found;
+  }
+
+  private alternativesOf(type: ts.Type): readonly ts.Type[] {
+    const bound = type.flags & ts.TypeFlags.Instantiable ? this.checker.getBaseConstraintOfType(type) : type;
+    if (bound === undefined) return [];
+    return bound.isUnion() ? bound.types : [bound];
+  }
+
+  /** Returns the name of a type at which a path ends: a primitive, a literal, or a class of the language or of Node. */
+  private kindOf(type: ts.Type): string | undefined {
+    if (type.isStringLiteral()) return JSON.stringify(type.value).replaceAll(' ', '_');
+    const primitive = Object.entries(PRIMITIVES).find(([, flags]) => type.flags & flags);
+    if (primitive !== undefined) return primitive[0];
+    const symbol = type.getSymbol();
+    if (symbol === undefined || symbol.name.startsWith('__') || this.elementOf(type) !== undefined) return undefined;
+    return this.isOwn(symbol) ? undefined : symbol.name;
+  }
+
+  private elementOf(type: ts.Type): ts.Type | undefined {
+    const isList = /^(Readonly)?Array$|^(Async)?(Iterable(Iterator)?|Generator)$/.test(type.getSymbol()?.name ?? '');
+    return isList ? this.checker.getTypeArguments(type as ts.TypeReference)[0] : undefined;
+  }
+
+  private stepsFrom(type: ts.Type): [step: string, next: ts.Type][] {
+    const { checker } = this;
+    const element = this.elementOf(type);
+    if (element !== undefined) return [['[]', element]];
+    const parameters = (signature: ts.Signature, prefix: string): [string, ts.Type][] =>
+      signature.parameters.map((each, index) => [`${prefix}(${index})`, checker.getTypeOfSymbol(each)]);
+    return [
+      ...type
+        .getProperties()
+        .filter((member) => this.isOwn(member) && isVisible(member))
+        .map((member): [string, ts.Type] => [`.${nameOf(member)}`, checker.getTypeOfSymbol(member)]),
+      ...type.getConstructSignatures().flatMap((signature) => parameters(signature, 'new')),
+      ...type.getCallSignatures().flatMap((signature): [string, ts.Type][] => {
+        const result = signature.getReturnType();
+        return [...parameters(signature, ''), ['()', checker.getAwaitedType(result) ?? result]];
+      }),
+    ];
+  }
+
+  private isOwn({ declarations = [] }: ts.Symbol): boolean {
+    return declarations.some((each) => !each.getSourceFile().fileName.includes('/node_modules/'));
+  }
+}
+
+function isVisible({ valueDeclaration }: ts.Symbol): boolean {
+  const flags = valueDeclaration === undefined ? 0 : ts.getCombinedModifierFlags(valueDeclaration);
+  return (flags & ts.ModifierFlags.NonPublicAccessibilityModifier) === 0;
+}
+
+/** Returns a member's name. The compiler's name for a symbol, such as `__@asyncDispose@12`, ends with a number that varies. */
+function nameOf({ name }: ts.Symbol): string {
+  return name.replace(/^__(@\w+)@\d+$/, '$1');
+}
