@@ -78,7 +78,11 @@ class Bench {
         throw error;
       },
     }).start();
-    return new RequestStream(cluster.ports('client:0'), coordinatorProtocol(), address);
+    return new RequestStream<CoordinatorRequest, CoordinatorResponse>(
+      cluster.ports('client:0'),
+      coordinatorProtocol(),
+      address,
+    );
   }
 }
 

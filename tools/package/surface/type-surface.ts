@@ -50,7 +50,9 @@ export class TypeSurface {
 
   /** @param edit changes the text of a source file, to plant a break */
   constructor(checkout: string, edit: (text: string, file: string) => string = (text) => text) {
-    const { config } = ts.readConfigFile(path.join(checkout, 'tsconfig.base.json'), ts.sys.readFile) as {
+    const { config } = ts.readConfigFile(path.join(checkout, 'tsconfig.base.json'), (file) =>
+      ts.sys.readFile(file),
+    ) as {
       config: { compilerOptions: unknown };
     };
     const parsed = ts.parseJsonConfigFileContent({ ...config, files: [] }, ts.sys, checkout).options;
