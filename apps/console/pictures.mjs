@@ -16,7 +16,7 @@ const PATIENCE_MS = 120_000;
 
 export default async function takePictures(browser) {
   await buildProject('libs/cluster/client');
-  const { connectClient: connect } = createRequire(import.meta.url)(
+  const { openClient: connect } = createRequire(import.meta.url)(
     path.join(WORKSPACE, 'dist/libs/cluster/client/index.js'),
   );
   const folder = mkdtempSync(path.join(tmpdir(), 'synod-pictures-'));

@@ -7,7 +7,7 @@ import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
-import { prefixEnd, silentLog } from '@synod/runtime';
+import { prefixEnd, silentLog, UNLIMITED } from '@synod/runtime';
 import { isKind } from '../src/failure';
 
 const KV = serviceDefinition('etcdserverpb.KV');
@@ -124,7 +124,11 @@ export class ShownCluster {
     const grant = () => coordination.grantLease(3_600);
     const [holder, waiter] = [await persistently(grant), await persistently(grant)];
     const lock = (lease: bigint) =>
-      coordination.wait(LOCK.Lock, { name: Buffer.from('deploy'), lease: String(lease) }, this.stopped);
+      coordination.wait(
+        LOCK.Lock,
+        { name: Buffer.from('deploy'), lease: String(lease) },
+        { ...UNLIMITED, signal: this.stopped.signal },
+      );
     await lock(holder);
     lock(waiter).catch(ignore);
     return { holder: holder.toString(16), waiter: waiter.toString(16) };

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { connectStore } from '@synod/routing';
+import { dialCluster, StoreClient } from '@synod/routing';
 import { readCredentials } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
@@ -39,7 +39,10 @@ function createExecutor(token: string | undefined, tracer: TraceRelay): Executor
   const password = credentialsFile === '' ? undefined : readCredentials(credentialsFile);
   const tls = certsDir === '' ? undefined : clientTlsFiles(certsDir);
   const credentials = token === undefined ? password : { token };
-  const store = clusterStore(() => connectStore({ endpoints, credentials, tls, tracer }));
+  const store = clusterStore(async () => {
+    const link = await dialCluster({ endpoints, credentials, tls, tracer });
+    return new StoreClient(link.etcd, () => link.endpoints, link.ports);
+  });
   const channels = new GrpcChannels({}, channelTls(tls && new TlsMaterial(tls, silentLog)));
   return new Executor({ report, shuffle: grpcShuffle(channels, token), store });
 }

@@ -29,7 +29,7 @@ async function served(guard = openGuard) {
       } as const,
     },
   ];
-  const { Get, Mutate, Scan, Status } = storageService({ ...parts, statuses }, guard);
+  const { Get, Mutate, Scan, Status } = storageService({ ...parts, statuses }, guard, cluster.time);
   if (Get === undefined || Mutate === undefined || Scan === undefined || Status === undefined)
     throw new Error('a call is not served');
   await cluster.time.until(routing.ready());

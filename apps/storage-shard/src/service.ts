@@ -8,12 +8,13 @@ import {
   type Routing,
   scanShards,
   type ShardRouter,
+  type TimestampClient,
 } from '@synod/routing';
 import { checkKey, checkMutations, mutationFromWire, rowToWire, SCAN_ROWS_MAX, type storageV1 } from '@synod/messages';
 import type { GroupStatus } from '@synod/groups';
 import type { ServiceHandlers } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
-import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { callWithin, SynodError, systemClock } from '@synod/runtime';
+import type { ShardId } from '@synod/two-phase-commit';
 import { authorizeMutations } from './request-access';
 
 /** The parts of a storage node that `storageService` uses. */
@@ -23,7 +24,7 @@ export interface ServedNode {
   readonly router: ShardRouter;
   readonly direct: DirectClient;
   readonly recent: RecentReader;
-  readonly timestamps: { next(): Promise<Timestamp> };
+  readonly timestamps: TimestampClient;
   statuses(): readonly { readonly shard: ShardId; readonly status: GroupStatus }[];
 }
 
@@ -35,17 +36,21 @@ const TIMEOUT_US_MAX = 10_000_000;
  * Returns the storage node's unary gRPC handlers, for simple clients such as grpcurl. Any node accepts any key. Other clients use the
  * streaming API.
  */
-export function storageService(node: ServedNode, guard: Guard): ServiceHandlers<'synod.storage.v1.Storage'> {
+export function storageService(
+  node: ServedNode,
+  guard: Guard,
+  clock = systemClock,
+): ServiceHandlers<'synod.storage.v1.Storage'> {
   return guardedService(guard, 'synod.storage.v1.Storage', {
     Get: {
       admits: ['store-user'],
       handle: async ({ key, maxAgeMs }, { remainingMs }, permit) => {
         permit.checkKey('read', key);
         checkKey(key, 'key');
-        const limitUs = timeoutUs(remainingMs);
+        const call = callWithin(clock, timeoutUs(remainingMs));
         const { value, version } = await (maxAgeMs === 0
-          ? node.direct.get(key, limitUs)
-          : node.recent.get(key, maxAgeMs, limitUs));
+          ? node.direct.get(key, call)
+          : node.recent.get(key, maxAgeMs, call));
         return value === undefined ? { version: version.toString() } : { value, version: version.toString() };
       },
     },
@@ -55,7 +60,8 @@ export function storageService(node: ServedNode, guard: Guard): ServiceHandlers<
         const mutations = request.mutations.map(mutationFromWire);
         authorizeMutations(mutations, permit);
         checkMutations(mutations);
-        const running = mutations.map((mutation) => node.direct.mutate(mutation, timeoutUs(remainingMs)));
+        const call = callWithin(clock, timeoutUs(remainingMs));
+        const running = mutations.map((mutation) => node.direct.mutate(mutation, call));
         return { results: (await Promise.allSettled(running)).map(mutationResult) };
       },
     },

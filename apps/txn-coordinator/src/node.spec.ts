@@ -1,6 +1,6 @@
 import { openGuard, Permit } from '@synod/access';
-import { formatHandle, OutcomeUnknownError, type StoreClient } from '@synod/routing';
-import { MemoryCluster, type MessageFate, ORACLE_NODES } from '@synod/routing/testing';
+import { formatHandle, OutcomeUnknownError } from '@synod/routing';
+import { MemoryCluster, type MessageFate, ORACLE_NODES, type TestClient } from '@synod/routing/testing';
 import { shardOf } from '@synod/consistent-hashing';
 import { nodeCodec, nodeKey } from '@synod/metadata';
 import {
@@ -84,7 +84,7 @@ function loseOnce(
   };
 }
 
-const transfer = (client: StoreClient): Promise<number> =>
+const transfer = (client: TestClient): Promise<number> =>
   client.transaction(async (transaction) => {
     const from = Number((await transaction.get(firstKey))?.toString() ?? 100);
     const to = Number((await transaction.get(secondKey))?.toString() ?? 100);

@@ -29,7 +29,7 @@ export function coordinatorService(
         const at = BigInt(request.readTs);
         const { value: result, ts } = await (at === 0n
           ? transactions.run(work, { timeoutUs, owner: permit.user?.name })
-          : transactions.read(work, at, timeoutUs));
+          : transactions.read(work, at, { timeoutUs }));
         const values = result.gets.map(({ value }) => (value === undefined ? {} : { value }));
         return { succeeded: result.succeeded, values, ts: ts.toString() };
       },

@@ -78,7 +78,7 @@ export class ThinTransactions {
     // Check after the wait, or concurrent calls would all find room.
     this.checkRoom(owner);
     const id = ownedTxnId(datedTxnId(readTs, this.parts.random.bytes(4).toString('hex')), owner);
-    const transaction = new BufferedTransaction(this.parts.reader, readTs, READ_TIMEOUT_US);
+    const transaction = new BufferedTransaction(this.parts.reader, readTs, { timeoutUs: READ_TIMEOUT_US });
     this.sessions.set(id, {
       id,
       owner,

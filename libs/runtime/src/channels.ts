@@ -54,6 +54,13 @@ export interface Channels {
     request: NoInfer<Request>,
     options: CallOptions & { readonly deadlineMs: number },
   ): Promise<Response>;
+  /** Calls a server-streaming method and yields its responses. Ending the iteration cancels the call. Throws the errors of `callUnary`. */
+  callServerStream<Request, Response>(
+    address: string,
+    method: CalledMethod<Request, Response>,
+    request: NoInfer<Request>,
+    options: CallOptions,
+  ): AsyncGenerator<Response, void, undefined>;
   /** Opens a bidirectional stream and returns immediately. Messages wait in a queue until the connection is open. */
   openStream<Request, Response>(
     address: string,

@@ -27,6 +27,19 @@ export { failureName, type Span, type SpanAttributes, type SpanKind, type Traced
 export { NodeRemoved, SynodError, type ErrorKind } from './errors';
 export { failureOfRead, mayResend } from './retry';
 
+// Time limits, aborts and retries of a call.
+export { abortError, type Call, callWithin, onAbort, orWithin, pause, UNLIMITED, waitFor } from './call';
+export { Backoff } from './backoff';
+export {
+  type Delivery,
+  type Effect,
+  Failover,
+  type FailoverPorts,
+  type FailoverRules,
+  gaveUp,
+  type Target,
+} from './failover';
+
 // Implementations for production. The implementations of the store, the transport and the log are in @synod/store, @synod/rpc and
 // @synod/service-kit.
 export { systemClock, systemTimers } from './system-time';

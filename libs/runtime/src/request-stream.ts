@@ -1,3 +1,4 @@
+import { onAbort } from './call';
 import type { Caller, Identify, TokenSource } from './caller';
 import type { Cancel, Clock, Timers } from './clock';
 import { SynodError, type ErrorKind } from './errors';
@@ -67,6 +68,8 @@ const INFLIGHT_MAX = 4_096;
 
 interface RequestOptions {
   readonly timeoutUs: number;
+  /** Signal that ends the wait for the response. */
+  readonly signal?: AbortSignal | undefined;
   readonly clusterId?: string | undefined;
 }
 
@@ -74,6 +77,7 @@ interface Waiting<Res> {
   readonly resolve: (response: Res) => void;
   readonly reject: (error: SynodError) => void;
   readonly cancelTimeout: Cancel;
+  readonly cancelAbort: Cancel;
 }
 
 /**
@@ -132,7 +136,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   /**
    * Sends a request and returns the response.
    * @throws {SynodError} the error that the server returned; `unavailable` or `overloaded` if the request was certainly not sent;
-   * `outcome-unknown` if the connection broke or the timeout expired after the request was sent
+   * `outcome-unknown` if the connection broke, the timeout expired or the signal aborted after the request was sent
    */
   request(body: Req, options: RequestOptions): Promise<Exclude<Res, ErrorResponse>> {
     const parent = this.ports.tracer?.active();
@@ -157,17 +161,18 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       return refuse('overloaded', `${INFLIGHT_MAX} requests to ${this.address} are in flight; back off`);
     }
     const connection = this.connected();
-    if (connection === undefined)
-      return refuse('unavailable', `${this.address} is not reachable: ${this.brokenReason}`);
+    if (connection === undefined) return Promise.reject(this.unreachable(this.brokenReason));
     const id = this.nextId++;
     if (!connection.send({ id, body, clusterId: options.clusterId, traceparent }))
       return refuse('overloaded', `the queue to ${this.address} is full; back off`);
     return new Promise((resolve, reject) => {
-      const cancelTimeout = this.ports.timers.after(options.timeoutUs, () => {
-        this.waiting.delete(id);
-        reject(new SynodError('outcome-unknown', `${this.address} did not answer in ${options.timeoutUs / 1000} ms`));
-      });
-      this.waiting.set(id, { resolve, reject, cancelTimeout });
+      const giveUp = (why: string): void =>
+        this.take(id)?.reject(new SynodError('outcome-unknown', `${this.address} did not answer ${why}`));
+      const cancelTimeout = this.ports.timers.after(options.timeoutUs, () =>
+        giveUp(`in ${options.timeoutUs / 1000} ms`),
+      );
+      const cancelAbort = onAbort(options.signal, () => giveUp('before the call was aborted'));
+      this.waiting.set(id, { resolve, reject, cancelTimeout, cancelAbort });
       this.unanswered = true;
       if (this.endsAtSilence) this.cancelCheck ??= this.checkLater();
     });
@@ -181,7 +186,9 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
       this.address,
       {
         receive: (response) => this.settle(response),
-        closed: (reason, _refused, rejection) => this.disconnect(reason, rejection),
+        closed: (reason, refused, rejection) =>
+          // A refused connection has carried no request.
+          this.disconnect(reason, refused === true ? this.unreachable(reason) : rejection),
       },
       this.token,
     );
@@ -205,13 +212,24 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private settle(response: Numbered<Res | ErrorResponse>): void {
     this.silentChecks = 0;
     this.unanswered = false;
-    const waiting = this.waiting.get(response.id);
+    const waiting = this.take(response.id);
     if (waiting === undefined) return; // The request has timed out, or the response is a sign of life.
-    this.waiting.delete(response.id);
-    waiting.cancelTimeout();
     const body = response.body;
     if (isError(body)) waiting.reject(thrownError(body.error));
     else waiting.resolve(body as Exclude<Res, ErrorResponse>);
+  }
+
+  /** Ends the wait for a response, and returns the waiting caller. */
+  private take(id: number): Waiting<Exclude<Res, ErrorResponse>> | undefined {
+    const waiting = this.waiting.get(id);
+    this.waiting.delete(id);
+    waiting?.cancelTimeout();
+    waiting?.cancelAbort();
+    return waiting;
+  }
+
+  private unreachable(reason: string): SynodError {
+    return new SynodError('unavailable', `${this.address} is not reachable: ${reason}`);
   }
 
   private disconnect(reason: string, rejection?: SynodError): void {
@@ -223,11 +241,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     const backoff = BACKOFF_MIN_US + this.ports.random.below(BACKOFF_MAX_US - BACKOFF_MIN_US);
     // A pause would hide bad credentials behind `unavailable`.
     if (rejection?.kind !== 'unauthenticated') this.brokenUntilUs = this.ports.clock.monotonicUs() + backoff;
-    const lost = [...this.waiting.values()];
-    this.waiting.clear();
-    for (const waiting of lost) {
-      waiting.cancelTimeout();
-      waiting.reject(
+    for (const id of this.waiting.keys()) {
+      this.take(id)?.reject(
         rejection ?? new SynodError('outcome-unknown', `the connection to ${this.address} broke: ${reason}`),
       );
     }

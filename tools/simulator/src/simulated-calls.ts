@@ -1,6 +1,14 @@
 import { serviceDefinition, type MessageShape, type MethodDefinition } from '@synod/messages';
 import { failureOf, type CallContext, type GrpcServer, type RequestFailure } from '@synod/rpc';
-import { SynodError, type Caller, type Channels, type Protocol, type Timers, type Transport } from '@synod/runtime';
+import {
+  type Caller,
+  type Channels,
+  onAbort,
+  type Protocol,
+  SynodError,
+  type Timers,
+  type Transport,
+} from '@synod/runtime';
 import { jsonProtocol } from '@synod/simulation';
 
 interface Ports {
@@ -29,10 +37,17 @@ export function simulatedChannels({ transport, timers }: Ports, certificate: Cer
   const channels: Channels = {
     callUnary: (address, method, request, options) =>
       new Promise((resolve, reject) => {
-        const cancel = timers.after(options.deadlineMs * 1_000, () => {
+        if (options.signal?.aborted === true) throw new SynodError('unavailable', `nothing was sent to ${address}`);
+        const giveUp = (why: string): void => {
+          cancel();
           stream.close();
-          reject(new SynodError('outcome-unknown', `${address} did not answer in ${options.deadlineMs} ms`));
-        });
+          reject(new SynodError('outcome-unknown', `${address} did not answer ${why}`));
+        };
+        const { deadlineMs, signal } = options;
+        const cancels = [onAbort(signal, () => giveUp('before the call was aborted'))];
+        if (deadlineMs < Infinity)
+          cancels.push(timers.after(Math.ceil(deadlineMs * 1_000), () => giveUp(`in ${deadlineMs} ms`)));
+        const cancel = (): void => cancels.forEach((each) => each());
         const stream = channels.openStream(
           address,
           method,
@@ -51,6 +66,9 @@ export function simulatedChannels({ transport, timers }: Ports, certificate: Cer
         );
         stream.send(request);
       }),
+    callServerStream: (_address, { path }) => {
+      throw new SynodError('unimplemented', `the simulation serves no server-streaming method, such as ${path}`);
+    },
     openStream: (address, method, handler, { metadata = {}, idempotent = false } = {}) => {
       const connection = transport.connect(protocolOf(method.path), address, {
         receive: (answered) => {

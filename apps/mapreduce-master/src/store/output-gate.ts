@@ -41,7 +41,7 @@ function remove(client: StoreClient, rows: readonly { readonly key: Buffer }[]):
  */
 async function transact<T>(client: StoreClient, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   try {
-    return await client.transaction(work);
+    return (await client.transactions.run(work)).value;
   } catch (cause) {
     if (cause instanceof SynodError && cause.kind === 'expired')
       throw new SynodError('unavailable', cause.message, { cause });

@@ -37,7 +37,7 @@ export class TaskFence {
   private last: FenceRow<Saved> | undefined;
 
   constructor(
-    private readonly client: Pick<StoreClient, 'transaction'>,
+    private readonly client: Pick<StoreClient, 'transactions'>,
     id: AttemptId,
   ) {
     const attempt = parseAttemptId(id);
@@ -92,13 +92,14 @@ export class TaskFence {
   private async transact<T>(work: (transaction: Transaction, fence: Fence<Saved>) => T | Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
       try {
-        return await this.client.transaction(async (transaction) => {
+        const { value } = await this.client.transactions.run(async (transaction) => {
           const [job, task] = await transaction.getMany([jobRowKey(this.attempt.job), this.key()]);
           return work(transaction, {
             open: job !== undefined,
             row: task && (JSON.parse(task.toString()) as FenceRow<Saved>),
           });
         });
+        return value;
       } catch (cause) {
         if (!(cause instanceof SynodError) || !TRANSIENT.includes(cause.kind)) throw cause;
         if (tries === TRIES_MAX)

@@ -8,12 +8,12 @@ import {
   nodeCodec,
   nodeKey,
 } from '@synod/metadata';
-import { SynodError } from '@synod/runtime';
+import { callWithin, SynodError } from '@synod/runtime';
 import type { StorageNodeOptions } from '../node-options';
 import { RESCUE_ADVICE } from '../rescue/outage-log';
 import { nodeAt } from './node-target';
 
-const PING = { timeoutUs: 1_000_000, tryTimeoutUs: 1_000_000, idempotent: true };
+const PING = { effect: 'read', tryTimeoutUs: 1_000_000 } as const;
 const RETRY_US = 100_000;
 
 type Pong = StorageResponse & { kind: 'pong' };
@@ -93,7 +93,8 @@ export class Admission {
 
   private async ping(address: string): Promise<Pong | undefined> {
     const client = new FailoverClient(this.ports, storageProtocol());
-    const answer = await client.ask(nodeAt(address), { kind: 'ping', shard: 0 }, PING).catch(() => undefined);
+    const call = callWithin(this.ports.clock, PING.tryTimeoutUs);
+    const answer = await client.ask(nodeAt(address), { kind: 'ping', shard: 0 }, call, PING).catch(() => undefined);
     client.close();
     return answer?.kind === 'pong' ? answer : undefined;
   }

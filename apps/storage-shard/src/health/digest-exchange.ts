@@ -1,14 +1,14 @@
 import { type ClientPorts, FailoverClient, type Routing } from '@synod/routing';
 import type { GroupMember } from '@synod/groups';
 import { storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { callWithin, SynodError } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ShardReplicas } from '../replicas/shard-replicas';
 import { digestCommand } from './digesting-machine';
 import { nodeAt } from './node-target';
 
 /** Time limit for a follower to apply the `digest` command. A follower that takes longer is left out of the replica comparison. */
-const ASK = { timeoutUs: 2_000_000, tryTimeoutUs: 2_000_000, idempotent: true };
+const ASK = { effect: 'read', tryTimeoutUs: 2_000_000 } as const;
 
 type DigestRequest = StorageRequest & { kind: 'digest' };
 type Digest = StorageResponse & { kind: 'digest' };
@@ -27,7 +27,7 @@ export class DigestExchange {
   private readonly nodes: FailoverClient<StorageRequest, StorageResponse>;
 
   constructor(
-    ports: ClientPorts,
+    private readonly ports: ClientPorts,
     private readonly node: { readonly replicas: ShardReplicas; readonly routing: Routing },
     /** Reports whether a shard's learner counts as a voter here, because it is about to replace one. */
     private readonly includesLearner: (shard: ShardId) => boolean,
@@ -108,6 +108,7 @@ export class DigestExchange {
     // Waiting for a node that is down would cost the whole time limit for each part.
     if (!this.node.replicas.replication.isResponsive(nodeId, incarnation)) return undefined;
     const address = this.node.routing.find('storage-shard', nodeId)?.address;
-    return address === undefined ? undefined : this.nodes.ask(nodeAt(address), request, ASK);
+    const call = callWithin(this.ports.clock, ASK.tryTimeoutUs);
+    return address === undefined ? undefined : this.nodes.ask(nodeAt(address), request, call, ASK);
   }
 }

@@ -1,4 +1,4 @@
-import type { Target } from '@synod/routing';
+import type { Target } from '@synod/runtime';
 
 /** Returns the destination for a request that only one storage node can answer. */
 export function nodeAt(address: string): Target {

@@ -1,5 +1,6 @@
 import { MemoryCluster } from '@synod/routing/testing';
 import { LOGICAL_BITS } from '@synod/metadata';
+import type { StoreClient } from '@synod/routing';
 import { readManifest, writeManifest } from './manifest';
 import { PartWriter } from './part';
 import type { OnProgress } from './progress';
@@ -46,6 +47,19 @@ async function halfRestored(folder: MemoryFolder) {
   };
   await expect(target.restore(folder, stop)).rejects.toThrow('stopped');
   return target;
+}
+
+/** Answers a client's inserts of rows without sending them, and records their times to live. */
+function spyOnInserts({ direct }: StoreClient, inserted?: () => void): { readonly ttlsMs: (number | undefined)[] } {
+  const ttlsMs: (number | undefined)[] = [];
+  const mutate = direct.mutate.bind(direct);
+  jest.spyOn(direct, 'mutate').mockImplementation(async (mutation) => {
+    if (mutation.key.toString() === MARKER_KEY) return mutate(mutation);
+    ttlsMs.push(mutation.ttlMs);
+    inserted?.();
+    return { outcome: 'written', number: 0, ts: 0n };
+  });
+  return { ttlsMs };
 }
 
 describe('saving', () => {
@@ -146,12 +160,11 @@ describe('a restore', () => {
     const row = { key: Buffer.of(1), value: Buffer.of(), deadline: undefined };
     await writer.add([...Array<typeof row>(5_000).fill(row), { ...row, deadline: 6_000n << LOGICAL_BITS }]);
     await writeManifest(folder, { clusterId: 'old', timestamp: 1n, parts: writer.parts });
-    const insert = jest.spyOn(client.kv, 'insert').mockImplementation(() => {
+    const insert = spyOnInserts(client, () => {
       cluster.nextTs(1 << Number(LOGICAL_BITS)); // Each insert takes 1 ms.
-      return Promise.resolve(true);
     });
     await restore(folder);
-    expect(insert.mock.lastCall?.[2]).toBe(1_000);
+    expect(insert.ttlsMs.at(-1)).toBe(1_000);
   });
 
   it.each([
@@ -165,9 +178,9 @@ describe('a restore', () => {
     );
     await writeManifest(folder, { clusterId: 'old', timestamp: 100n << LOGICAL_BITS, parts: writer.parts });
     target.cluster.nextTs(clockMs << Number(LOGICAL_BITS));
-    const insert = jest.spyOn(target.client.kv, 'insert').mockResolvedValue(true);
+    const insert = spyOnInserts(target.client);
     expect(await target.restore(folder)).toMatchObject({ expired: 2 - ttlsMs.length });
-    expect(insert.mock.calls.map(([, , ttlMs]) => ttlMs)).toEqual(ttlsMs);
+    expect(insert.ttlsMs).toEqual(ttlsMs);
   });
 });
 

@@ -1,4 +1,4 @@
-import type { KeyValueClient } from '@synod/routing';
+import { rangeOf, type StoreClient } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { sha256 } from './files';
 import type { Manifest } from './manifest';
@@ -16,7 +16,7 @@ export class RestoreMarker {
   private value: string | undefined;
 
   constructor(
-    private readonly kv: KeyValueClient,
+    private readonly store: StoreClient,
     { clusterId, timestamp, fromFolders, parts }: Manifest,
   ) {
     // Different sets of folders can give different backups with the same timestamp.
@@ -30,13 +30,14 @@ export class RestoreMarker {
    * @throws {SynodError} `failed-precondition` if the store contains any other data
    */
   async claim(): Promise<number> {
-    this.value = (await this.kv.get(MARKER_KEY))?.toString();
+    this.value = (await this.store.direct.get(Buffer.from(MARKER_KEY))).value?.toString();
     if (this.value?.startsWith(this.label) === true) return Number(this.value.slice(this.label.length));
     if (this.value !== undefined)
       throw refusal(
         `the restore of another backup is unfinished (${this.value}); finish that restore, or ${NEW_CLUSTER}`,
       );
-    if ((await this.kv.scan({ limit: 1 })).rows.length > 0) throw refusal(`the store is not empty; ${NEW_CLUSTER}`);
+    if ((await this.store.firstPage(rangeOf({}), { limit: 1 })).rows.length > 0)
+      throw refusal(`the store is not empty; ${NEW_CLUSTER}`);
     await this.advance(0);
     return 0;
   }
@@ -50,7 +51,9 @@ export class RestoreMarker {
   }
 
   private async replace(value: string | undefined): Promise<void> {
-    if (!(await this.kv.compareAndSet(MARKER_KEY, this.value, value)))
+    const [expected, next] = [this.value, value].map((text) => (text === undefined ? undefined : Buffer.from(text)));
+    const swap = { kind: 'compare-and-set', key: Buffer.from(MARKER_KEY), expected, value: next } as const;
+    if ((await this.store.direct.mutate(swap)).outcome !== 'written')
       throw new SynodError('conflict', 'another restore has written to this cluster; run only one restore at a time');
     this.value = value;
   }

@@ -30,7 +30,7 @@ const PARALLEL_INSERTS = 4_096;
  */
 export async function restoreBackup(client: StoreClient, folder: Disk, onProgress?: OnProgress): Promise<Restored> {
   const manifest = await verifyBackup(folder, onProgress);
-  const marker = new RestoreMarker(client.kv, manifest);
+  const marker = new RestoreMarker(client, manifest);
   const finishedParts = await marker.claim();
   const counts: Restored = { written: 0, earlier: 0, expired: 0, conflicting: 0 };
   for (const [index, part] of manifest.parts.entries()) {
@@ -66,11 +66,11 @@ async function restoreRow(
   manifest: Manifest,
   { key, value, deadline }: SavedRow,
 ): Promise<keyof Restored> {
-  const { kv } = client;
   const ttlMs = deadline === undefined ? undefined : await remainingMs(client, manifest, deadline);
   if (ttlMs !== undefined && ttlMs <= 0) return 'expired';
-  if (await kv.insert(key, value, ttlMs)) return 'written';
-  const found = await kv.get(key);
+  const { outcome } = await client.direct.mutate({ kind: 'compare-and-set', key, expected: undefined, value, ttlMs });
+  if (outcome === 'written') return outcome;
+  const { value: found } = await client.direct.get(key);
   if (found === undefined && deadline !== undefined) return 'expired';
   return found?.equals(value) === true ? 'written' : 'conflicting';
 }

@@ -32,14 +32,13 @@ export async function saveBackup(client: StoreClient, folder: Disk, options: Sav
   const { clusterId } = await client.routing.ready();
   const writer = new PartWriter(folder, options.partBytes ?? PART_BYTES);
   // The client holds the snapshot, so the backup may take longer than the retention time.
-  const timestamp = await client.snapshot(async (snapshot) => {
+  const { ts: timestamp } = await client.transactions.read(async (snapshot) => {
     if ((await snapshot.get(MARKER_KEY)) !== undefined)
       throw new SynodError(
         'failed-precondition',
         'the store is only partly restored; finish "synod backup restore" first',
       );
     await copyShards(client, snapshot.readTs, writer, options);
-    return snapshot.readTs;
   });
   await writer.flush();
   const manifest = { clusterId, timestamp, parts: writer.parts };

@@ -1,67 +1,52 @@
-import { connectStore } from '@synod/routing';
-import { underReplicated } from '@synod/metadata';
+import { dialCluster } from '@synod/routing';
 import { listening } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
+import { SynodError, systemClock } from '@synod/runtime';
 import type { ConnectOptions, Synod } from './api/synod';
-import { bounded } from './bounded';
-import { CoordinationKeys } from './coordination/coordination';
+import { checkInteger, checkObject, checkSpelling, checkText, wrong } from './arguments';
+import { Calls } from './calls';
+import { createClient } from './client';
 import { identityOf } from './identity';
-import { ClusterJobs } from './jobs/jobs';
-import { StoredKeyValues } from './store/key-values';
-import { QueuedLocks } from './coordination/locks';
 import { clientTracing, traced } from './traced';
-import { runOneShot, runSnapshot, runTransaction } from './store/transactions';
 
 /** Addresses of the consensus members that `synod up` starts on this machine. */
 const LOCAL_ENDPOINTS = ['127.0.0.1:2379', '127.0.0.1:2389', '127.0.0.1:2399'];
+const TEXT_OPTIONS = ['certsDir', 'user', 'password', 'token'] as const;
 
 /**
  * Connects to a cluster.
  * @throws {SynodError} `unavailable` if no cluster answers within `timeoutMs`, by default 8,000
  */
 export async function connect(options: ConnectOptions = {}): Promise<Synod> {
-  const { timeoutMs, signal, cacheBytes } = options;
-  const { credentials, tls } = identityOf(options, process.env);
+  const call = new Calls(systemClock).begin(options);
+  checkConnectOptions(options);
+  const identity = identityOf(options, process.env);
   const endpoints = options.endpoints ?? (await endpointsIn(process.env));
   const tracer = options.tracing === false ? undefined : clientTracing();
-  const client = await bounded(signal === undefined ? {} : { signal }, 'unavailable', () =>
-    connectStore({
-      endpoints,
-      credentials,
-      cacheBytes,
-      ...(timeoutMs === undefined ? {} : { timeoutMs }),
-      tls,
-      tracer,
-    }),
-  );
-  const jobs = new ClusterJobs(client, tls, tracer);
-  const close = (): Promise<void> => {
-    jobs.close();
-    client.close();
-    return tracer?.close() ?? Promise.resolve();
+  const link = await dialCluster({ ...identity, endpoints, tracer }, call).catch(async (error: unknown) => {
+    await tracer?.close();
+    throw error;
+  });
+  const release = async (): Promise<void> => {
+    link.release();
+    await tracer?.close();
   };
-  const synod: Synod = {
-    kv: new StoredKeyValues(client),
-    locks: new QueuedLocks(client.coordination),
-    coordination: new CoordinationKeys(client.coordination),
-    jobs,
-    transaction: (work, options = {}) => runTransaction(client, work, options),
-    snapshot: (work, options = {}) => runSnapshot(client, work, options),
-    execute: (transaction, options = {}) => runOneShot(client, transaction, options),
-    status: async (options = {}) => {
-      const { nodes, cluster, shards, store } = await bounded(options, 'unavailable', () => client.status());
-      return {
-        nodes: nodes.map(({ service, nodeId: id, address }) => ({ service, id, address })),
-        shards: cluster.shardCount,
-        shardsWithLeader: shards.filter(({ leader }) => leader !== undefined).length,
-        shardsUnderReplicated: underReplicated(store).length,
-      };
-    },
-    metrics: () => ({ cache: client.recent.cache.metrics() }),
-    close,
-    [Symbol.asyncDispose]: close,
-  };
+  const client = createClient(link.ports, { ...link, cacheBytes: options.cacheBytes, release });
+  // The parts are no public interface.
+  // oxlint-disable-next-line no-unused-vars
+  const { store, masters, etcd, ...synod } = client;
   return tracer === undefined ? synod : traced(synod, tracer);
+}
+
+/** Refuses options that would be ignored, because the client would then connect to another cluster or as another user. */
+function checkConnectOptions(options: unknown): void {
+  checkObject(options, 'options');
+  checkSpelling(options, ['endpoints', 'credentials', 'tls', 'cacheBytes', 'tracing', ...TEXT_OPTIONS]);
+  const { endpoints = [], cacheBytes = 0 } = options;
+  if (!Array.isArray(endpoints)) throw wrong(endpoints, 'endpoints', 'an array of addresses');
+  endpoints.forEach((endpoint, index) => checkText(endpoint, `endpoints[${index}]`));
+  checkInteger(cacheBytes, 'cacheBytes', 0, 0xffff_ffff);
+  for (const name of TEXT_OPTIONS) if (options[name] !== undefined) checkText(options[name], name);
+  for (const name of ['credentials', 'tls']) if (options[name] !== undefined) checkObject(options[name], name);
 }
 
 async function endpointsIn(environment: NodeJS.ProcessEnv): Promise<readonly string[]> {

@@ -1,9 +1,9 @@
 import { failureName, type Span } from '@synod/runtime';
 import { hasApplicationProvider, openTracing, type Tracing } from '@synod/tracing';
-import type { KeyValue, KeyValues } from './api/key-values';
+import type { KeyValue } from './api/key-values';
 import type { Synod } from './api/synod';
 
-type Call = (...args: unknown[]) => Promise<unknown>;
+type Method = (...args: unknown[]) => Promise<unknown>;
 
 /**
  * Returns the tracer for a connection. Returns undefined if tracing is off. Tracing needs either the application's tracer provider or an
@@ -21,21 +21,20 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
   const begin = (name: string): Span | undefined =>
     tracing.begin(name, { 'db.system.name': 'synod', 'db.operation.name': name });
 
-  function methods<T, Name extends keyof T & string>(prefix: string, owner: T, names: readonly Name[]): Pick<T, Name> {
-    const wrap = (name: Name): Call => {
+  function methods<T extends object>(prefix: string, owner: T, names = methodsOf(owner)): T {
+    const wrap = (name: string): Method => {
       const spanName = prefix + name;
       return (...args) => {
-        const call = (): Promise<unknown> => (owner[name] as Call)(...args);
+        const call = (): Promise<unknown> => (owner[name as keyof T] as Method)(...args);
         return begin(spanName)?.during(call) ?? tracing.within(undefined, call);
       };
     };
-    return Object.fromEntries(names.map((name) => [name, wrap(name)])) as Pick<T, Name>;
+    return Object.fromEntries(names.map((name) => [name, wrap(name)])) as T;
   }
 
   /** Records one span for the whole iteration. The request for each page becomes a child span. */
-  async function* entries(...args: Parameters<KeyValues['entries']>): AsyncGenerator<KeyValue> {
+  async function* entries(rows: AsyncIterator<KeyValue>): AsyncGenerator<KeyValue> {
     const span = begin('kv.entries');
-    const rows = synod.kv.entries(...args)[Symbol.asyncIterator]();
     try {
       for (;;) {
         const next = await tracing.within(span, () => rows.next());
@@ -51,22 +50,20 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     }
   }
 
-  const reads = ['get', 'getBytes', 'getJson'] as const;
-  const writes = ['put', 'putJson', 'delete', 'insert', 'compareAndSet', 'increment', 'append'] as const;
   return {
     ...synod,
     ...methods('', synod, ['transaction', 'snapshot', 'execute', 'status']),
-    kv: { ...methods('kv.', synod.kv, [...reads, ...writes]), entries },
-    locks: methods('locks.', synod.locks, ['with', 'acquire']),
-    coordination: methods('coordination.', synod.coordination, [
-      'get',
-      'list',
-      'put',
-      'delete',
-      'watch',
-      'lease',
-      'elect',
-    ]),
-    jobs: methods('jobs.', synod.jobs, ['run', 'get', 'list']),
+    kv: {
+      ...methods('kv.', synod.kv),
+      entries: (...args) => entries(synod.kv.entries(...args)[Symbol.asyncIterator]()),
+    },
+    locks: methods('locks.', synod.locks),
+    coordination: methods('coordination.', synod.coordination),
+    jobs: methods('jobs.', synod.jobs),
   };
+}
+
+/** Returns the names of the methods of an object's class. */
+function methodsOf(owner: object): string[] {
+  return Object.getOwnPropertyNames(Object.getPrototypeOf(owner)).filter((name) => name !== 'constructor');
 }

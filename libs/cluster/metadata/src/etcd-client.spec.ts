@@ -82,7 +82,7 @@ it('a closed client does not ask the next member', async () => {
   const coordination = client(await member(NO_LEADER), await member(answers));
   const reading = coordination.range(key);
   coordination.close();
-  await expect(reading).rejects.toThrow('the client was closed');
+  await expect(reading).rejects.toThrow('the client is closed');
 });
 
 it('stays with the member that answered', async () => {

@@ -1,13 +1,19 @@
 import { type etcdserverpb, type MessageShape, type MethodDefinition, serviceDefinition } from '@synod/messages';
 import { statusOf } from '@synod/rpc';
 import {
+  type Call,
   type Channels,
   type Clock,
+  type Effect,
+  Failover,
   failureOfRead,
-  mayResend,
+  onAbort,
+  orWithin,
   type Random,
   SynodError,
+  type Target,
   type Timers,
+  UNLIMITED,
 } from '@synod/runtime';
 import { entryFromWire, rangeEndToWire, toCompare, toOperation } from './etcd-messages';
 import { EtcdSession, type EtcdCredentials } from './etcd-session';
@@ -31,31 +37,29 @@ export interface EtcdOptions {
   readonly credentials?: EtcdCredentials | undefined;
 }
 
-const CALL_MS = 8_000;
+/** Time limit for a call whose caller has set none. It allows for about two elections. */
+const CALL_US = 8_000_000;
 /** Time limit for a read at one member. After this time, the client asks the next member. */
-const READ_ATTEMPT_MS = 2_500;
-const PAUSE_MIN_US = 50_000;
-const PAUSE_SPREAD_US = 150_000;
+const READ_TRY_US = 2_500_000;
 
 const KV = serviceDefinition('etcdserverpb.KV');
 const LEASE = serviceDefinition('etcdserverpb.Lease');
 
 interface CallRules {
-  /** Whether the call is idempotent. */
-  readonly idempotent: boolean;
-  /** Time limit for the call, including retries at other members. */
-  readonly callMs: number;
+  readonly effect: Effect;
   /** Time limit for the answer of one member. */
-  readonly attemptMs: number;
-  readonly signal?: AbortSignal | undefined;
+  readonly tryTimeoutUs: number;
+  /** Time limit for the call if its caller has set none. */
+  readonly defaultUs: number;
 }
-const IDEMPOTENT: CallRules = { idempotent: true, callMs: CALL_MS, attemptMs: READ_ATTEMPT_MS };
-const ONCE: CallRules = { idempotent: false, callMs: CALL_MS, attemptMs: CALL_MS };
+const READ: CallRules = { effect: 'read', tryTimeoutUs: READ_TRY_US, defaultUs: CALL_US };
+const ONCE: CallRules = { effect: 'once', tryTimeoutUs: Infinity, defaultUs: CALL_US };
+const BLOCKING: CallRules = { effect: 'read', tryTimeoutUs: Infinity, defaultUs: Infinity };
 
 /** Client of the coordination store over the etcd v3 API. Works with Synod's consensus members and with etcd. */
 export class EtcdCoordination implements Coordination {
-  private current: number;
-  private closed = false;
+  private readonly failover: Failover;
+  private readonly members: Target;
   private readonly session: EtcdSession;
   private readonly watches = new Set<EtcdWatch>();
   private login: Promise<void> | undefined;
@@ -65,7 +69,12 @@ export class EtcdCoordination implements Coordination {
     private readonly ports: EtcdPorts,
     private readonly options: EtcdOptions,
   ) {
-    this.current = ports.random.below(options.endpoints.length);
+    const { clock, timers, random } = ports;
+    // The session logs in at the member that has rejected its token, so the loop gets no tokens.
+    this.failover = new Failover({ clock, timers, random });
+    const first = random.below(options.endpoints.length);
+    const endpoints = [...options.endpoints.slice(first), ...options.endpoints.slice(0, first)];
+    this.members = { name: 'the consensus service', candidates: () => endpoints, led: true, leader: undefined };
     this.silence = new SilenceDetector(ports);
     const identity: Record<string, string> = options.identity === 'service' ? { 'synod-identity': 'service' } : {};
     this.session = new EtcdSession(ports.channels, { hasleader: 'true', ...identity }, options.credentials);
@@ -83,7 +92,7 @@ export class EtcdCoordination implements Coordination {
    */
   async renewToken(rejected?: string): Promise<string | undefined> {
     if (this.session.renewable && this.token === rejected) {
-      this.login ??= this.attempts(IDEMPOTENT, (address, deadlineMs) =>
+      this.login ??= this.attempts(READ, UNLIMITED, (address, deadlineMs) =>
         this.session.renew(address, deadlineMs),
       ).finally(() => (this.login = undefined));
       await this.login;
@@ -95,73 +104,77 @@ export class EtcdCoordination implements Coordination {
     key: Buffer,
     rangeEnd?: Buffer,
     limit?: number,
+    call = UNLIMITED,
   ): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }> {
     const { header, kvs } = await this.call(
       KV.Range,
       { key, ...rangeEndToWire(rangeEnd), ...(limit && { limit }) },
-      IDEMPOTENT,
+      READ,
+      call,
     );
     return { revision: revisionOf(header), entries: kvs.map(entryFromWire) };
   }
 
-  async transaction(request: {
-    readonly compare: readonly Compare[];
-    readonly success: readonly Operation[];
-    readonly failure: readonly Operation[];
-  }): Promise<TransactionResult> {
+  async transaction(
+    request: {
+      readonly compare: readonly Compare[];
+      readonly success: readonly Operation[];
+      readonly failure: readonly Operation[];
+    },
+    call = UNLIMITED,
+  ): Promise<TransactionResult> {
     const message = {
       compare: request.compare.map(toCompare),
       success: request.success.map(toOperation),
       failure: request.failure.map(toOperation),
     };
     const writes = [...request.success, ...request.failure].some(({ kind }) => kind !== 'range');
-    const { header, succeeded, responses } = await this.call(KV.Txn, message, writes ? ONCE : IDEMPOTENT);
+    const { header, succeeded, responses } = await this.call(KV.Txn, message, writes ? ONCE : READ, call);
     const ranges = responses.map(({ responseRange }) => (responseRange?.kvs ?? []).map(entryFromWire));
     return { revision: revisionOf(header), succeeded, ranges };
   }
 
-  async grantLease(ttlSeconds: number): Promise<bigint> {
-    return BigInt((await this.call(LEASE.LeaseGrant, { TTL: ttlSeconds }, ONCE)).ID);
+  async grantLease(ttlSeconds: number, call = UNLIMITED): Promise<bigint> {
+    return BigInt((await this.call(LEASE.LeaseGrant, { TTL: ttlSeconds }, ONCE, call)).ID);
   }
 
-  async keepLeaseAlive(lease: bigint): Promise<number> {
-    return this.attempts(IDEMPOTENT, (address) => this.keepAliveAt(address, lease));
+  async keepLeaseAlive(lease: bigint, call = UNLIMITED): Promise<number> {
+    return this.attempts(READ, call, (address, deadlineMs) => this.keepAliveAt(address, lease, deadlineMs, call));
   }
 
-  async revokeLease(lease: bigint): Promise<void> {
-    await this.call(LEASE.LeaseRevoke, { ID: lease.toString() }, ONCE);
+  async revokeLease(lease: bigint, call = UNLIMITED): Promise<void> {
+    await this.call(LEASE.LeaseRevoke, { ID: lease.toString() }, ONCE, call);
   }
 
   /** Calls a unary gRPC method that changes nothing, such as `Access/Resolve`. Tries the next member if a member does not answer. */
   read<Request extends MessageShape, Response extends MessageShape>(
     method: MethodDefinition<Request, Response>,
     request: Request['input'],
+    call = UNLIMITED,
   ): Promise<Response['output']> {
-    return this.call(method, request, IDEMPOTENT);
+    return this.call(method, request, READ, call);
   }
 
   /** Calls a unary gRPC method that changes state, such as `Auth/UserAdd`. Never repeats a call that may have taken effect. */
   write<Request extends MessageShape, Response extends MessageShape>(
     method: MethodDefinition<Request, Response>,
     request: Request['input'],
+    call = UNLIMITED,
   ): Promise<Response['output']> {
-    return this.call(method, request, ONCE);
+    return this.call(method, request, ONCE, call);
   }
 
   /**
    * Calls a blocking gRPC method, such as `Lock`. After a disconnect, the client repeats the call on another member. The method must
    * therefore be idempotent: for example, a repeated `Lock` call keeps the caller's position in the lock queue.
-   * @param options.timeoutMs timeout; unlimited by default
+   * The call has no default time limit.
    */
   wait<Request extends MessageShape, Response extends MessageShape>(
     method: MethodDefinition<Request, Response>,
     request: Request['input'],
-    {
-      timeoutMs = Infinity,
-      signal,
-    }: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined },
+    call = UNLIMITED,
   ): Promise<Response['output']> {
-    return this.call(method, request, { idempotent: true, callMs: timeoutMs, attemptMs: timeoutMs, signal });
+    return this.call(method, request, BLOCKING, call);
   }
 
   watch(range: { key: Buffer; rangeEnd?: Buffer; startRevision: bigint }, handler: WatchHandler): () => void {
@@ -182,7 +195,7 @@ export class EtcdCoordination implements Coordination {
 
   /** Ends all watches and retries. The connections stay open, because they belong to the caller. */
   close(): void {
-    this.closed = true;
+    this.failover.close();
     for (const watch of this.watches) watch.cancel();
     this.watches.clear();
   }
@@ -191,42 +204,36 @@ export class EtcdCoordination implements Coordination {
     method: MethodDefinition<Request, Response>,
     request: Request['input'],
     rules: CallRules,
+    call: Call,
   ): Promise<Response['output']> {
-    return this.attempts(rules, (address, deadlineMs) => {
-      const { metadata } = this.session;
-      const { idempotent, signal } = rules;
-      return this.ports.channels.callUnary(address, method, request, { idempotent, signal, deadlineMs, metadata });
+    return this.attempts(rules, call, (address, deadlineMs) => {
+      const options = { idempotent: rules.effect !== 'once', signal: call.signal, metadata: this.session.metadata };
+      return this.ports.channels.callUnary(address, method, request, { ...options, deadlineMs });
     });
   }
 
   /** Tries a call on each member in turn until one answers. Fails over only if the call is safe to retry. */
-  private async attempts<T>(rules: CallRules, ask: (address: string, deadlineMs: number) => Promise<T>): Promise<T> {
-    const { clock, timers, random } = this.ports;
-    const { endpoints } = this.options;
-    const deadlineUs = clock.monotonicUs() + rules.callMs * 1_000;
-    for (;;) {
-      const asked = this.current;
-      const leftMs = Math.max(1, Math.ceil((deadlineUs - clock.monotonicUs()) / 1_000));
-      const attemptMs = Math.min(rules.attemptMs, leftMs);
-      const pauseUs = PAUSE_MIN_US + random.below(PAUSE_SPREAD_US);
+  private attempts<T>(
+    rules: CallRules,
+    given: Call,
+    ask: (address: string, deadlineMs: number) => Promise<T>,
+  ): Promise<T> {
+    const { failover, ports } = this;
+    const call = orWithin(given, ports.clock, rules.defaultUs);
+    return failover.run(this.members, call, rules, async (address, timeoutUs) => {
       try {
-        const address = endpoints[asked] ?? '';
-        return await this.unlessSilent(address, this.admitted(address, attemptMs, ask));
+        const answer = await this.unlessSilent(address, this.admitted(address, call, timeoutUs, ask));
+        failover.markUp(address);
+        return answer;
       } catch (error) {
-        rules.signal?.throwIfAborted();
         if (!(error instanceof SynodError)) throw error;
         const failure = asFailure(error);
         // Another member may be able to answer the next call, even if it is not safe to repeat this one.
-        if (mayResend(failure, IDEMPOTENT) && !isAnswer(failure) && this.current === asked)
-          this.current = this.silence.next(endpoints, asked);
-        if (!mayResend(failure, rules) || clock.monotonicUs() + pauseUs >= deadlineUs) {
-          throw rules.idempotent ? failureOfRead(failure) : failure;
-        }
+        const isDown = failure.kind === 'unavailable' || (failure.kind === 'outcome-unknown' && !isAnswer(failure));
+        if (isDown && call.signal?.aborted !== true) failover.markDown(address);
+        throw failure;
       }
-      await new Promise<void>((resolve) => timers.after(pauseUs, resolve));
-      // A retry would open the connections again, and keep the process alive.
-      if (this.closed) throw new SynodError('unavailable', 'the client was closed');
-    }
+    });
   }
 
   /** Waits for a member's response. Fails with `outcome-unknown` if the member becomes unresponsive first. */
@@ -242,31 +249,34 @@ export class EtcdCoordination implements Coordination {
   /** Calls one member. If the member requires a new access token, requests the token and calls again. */
   private async admitted<T>(
     address: string,
-    deadlineMs: number,
+    call: Call,
+    timeoutUs: number,
     ask: (address: string, deadlineMs: number) => Promise<T>,
   ): Promise<T> {
+    const leftMs = (maxUs: number): number => Math.min(maxUs, call.deadlineUs - this.ports.clock.monotonicUs()) / 1_000;
     try {
-      return await ask(address, deadlineMs);
+      return await ask(address, timeoutUs / 1_000);
     } catch (error) {
       if (!this.session.mayRenewAfter(error)) throw error;
     }
-    await this.session.renew(address, READ_ATTEMPT_MS);
-    return ask(address, deadlineMs);
+    await this.session.renew(address, leftMs(READ_TRY_US), call.signal).catch((error: unknown) => {
+      throw failureOfRead(error);
+    });
+    return ask(address, leftMs(timeoutUs));
   }
 
   /** Renews a lease once, on a new stream. The etcd API has no unary call for renewals. */
-  private keepAliveAt(address: string, lease: bigint): Promise<number> {
+  private keepAliveAt(address: string, lease: bigint, deadlineMs: number, { signal }: Call): Promise<number> {
     return new Promise((resolve, reject) => {
       const settle = (act: () => void): void => {
         cancel();
         stream.close();
         act();
       };
-      const cancel = this.ports.timers.after(READ_ATTEMPT_MS * 1_000, () =>
-        settle(() =>
-          reject(new SynodError('unavailable', `${address} did not renew a lease in ${READ_ATTEMPT_MS} ms`)),
-        ),
-      );
+      const giveUp = (): void =>
+        settle(() => reject(new SynodError('unavailable', `${address} did not renew a lease in time`)));
+      const cancels = [this.ports.timers.after(Math.ceil(deadlineMs * 1_000), giveUp), onAbort(signal, giveUp)];
+      const cancel = (): void => cancels.forEach((each) => each());
       const stream = this.ports.channels.openStream(
         address,
         LEASE.LeaseKeepAlive,
@@ -296,8 +306,11 @@ function isAnswer(error: SynodError): boolean {
   return error.kind === 'outcome-unknown' && statusOf(error)?.details.startsWith('etcdserver: ') === true;
 }
 
-/** Converts the error `etcdserver: no leader` to `unavailable`. An etcd member without a leader rejects the call, so the call has no effect. */
+/** Corrects the kind of errors for which etcd's status misleads. A member rejects these calls, so they have no effect. */
 function asFailure(error: SynodError): SynodError {
-  if (statusOf(error)?.details !== 'etcdserver: no leader') return error;
-  return new SynodError('unavailable', error.message, { cause: error });
+  const details = statusOf(error)?.details;
+  if (details === 'etcdserver: no leader') return new SynodError('unavailable', error.message, { cause: error });
+  if (details === 'etcdserver: mvcc: database space exceeded')
+    return new SynodError('no-space', error.message, error.details);
+  return error;
 }

@@ -65,11 +65,11 @@ export class EtcdSession {
    * Requests a new access token from a member.
    * @throws {SynodError} `unauthenticated` if the user or the password is wrong; any other error of the call
    */
-  async renew(address: string, deadlineMs: number): Promise<void> {
+  async renew(address: string, deadlineMs: number, signal?: AbortSignal): Promise<void> {
     if (this.credentials === undefined) return;
     const { user: name, password } = this.credentials;
     try {
-      const options = { deadlineMs, idempotent: true, metadata: this.fixed };
+      const options = { deadlineMs, signal, idempotent: true, metadata: this.fixed };
       this.current = (await this.channels.callUnary(address, AUTH.Authenticate, { name, password }, options)).token;
     } catch (error) {
       if (isWrongPassword(error)) throw new SynodError('unauthenticated', error.message, { cause: error.cause });

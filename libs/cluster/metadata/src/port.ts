@@ -1,4 +1,4 @@
-import type { SynodError } from '@synod/runtime';
+import type { Call, SynodError } from '@synod/runtime';
 
 /** Key in the coordination store, with its value and revisions. */
 export interface CoordinationEntry {
@@ -68,11 +68,14 @@ export interface Coordination {
     rangeEnd?: Buffer,
     limit?: number,
   ): Promise<{ revision: bigint; entries: readonly CoordinationEntry[] }>;
-  transaction(request: {
-    readonly compare: readonly Compare[];
-    readonly success: readonly Operation[];
-    readonly failure: readonly Operation[];
-  }): Promise<TransactionResult>;
+  transaction(
+    request: {
+      readonly compare: readonly Compare[];
+      readonly success: readonly Operation[];
+      readonly failure: readonly Operation[];
+    },
+    call?: Call,
+  ): Promise<TransactionResult>;
   grantLease(ttlSeconds: number): Promise<bigint>;
   /**
    * Renews a lease.

@@ -1,12 +1,12 @@
 // All parts, assembled for one caller.
-export { connectStore, type ConnectOptions } from './connect';
+export { type ClusterLink, dialCluster, type DialOptions } from './dial';
 export { tlsMismatch } from './tls-mismatch';
-export { StoreClient, type ClusterStatus, type ShardStatus } from './store-client';
+export { StoreClient, type ClusterStatus, type ScanPage, type ShardStatus } from './store-client';
 export type { ClientPorts } from './ports';
 
 // Routes to shards and to the timestamp oracle.
 export { Routing } from './routing/routing';
-export { FailoverClient, type Target } from './routing/failover-client';
+export { FailoverClient } from './routing/failover-client';
 export { ShardRouter, type ShardRequestOptions, type StorageAnswer } from './routing/shard-router';
 export { TimestampClient } from './timestamp-client';
 export { readTimestamp } from './read-timestamp';
@@ -17,9 +17,15 @@ export { noSpace } from './no-space';
 export type { Bytes } from './limits';
 export { DirectClient, type Mutated } from './key-value/direct-client';
 export { RecentReader } from './key-value/recent-reader';
-export { KeyValueClient, type ScanOptions, type ScanPage } from './key-value/key-value-client';
 export { scanShards } from './key-value/scan';
-export { checkRangeTags, checkScanBounds, rangeOf, type ScanRange } from './key-value/scan-range';
+export {
+  checkRangeTags,
+  checkScanBounds,
+  limitOf,
+  rangeOf,
+  type RangeOptions,
+  type ScanRange,
+} from './key-value/scan-range';
 
 // Transactions.
 export { SnapshotReader, type VersionedValue } from './transactions/snapshot-reader';

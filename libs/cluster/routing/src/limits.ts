@@ -32,11 +32,3 @@ function bytesOf(given: Bytes, field: string): Buffer {
   if (typeof given === 'string' || ArrayBuffer.isView(given)) return Buffer.from(given);
   throw new SynodError('invalid-argument', `the type of ${field} is ${typeof given}: pass a string or a Uint8Array`);
 }
-
-const OPTION_MAX = 0xffff_ffff;
-
-/** Checks a numeric option, such as a size or a duration. */
-export function checkOption(value: number, field: string): void {
-  if (Number.isInteger(value) && value >= 0 && value <= OPTION_MAX) return;
-  throw new SynodError('invalid-argument', `${field} is ${value}: it must be an integer from 0 to ${OPTION_MAX}`);
-}

@@ -1,3 +1,4 @@
+import type { Row } from '@synod/messages';
 import {
   type ClusterRecord,
   type Coordination,
@@ -6,20 +7,21 @@ import {
   type StoreState,
   votersOf,
 } from '@synod/metadata';
-import { SynodError } from '@synod/runtime';
-import type { ShardId, Timestamp, TxnHandle } from '@synod/two-phase-commit';
-import { Committer, type AttemptOutcome } from './transactions/committer';
+import { type Call, callWithin, onAbort, SynodError, UNLIMITED } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { Committer } from './transactions/committer';
 import { DirectClient } from './key-value/direct-client';
-import { KeyValueClient } from './key-value/key-value-client';
 import type { ClientPorts } from './ports';
 import { type CacheOptions, RecentReader } from './key-value/recent-reader';
+import { MergedScan } from './key-value/scan';
+import type { ScanRange } from './key-value/scan-range';
+import { readTimestamp } from './read-timestamp';
 import { Routing } from './routing/routing';
 import { ShardRouter } from './routing/shard-router';
 import { SnapshotHolds } from './snapshot-holds';
 import { SnapshotReader } from './transactions/snapshot-reader';
 import { TimestampClient } from './timestamp-client';
-import type { Transaction } from './transactions/transaction';
-import { TransactionClient, type Committed, type TransactionOptions } from './transactions/transaction-client';
+import { TransactionClient } from './transactions/transaction-client';
 
 /** Replicas and leader of one shard. */
 export interface ShardStatus {
@@ -37,79 +39,103 @@ export interface ClusterStatus {
   readonly store: StoreState;
 }
 
+export interface PageOptions {
+  /** Maximum number of rows in a page. */
+  readonly limit: number;
+  /** Timestamp at which to read; by default the present. */
+  readonly readTs?: Timestamp | undefined;
+  /** Returns the call that fetches the next page. */
+  readonly nextCall?: () => Call;
+}
+
+export interface ScanPage {
+  /** Rows, sorted by key in byte order. */
+  readonly rows: readonly Row[];
+  readonly more: boolean;
+  readonly readTs: Timestamp;
+}
+
+/** Time limit for one request of a scan whose call has no limit. */
+const SCAN_TIMEOUT_US = 30_000_000;
 /** Time limit for finding the leader of one shard. */
 const STATUS_TIMEOUT_US = 3_000_000;
 
-/** Client of a cluster. Reads and writes keys, runs transactions, and returns the status of the cluster. */
+/** All parts that one caller needs to use the store, assembled. The parts take checked bytes. */
 export class StoreClient<C extends Coordination = Coordination> {
-  readonly kv: KeyValueClient;
   readonly routing: Routing;
   readonly router: ShardRouter;
   readonly timestamps: TimestampClient;
   readonly direct: DirectClient;
   readonly recent: RecentReader;
   readonly holds: SnapshotHolds;
+  readonly reader: SnapshotReader;
+  readonly transactions: TransactionClient;
   private readonly committer: Committer;
-  private readonly transactions: TransactionClient;
 
   /**
    * Creates a client of a cluster.
    * @param oracle returns the addresses of the timestamp oracle
-   * @param release cleanup callback, run as the last step of `close`
+   * @param options.release cleanup callback, run as the last step of `close`
    */
   constructor(
     readonly coordination: C,
     oracle: () => readonly string[],
-    ports: ClientPorts,
-    private readonly release: () => void = () => undefined,
-    cache: CacheOptions = {},
+    private readonly ports: ClientPorts,
+    private readonly options: CacheOptions & { readonly release?: () => void } = {},
   ) {
     this.routing = new Routing({ ...ports, coordination });
     this.router = new ShardRouter(ports, this.routing);
     this.timestamps = new TimestampClient(ports, oracle);
     this.committer = new Committer(ports, this.routing);
     this.holds = new SnapshotHolds(ports, this.routing.store, this.router);
-    const reader = new SnapshotReader(this.routing, this.router);
-    const { routing, router, timestamps, committer, holds } = this;
+    this.reader = new SnapshotReader(this.routing, this.router);
+    const { routing, router, reader, timestamps, committer, holds } = this;
     this.transactions = new TransactionClient(ports, { routing, router, reader, timestamps, committer, holds });
     this.direct = new DirectClient(ports, routing, router, timestamps);
-    this.recent = new RecentReader(ports, routing, router, cache);
-    this.kv = new KeyValueClient({
-      routing,
-      router,
-      reader,
-      timestamps,
-      holds,
-      direct: this.direct,
-      recent: this.recent,
-    });
+    this.recent = new RecentReader(ports, routing, router, options);
   }
 
-  /** Runs `work` as a strictly serializable transaction, and returns the result of `work`. See `TransactionClient.run`. */
-  async transaction<T>(work: (transaction: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T> {
-    return (await this.execute(work, options)).value;
+  /** Yields the pages of a key range from one snapshot. Protects the snapshot from garbage collection until the iteration ends or aborts. */
+  async *pages(
+    range: ScanRange,
+    { limit, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
+  ): AsyncGenerator<ScanPage> {
+    let call = nextCall();
+    const { shardCount } = await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
+    const readTs = await readTimestamp(this.timestamps, asked, 'readTs', call);
+    const scan = new MergedScan(this.router, shardCount, range, { limit, readTs, timeoutUs: SCAN_TIMEOUT_US });
+    const hold = this.holds.hold(readTs);
+    const cancelAbort = onAbort(call.signal, () => hold.release());
+    try {
+      for (; ; call = nextCall()) {
+        const { rows, more } = await scan.nextPage(call);
+        yield { rows, more, readTs };
+        if (!more) return;
+      }
+    } finally {
+      cancelAbort();
+      hold.release();
+    }
   }
 
-  /** Runs `work` as a transaction. Returns the result of `work`, the timestamp of the transaction and the number of attempts. */
-  execute<T>(work: (transaction: Transaction) => Promise<T>, options?: TransactionOptions): Promise<Committed<T>> {
-    return this.transactions.run(work, options);
-  }
-
-  /** Runs `work` as a read-only transaction, and returns the result of `work`. See `TransactionClient.read`. */
-  async snapshot<T>(work: (transaction: Transaction) => Promise<T>, at?: Timestamp, timeoutUs?: number): Promise<T> {
-    return (await this.transactions.read(work, at, timeoutUs)).value;
-  }
-
-  /** Returns the final outcome of a transaction after an `OutcomeUnknownError`. See `TransactionClient.outcome`. */
-  outcome(txn: TxnHandle, attempt: number, timeoutUs?: number): Promise<AttemptOutcome> {
-    return this.transactions.outcome(txn, attempt, timeoutUs);
+  async firstPage(range: ScanRange, options: PageOptions): Promise<ScanPage> {
+    const pages = this.pages(range, options);
+    const first = await pages.next();
+    await pages.return(undefined);
+    return first.value as ScanPage;
   }
 
   /** Returns the running nodes, and the replicas and leader of each shard. Sends a request to every shard. */
-  async status(): Promise<ClusterStatus> {
-    const cluster = await this.routing.ready();
-    const leaders = await Promise.all(Array.from({ length: cluster.shardCount }, (_, shard) => this.leaderOf(shard)));
-    const store = await readStoreState(this.coordination);
+  async status(call = UNLIMITED): Promise<ClusterStatus> {
+    const { clock } = this.ports;
+    const cluster = await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
+    // A shard without a leader is a result, so the search must leave time for the rest of the call.
+    const searchUs = Math.min(STATUS_TIMEOUT_US, Math.floor((call.deadlineUs - clock.monotonicUs()) / 2));
+    const search = callWithin(clock, searchUs, call.signal);
+    const leaders = await Promise.all(
+      Array.from({ length: cluster.shardCount }, (_, shard) => this.leaderOf(shard, search)),
+    );
+    const store = await readStoreState(this.coordination, call);
     const shards = store.shards.map(({ report }, shard) => ({
       shard,
       replicas: votersOf(report).map(({ nodeId }) => nodeId),
@@ -125,14 +151,14 @@ export class StoreClient<C extends Coordination = Coordination> {
     this.committer.close();
     this.router.close();
     this.routing.close();
-    this.release();
+    this.options.release?.();
   }
 
   /** Returns the node id of a shard's leader; undefined if the leader was not found. */
-  private async leaderOf(shard: ShardId): Promise<string | undefined> {
+  private async leaderOf(shard: ShardId, call: Call): Promise<string | undefined> {
     try {
       const nothing = { kind: 'read', shard, keys: [], readTs: 0n } as const;
-      await this.router.request(shard, nothing, { timeoutUs: STATUS_TIMEOUT_US });
+      await this.router.request(shard, nothing, { call });
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       return undefined;

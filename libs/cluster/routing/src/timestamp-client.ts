@@ -1,8 +1,8 @@
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
-import { type Cancel, SynodError, type Traced } from '@synod/runtime';
+import { type Call, callWithin, type Cancel, SynodError, type Target, type Traced, waitFor } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from './ports';
-import { FailoverClient, type Target } from './routing/failover-client';
+import { FailoverClient } from './routing/failover-client';
 
 /** Maximum number of timestamps in one request to the oracle. */
 const BATCH_MAX = 1 << 18;
@@ -56,6 +56,20 @@ export class TimestampClient {
     });
   }
 
+  /** Returns one timestamp within the limits of a call. A time limit of the call replaces that of `next`. */
+  async nextFor(call: Call): Promise<Timestamp> {
+    for (;;) {
+      call.signal?.throwIfAborted();
+      try {
+        return await waitFor(this.ports, call, this.next(), 'a timestamp');
+      } catch (error) {
+        const hasTime = call.deadlineUs < Infinity && this.ports.clock.monotonicUs() < call.deadlineUs;
+        const isOutage = error instanceof SynodError && error.kind === 'unavailable';
+        if (!hasTime || !isOutage || this.failover.closed.aborted) throw error;
+      }
+    }
+  }
+
   close(): void {
     this.cancelFlush?.();
     this.cancelFlush = undefined;
@@ -97,8 +111,9 @@ export class TimestampClient {
     const count = batch.reduce((sum, waiter) => sum + waiter.count, 0);
     try {
       // A lost timestamp does no harm, so the request counts as a read.
-      const options = { timeoutUs: TIMEOUT_US, tryTimeoutUs: TRY_TIMEOUT_US, idempotent: true, readOnly: true };
-      const answer = await this.failover.ask(this.oracle, { kind: 'timestamps', count }, options);
+      const rules = { effect: 'read', tryTimeoutUs: TRY_TIMEOUT_US } as const;
+      const call = callWithin(this.ports.clock, TIMEOUT_US);
+      const answer = await this.failover.ask(this.oracle, { kind: 'timestamps', count }, call, rules);
       let next = answer.first;
       for (const waiter of batch) {
         waiter.resolve(next);

@@ -28,6 +28,19 @@ export function parseEndpoint(text: string): Endpoint {
   }
 }
 
+/**
+ * Returns the `host:port` of a client's endpoint, which may be a URL. The TLS settings decide on encryption, not the scheme.
+ * @throws {SynodError} `invalid-argument` for a malformed endpoint, and for `https://` without TLS settings
+ */
+export function addressOfEndpoint(text: string, tls: object | undefined): string {
+  const { scheme, address } = parseEndpoint(text.replace(/(?<=:\d+)\/$/, ''));
+  if (scheme !== 'https' || tls !== undefined) return address;
+  throw new SynodError(
+    'invalid-argument',
+    `${text} needs TLS; give the certificate folder (--certs-dir, SYNOD_CERTS_DIR)`,
+  );
+}
+
 export function formatUrl({ scheme, address }: Endpoint): string {
   return `${scheme ?? 'http'}://${address}`;
 }

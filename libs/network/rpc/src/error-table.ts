@@ -132,7 +132,8 @@ function kindOfStatus(code: status, details: string, idempotent: boolean): Error
     case status.ABORTED:
       return 'conflict';
     case status.RESOURCE_EXHAUSTED:
-      return 'overloaded';
+      // gRPC uses this status for a message that is too large, which no retry can mend.
+      return /message larger than max/i.test(details) ? 'invalid-argument' : 'overloaded';
     case status.UNIMPLEMENTED:
       return 'unimplemented';
     case status.DATA_LOSS:

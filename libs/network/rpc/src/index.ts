@@ -20,7 +20,7 @@ export type { NamedFile, TlsFiles } from './tls/tls-files';
 export { clientTlsFiles, nodeTlsFiles } from './tls/certs-folder';
 export { guardServer } from './tls/tls-server';
 export { formatAddress, isLoopback, isWildcard, parseAddress, type Address } from './address';
-export { formatUrl, parseEndpoint, type Endpoint } from './endpoint';
+export { addressOfEndpoint, formatUrl, parseEndpoint, type Endpoint } from './endpoint';
 export { failureOf, StatusError, statusOf, type RequestFailure } from './error-table';
 export { status } from '@grpc/grpc-js';
 export type { RpcObserver } from './observer';

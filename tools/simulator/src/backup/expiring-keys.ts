@@ -5,7 +5,6 @@ import { type ClientHost, endOfFailure, pause, type Workload, type WorkloadConte
 
 const PREFIX = 'expiring/';
 const RENEWALS_MS = [undefined, 20, 300, 3_600_000];
-const TIMEOUT_US = 30_000_000;
 
 /**
  * Workload that extends a key's time to live just as the key is about to expire. After the extension, the key must appear in snapshots
@@ -29,7 +28,7 @@ export class ExpiringKeys implements Workload {
       if (random.below(3) === 0)
         await client.transaction(async (each) => each.put(`copy/${random.below(8)}`, (await each.get(name)) ?? ''));
       const renewal = { kind: 'put', key: Buffer.from(name), value: Buffer.from('new'), ttlMs } as const;
-      const { ts } = await client.direct.mutate(renewal, TIMEOUT_US);
+      const { ts } = await client.direct.mutate(renewal);
       await pause(host, 40_000);
       const { rows, readTs } = await client.kv.scan({ start: name, end: `${name}\0` });
       if (rows.length === 0 && (ttlMs === undefined || readTs < ts + (BigInt(ttlMs) << LOGICAL_BITS))) {

@@ -1,9 +1,6 @@
-import type { Mutated } from '@synod/client';
+import type { Mutated } from '@synod/routing';
 import { type Anomaly, verdictOf } from '@synod/simulation';
 import { type ClientHost, endOfFailure, type Workload, type WorkloadContext } from '../workload/workload';
-
-/** Time limit of an increment. It is long, so that clients are still retrying when the restore finishes. */
-const TIMEOUT_US = 600_000_000;
 
 interface Counter {
   readonly key: string;
@@ -36,7 +33,7 @@ export class SavedCounters implements Workload {
     const counter = this.counters[index] as Counter;
     try {
       counter.acknowledged.push(
-        await client.direct.mutate({ kind: 'increment', key: Buffer.from(counter.key), by: 1 }, TIMEOUT_US),
+        await client.direct.mutate({ kind: 'increment', key: Buffer.from(counter.key), by: 1 }),
       );
       this.context.tally.acknowledged++;
     } catch (error) {

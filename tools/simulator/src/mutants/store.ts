@@ -246,7 +246,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: 'expired-repeat-sent-again',
     area: 'store',
     breaks: 'If a repeated batch finds its session expired, the outcome is unknown.',
-    file: 'libs/cluster/routing/src/routing/failover-client.ts',
+    file: 'libs/runtime/src/failover.ts',
     find: 'throw lost ?? error;',
     replace: 'throw error;',
     killedBy: HISTORIES,

@@ -11,7 +11,6 @@ import { type ClientHost, inBurst, recordFailure, type Workload, type WorkloadCo
 
 const KEYS = ['kv/a', 'kv/b', 'kv/c'];
 const OPERATIONS_PER_GENERATION = 90;
-const TIMEOUT_US = 25_000_000;
 
 /** Result of an operation: the value read and the operation's timestamp. */
 interface Answer {
@@ -71,12 +70,12 @@ export class KeyValueRegisters implements Workload {
   private async directly({ direct }: SynodClient, input: RegisterInput): Promise<Answer> {
     const key = Buffer.from(input.key);
     if (input.f === 'write') {
-      const { ts } = await direct.mutate({ kind: 'put', key, value: Buffer.from(input.value) }, TIMEOUT_US);
+      const { ts } = await direct.mutate({ kind: 'put', key, value: Buffer.from(input.value) });
       return { value: undefined, ts };
     }
     // A get has no timestamp of its own. It must be valid at the earliest one that follows both its value and all finished operations.
     const { finishedTs } = this;
-    const { value, version } = await direct.get(key, TIMEOUT_US);
+    const { value, version } = await direct.get(key);
     return { value, ts: version > finishedTs ? version : finishedTs };
   }
 }

@@ -6,7 +6,6 @@ import { type ClientHost, pause, recordFailure, type Workload, type WorkloadCont
 const INSERTS_PER_SET = 12;
 /** Maximum pause before an insert or a deletion. Without pauses, nearly every scanning transaction would abort on a conflict. */
 const CHANGE_PAUSE_US = 60_000;
-const TIMEOUT_US = 30_000_000;
 
 type Change = { readonly f: 'insert' | 'delete'; readonly key: string };
 type Input = Change | { readonly f: 'census'; readonly prefix: string };
@@ -104,7 +103,7 @@ export class Phantoms implements Workload {
 /** Inserts or deletes a key, either with a single-key mutation or in a transaction. */
 function perform({ client, random }: ClientHost, { f, key }: Change): Promise<Output> {
   const value = f === 'insert' ? Buffer.from('member') : undefined;
-  if (random.below(2) === 0) return client.direct.mutate({ kind: 'put', key: Buffer.from(key), value }, TIMEOUT_US);
+  if (random.below(2) === 0) return client.direct.mutate({ kind: 'put', key: Buffer.from(key), value });
   const change = value === undefined ? { delete: key } : { put: key, value };
   return client.execute(oneShot({ then: [change, { put: `last-change/${random.below(8)}`, value: key }] }));
 }

@@ -101,6 +101,10 @@ export interface KeyValues {
    * @throws {SynodError} `failed-precondition` if the value would exceed 1 MiB
    */
   append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<number>;
-  /** Yields the key-value pairs in a range, in byte order. Reads from a snapshot taken at the start of the iteration. */
-  entries(range?: KeyRange, options?: CallOptions): AsyncIterable<KeyValue>;
+  /**
+   * Yields the key-value pairs in a range, in byte order. Reads from a snapshot taken at the start of the iteration. `timeoutMs` limits each
+   * wait for further pairs, not the whole iteration.
+   * @param range range or prefix; all keys by default
+   */
+  entries(range?: KeyRange | Bytes, options?: CallOptions): AsyncIterable<KeyValue>;
 }

@@ -15,7 +15,7 @@ import type {
 /** Options of `connect`. */
 export interface ConnectOptions extends CallOptions {
   /**
-   * Addresses of consensus members, such as `127.0.0.1:2379`. The default comes from the environment variable SYNOD_ENDPOINTS. Without that
+   * Addresses of consensus members, such as `127.0.0.1:2379` or `http://127.0.0.1:2379`. The default comes from the environment variable SYNOD_ENDPOINTS. Without that
    * variable, the client uses the local cluster of `synod up`.
    */
   readonly endpoints?: readonly string[];
@@ -90,7 +90,8 @@ export interface Synod extends AsyncDisposable {
    * Runs `work` as a strictly serializable transaction. After a conflict with another transaction, runs `work` again. `work` must
    * therefore have no side effects outside the transaction.
    * @returns the result of `work`
-   * @throws the error of `work`, and {SynodError} `conflict` after too many attempts; nothing was written in both cases
+   * @throws the error of `work`; {SynodError} `conflict` after too many attempts; `failed-precondition` if `work` returns while its reads
+   * still run. Nothing was written in these cases.
    * @example
    * ```ts
    * await synod.transaction(async (tx) => {
@@ -122,6 +123,9 @@ export interface Synod extends AsyncDisposable {
   status(options?: CallOptions): Promise<ClusterStatus>;
   /** Returns the counters of this connection, without asking the cluster. */
   metrics(): ClientMetrics;
-  /** Closes the connection. Calls in progress fail. */
+  /**
+   * Closes the connection, and releases its locks and leases. Calls in progress fail, and later calls fail with `failed-precondition`.
+   * Nothing of the connection keeps the process running afterwards.
+   */
   close(): Promise<void>;
 }

@@ -12,8 +12,11 @@ export interface Snapshot {
   /**
    * Yields the keys of a range in byte order, with their values. If the transaction writes anything, the range must lie within one hash
    * tag, such as the prefix `{cart}/`. A concurrent insert into the range then counts as a conflict.
+   *
+   * The iteration shows the writes that the transaction had made when the iteration began, and none of its later writes.
+   * @param range range or prefix; all keys by default
    */
-  entries(range?: KeyRange): AsyncIterable<KeyValue>;
+  entries(range?: KeyRange | Bytes): AsyncIterable<KeyValue>;
 }
 
 /** Running transaction. Reads see one snapshot and the transaction's own writes. The writes take effect together, or not at all. */

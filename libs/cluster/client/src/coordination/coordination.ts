@@ -1,6 +1,6 @@
 import type { Compare, EtcdCoordination, Operation } from '@synod/metadata';
 import { serviceDefinition } from '@synod/messages';
-import { prefixEnd, SynodError } from '@synod/runtime';
+import { callWithin, prefixEnd, SynodError, systemClock } from '@synod/runtime';
 import type {
   Coordination,
   CoordinationChange,
@@ -12,7 +12,7 @@ import type {
   WatchOptions,
 } from '../api/coordination';
 import type { Bytes, CallOptions } from '../api/options';
-import { bounded } from '../bounded';
+import { bounded } from './bounded';
 import { Changes } from './changes';
 import { keyOf } from './coordination-key';
 import { HeldLease } from './held-lease';
@@ -80,7 +80,11 @@ export class CoordinationKeys implements Coordination {
     try {
       const request = { name: Buffer.from(election), lease: lease.id.toString(), value: Buffer.from(value) };
       const waiting = AbortSignal.any([lease.signal, ...(signal === undefined ? [] : [signal])]);
-      const { leader } = await this.store.wait(ELECTION.Campaign, request, { timeoutMs, signal: waiting });
+      const { leader } = await this.store.wait(
+        ELECTION.Campaign,
+        request,
+        callWithin(systemClock, (timeoutMs ?? Infinity) * 1_000, waiting),
+      );
       return {
         fencingToken: BigInt(leader?.rev ?? 0),
         signal: lease.signal,

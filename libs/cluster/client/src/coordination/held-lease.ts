@@ -1,7 +1,7 @@
 import type { Coordination } from '@synod/metadata';
 import { SynodError } from '@synod/runtime';
 import type { Lease, LeaseOptions } from '../api/coordination';
-import { bounded } from '../bounded';
+import { bounded } from './bounded';
 
 const TTL_MS_DEFAULT = 10_000;
 const TTL_MS_MIN = 2_000;

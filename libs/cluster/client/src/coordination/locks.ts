@@ -1,5 +1,6 @@
 import type { EtcdCoordination } from '@synod/metadata';
 import { serviceDefinition } from '@synod/messages';
+import { callWithin, systemClock } from '@synod/runtime';
 import type { Lock, LockOptions, Locks } from '../api/locks';
 import { HeldLease } from './held-lease';
 
@@ -26,7 +27,11 @@ export class QueuedLocks implements Locks {
       // A second request with the same lease keeps the first place in the queue.
       const request = { name: Buffer.from(name), lease: lease.id.toString() };
       const waiting = AbortSignal.any([lease.signal, ...(signal === undefined ? [] : [signal])]);
-      const { header } = await this.coordination.wait(LOCK.Lock, request, { timeoutMs, signal: waiting });
+      const { header } = await this.coordination.wait(
+        LOCK.Lock,
+        request,
+        callWithin(systemClock, (timeoutMs ?? Infinity) * 1_000, waiting),
+      );
       return {
         fencingToken: BigInt(header?.revision ?? 0),
         signal: lease.signal,

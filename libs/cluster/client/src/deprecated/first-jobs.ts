@@ -3,7 +3,8 @@ import { DEFAULT_SETTINGS, prepareProgram } from '@synod/engine';
 import { GrpcChannels } from '@synod/rpc';
 import type { JobProgress } from '../jobs/job-progress';
 import type { JobRequest as LaterRequest } from '../jobs/job-request';
-import { lastOf, MapReduceClient } from '../jobs/mapreduce';
+import { lastOf } from '../jobs/masters';
+import { MapReduceClient } from './mapreduce-client';
 
 /** @deprecated Pass the name of the file to `synod.jobs.run`. */
 export interface ProgramBundle {

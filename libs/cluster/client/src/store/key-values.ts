@@ -1,70 +1,122 @@
-import type { StoreClient } from '@synod/routing';
+import { checkTtl, type Mutation } from '@synod/messages';
+import type { Mutated, ScanRange, StoreClient } from '@synod/routing';
 import type { GetOptions, KeyRange, KeyValue, KeyValues, WriteOptions } from '../api/key-values';
 import type { Bytes, CallOptions } from '../api/options';
-import { bounded } from '../bounded';
-import { entryOf, jsonOf, textOf, toJson } from './values';
+import { checkInteger } from '../arguments';
+import type { Calls } from '../calls';
+import { captureRange, NOT_FOR_ENTRIES } from './key-range';
+import { asBytes, asJson, asText, entryOf, keyOf, toJson, valueOf } from './values';
+
+/** Options of other calls that these calls would ignore with harm. */
+const NOT_FOR_GETS = ['at'];
+const NOT_FOR_WRITES = ['lease', 'ifRevision'];
+const MAX_AGE_MS_MAX = 0xffff_ffff;
 
 /** Implements `Synod.kv`. */
 export class StoredKeyValues implements KeyValues {
-  constructor(private readonly client: StoreClient) {}
+  constructor(
+    private readonly store: StoreClient,
+    private readonly calls: Calls,
+    private readonly pageRows: number,
+  ) {}
 
-  async get(key: Bytes, options?: GetOptions): Promise<string | undefined> {
-    return textOf(key, await this.getBytes(key, options));
+  get(key: Bytes, options?: GetOptions): Promise<string | undefined> {
+    return this.read(key, options, asText);
   }
 
-  getBytes(key: Bytes, options: GetOptions = {}): Promise<Uint8Array | undefined> {
-    return bounded(options, 'unavailable', () => this.client.kv.get(key, options.maxAgeMs));
+  getBytes(key: Bytes, options?: GetOptions): Promise<Uint8Array | undefined> {
+    return this.read(key, options, asBytes);
   }
 
-  async getJson<T>(key: Bytes, options?: GetOptions): Promise<T | undefined> {
-    return jsonOf<T>(key, await this.getBytes(key, options));
+  getJson<T>(key: Bytes, options?: GetOptions): Promise<T | undefined> {
+    return this.read(key, options, asJson<T>);
   }
 
-  put(key: Bytes, value: Bytes, options: WriteOptions = {}): Promise<void> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.put(key, value, options.ttlMs));
+  async put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<void> {
+    await this.mutate({ kind: 'put', key: keyOf(key), value: valueOf(value), ttlMs: options?.ttlMs }, options);
   }
 
   async putJson(key: Bytes, value: unknown, options?: WriteOptions): Promise<void> {
-    await this.put(key, toJson(key, value), options);
+    await this.put(key, toJson(value), options);
   }
 
-  delete(key: Bytes, options: CallOptions = {}): Promise<void> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.delete(key));
+  async delete(key: Bytes, options?: CallOptions): Promise<void> {
+    await this.mutate({ kind: 'put', key: keyOf(key), value: undefined }, options);
   }
 
-  insert(key: Bytes, value: Bytes, options: WriteOptions = {}): Promise<boolean> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.insert(key, value, options.ttlMs));
+  async insert(key: Bytes, value: Bytes, options?: WriteOptions): Promise<boolean> {
+    return this.swap(keyOf(key), undefined, valueOf(value), options);
   }
 
-  compareAndSet(
+  async compareAndSet(
     key: Bytes,
     expected: Bytes | undefined,
     value: Bytes | undefined,
-    options: WriteOptions = {},
+    options?: WriteOptions,
   ): Promise<boolean> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.compareAndSet(key, expected, value, options.ttlMs));
+    const before = expected === undefined ? undefined : valueOf(expected, 'the expected value');
+    return this.swap(keyOf(key), before, value === undefined ? undefined : valueOf(value), options);
   }
 
-  increment(key: Bytes, by = 1, options: WriteOptions = {}): Promise<number> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.increment(key, by, options.ttlMs));
+  async increment(key: Bytes, by = 1, options?: WriteOptions): Promise<number> {
+    checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
+    return (await this.mutate({ kind: 'increment', key: keyOf(key), by, ttlMs: options?.ttlMs }, options)).number;
   }
 
-  append(key: Bytes, value: Bytes, options: WriteOptions = {}): Promise<number> {
-    return bounded(options, 'outcome-unknown', () => this.client.kv.append(key, value, options.ttlMs));
+  async append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<number> {
+    const mutation = { kind: 'append', key: keyOf(key), value: valueOf(value), ttlMs: options?.ttlMs } as const;
+    return (await this.mutate(mutation, options)).number;
   }
 
-  async *entries(range: KeyRange = {}, options: CallOptions = {}): AsyncGenerator<KeyValue> {
-    const rows = this.client.kv.rows(range);
-    try {
-      for (;;) {
-        const next = await bounded(options, 'unavailable', () => rows.next());
-        if (next.done === true) return;
-        const { key, value } = next.value;
+  entries(range?: KeyRange | Bytes, options?: CallOptions): AsyncGenerator<KeyValue> {
+    const shared = typeof range === 'object' && !ArrayBuffer.isView(range) && (options ?? range) === range;
+    return this.iterate(captureRange(range), shared ? (range as CallOptions) : options, shared ? [] : NOT_FOR_ENTRIES);
+  }
+
+  private async *iterate(
+    range: () => ScanRange,
+    options: CallOptions | undefined,
+    refused: readonly string[],
+  ): AsyncGenerator<KeyValue> {
+    // The time limit applies to each page, because the time between pages is the caller's.
+    const nextCall = () => this.calls.begin(options, refused);
+    for await (const { rows } of this.store.pages(range(), { limit: this.pageRows, nextCall })) {
+      for (const { key, value } of rows) {
+        this.calls.checkOpen();
+        options?.signal?.throwIfAborted();
         yield entryOf(key, value);
       }
-    } finally {
-      // Release the snapshot. After a timeout, a page may still be in flight, so do not wait.
-      void rows.return(undefined);
     }
+  }
+
+  private async read<T>(
+    given: Bytes,
+    options: GetOptions | undefined,
+    convert: (key: Buffer, value: Buffer) => T,
+  ): Promise<T | undefined> {
+    const call = this.calls.begin(options, NOT_FOR_GETS);
+    const key = keyOf(given);
+    const maxAgeMs = options?.maxAgeMs ?? 0;
+    checkInteger(maxAgeMs, 'maxAgeMs', 0, MAX_AGE_MS_MAX);
+    const { value } = await (maxAgeMs > 0
+      ? this.store.recent.get(key, maxAgeMs, call)
+      : this.store.direct.get(key, call));
+    return value && convert(key, value);
+  }
+
+  private async swap(
+    key: Buffer,
+    expected: Buffer | undefined,
+    value: Buffer | undefined,
+    options: WriteOptions | undefined,
+  ): Promise<boolean> {
+    const mutation = { kind: 'compare-and-set', key, expected, value, ttlMs: options?.ttlMs } as const;
+    return (await this.mutate(mutation, options)).outcome === 'written';
+  }
+
+  private mutate(mutation: Mutation, options: CallOptions | undefined): Promise<Mutated> {
+    const call = this.calls.begin(options, NOT_FOR_WRITES);
+    checkTtl(mutation.ttlMs, 'ttlMs');
+    return this.store.direct.mutate(mutation, call);
   }
 }

@@ -1,4 +1,5 @@
-import { oneShot, type StoreClient, type Transaction as ClientTransaction } from '@synod/routing';
+import { type BufferedTransaction, oneShot, type ScanRange, type TransactionClient } from '@synod/routing';
+import { SynodError } from '@synod/runtime';
 import type { KeyRange, KeyValue } from '../api/key-values';
 import type { Bytes } from '../api/options';
 import type {
@@ -9,95 +10,139 @@ import type {
   Transaction,
   TransactionOptions,
 } from '../api/transactions';
-import { bounded } from '../bounded';
-import { entryOf, jsonOf, textOf, toJson } from './values';
+import { checkBigint, checkFunction, checkInteger } from '../arguments';
+import { type Calls, checkOptions } from '../calls';
+import { captureRange, NOT_FOR_ENTRIES } from './key-range';
+import { copyOneShot } from './one-shot';
+import { asBytes, asJson, asText, entryOf, keyOf, toJson, valueOf } from './values';
 
-/** Implements `Synod.transaction`. */
-export function runTransaction<T>(
-  client: StoreClient,
-  work: (tx: Transaction) => Promise<T>,
-  options: TransactionOptions,
-): Promise<T> {
-  return runAttempts(client, (transaction) => work(new TextTransaction(transaction)), options);
-}
+/** Options of other calls that a transaction and its writes would ignore with harm. */
+const NOT_FOR_TRANSACTIONS = ['ttlMs', 'lease', 'ifRevision', 'at'];
 
-/** Implements `Synod.snapshot`. */
-export function runSnapshot<T>(
-  client: StoreClient,
-  work: (snapshot: Snapshot) => Promise<T>,
-  options: SnapshotOptions,
-): Promise<T> {
-  return bounded(options, 'unavailable', () =>
-    client.snapshot((transaction) => work(new TextTransaction(transaction)), options.at),
-  );
-}
+/** Implements `Synod.transaction`, `Synod.snapshot` and `Synod.execute`. */
+export class Transactions {
+  constructor(
+    private readonly client: TransactionClient,
+    private readonly calls: Calls,
+    private readonly pageRows: number,
+  ) {}
 
-/** Implements `Synod.execute`. */
-export async function runOneShot(
-  client: StoreClient,
-  transaction: OneShot,
-  options: TransactionOptions,
-): Promise<OneShotResult> {
-  const { succeeded, gets } = await runAttempts(client, oneShot(transaction), options);
-  return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), value)) };
-}
-
-function runAttempts<T>(
-  client: StoreClient,
-  work: (transaction: ClientTransaction) => Promise<T>,
-  options: TransactionOptions,
-): Promise<T> {
-  const { signal, timeoutMs, attemptsMax } = options;
-  const run = (transaction: ClientTransaction): Promise<T> => {
-    signal?.throwIfAborted();
-    return work(transaction);
-  };
-  return bounded(options, 'outcome-unknown', () =>
-    client.transaction(run, {
-      ...(attemptsMax === undefined ? {} : { maxAttempts: attemptsMax }),
-      ...(timeoutMs === undefined ? {} : { timeoutUs: timeoutMs * 1_000 }),
-    }),
-  );
-}
-
-/** Wraps a byte-oriented transaction with methods for text and JSON values. */
-class TextTransaction implements Transaction {
-  constructor(private readonly transaction: ClientTransaction) {}
-
-  get timestamp(): bigint {
-    return this.transaction.readTs;
+  async run<T>(work: (tx: Transaction) => Promise<T>, options: TransactionOptions | undefined): Promise<T> {
+    checkFunction(work, 'the work of a transaction');
+    return this.commit(options, async (buffered) => {
+      const tx = new OpenTransaction(buffered, this.pageRows);
+      const value = await work(tx);
+      if (tx.reading === 0) return value;
+      // The writes that would follow these reads are missing, so a commit would apply a part of the transaction.
+      const advice = 'await them all, for example with Promise.all instead of forEach; nothing was written';
+      throw new SynodError(
+        'failed-precondition',
+        `the transaction's function returned while its reads still ran; ${advice}`,
+      );
+    });
   }
 
-  async get(key: Bytes): Promise<string | undefined> {
-    return textOf(key, await this.transaction.get(key));
+  async snapshot<T>(work: (snapshot: Snapshot) => Promise<T>, options: SnapshotOptions | undefined): Promise<T> {
+    const call = this.calls.begin(options);
+    checkFunction(work, 'the work of a snapshot');
+    const at = options?.at;
+    if (at !== undefined) checkBigint(at, 'at');
+    return (await this.client.read((buffered) => work(new OpenTransaction(buffered, this.pageRows)), at, { call }))
+      .value;
+  }
+
+  async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
+    const { succeeded, gets } = await this.commit(options, oneShot(copyOneShot(transaction)));
+    // Two gets of one key have the same buffer.
+    return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), Buffer.from(value))) };
+  }
+
+  private async commit<T>(
+    options: TransactionOptions | undefined,
+    work: (buffered: BufferedTransaction) => Promise<T>,
+  ): Promise<T> {
+    const call = this.calls.begin(options, NOT_FOR_TRANSACTIONS);
+    const maxAttempts = options?.attemptsMax;
+    if (maxAttempts !== undefined && maxAttempts !== Infinity) checkInteger(maxAttempts, 'attemptsMax', 1);
+    return (await this.client.run(work, { call, maxAttempts })).value;
+  }
+}
+
+/** One attempt of a transaction, as its function sees it. */
+class OpenTransaction implements Transaction {
+  /** Number of reads in progress. */
+  reading = 0;
+  /** End of the queue of reads that are sent one at a time. */
+  private singleReads: Promise<unknown> | undefined;
+
+  constructor(
+    private readonly buffered: BufferedTransaction,
+    private readonly pageRows: number,
+  ) {}
+
+  get timestamp(): bigint {
+    return this.buffered.readTs;
+  }
+
+  get(key: Bytes): Promise<string | undefined> {
+    return this.read(key, asText);
   }
 
   getBytes(key: Bytes): Promise<Uint8Array | undefined> {
-    return this.transaction.get(key);
+    return this.read(key, asBytes);
   }
 
-  async getJson<T>(key: Bytes): Promise<T | undefined> {
-    return jsonOf<T>(key, await this.transaction.get(key));
+  getJson<T>(key: Bytes): Promise<T | undefined> {
+    return this.read(key, asJson<T>);
   }
 
-  async *entries(range: KeyRange = {}): AsyncGenerator<KeyValue> {
-    let page = await this.transaction.scan(range);
-    for (;;) {
-      for (const { key, value } of page.rows) yield entryOf(key, value);
-      if (page.after === undefined) return;
-      page = await this.transaction.scan({ ...range, after: page.after });
-    }
+  entries(range?: KeyRange | Bytes, options?: unknown): AsyncGenerator<KeyValue> {
+    return this.iterate(captureRange(range), options);
   }
 
-  put(key: Bytes, value: Bytes): void {
-    this.transaction.put(key, value);
+  put(key: Bytes, value: Bytes, options?: unknown): void {
+    if (options !== undefined) checkOptions(options, NOT_FOR_TRANSACTIONS);
+    this.buffered.write({ key: keyOf(key), value: valueOf(value) });
   }
 
-  putJson(key: Bytes, value: unknown): void {
-    this.transaction.put(key, toJson(key, value));
+  putJson(key: Bytes, value: unknown, options?: unknown): void {
+    this.put(key, toJson(value), options);
   }
 
   delete(key: Bytes): void {
-    this.transaction.delete(key);
+    this.buffered.write({ key: keyOf(key), value: undefined });
+  }
+
+  private async read<T>(given: Bytes, convert: (key: Buffer, value: Buffer) => T): Promise<T | undefined> {
+    const key = keyOf(given);
+    this.reading++;
+    try {
+      const value = await this.buffered.get(key).catch((error: unknown) => this.readAlone(key, error));
+      return value && convert(key, value);
+    } finally {
+      this.reading--;
+    }
+  }
+
+  /** Repeats a read without its batch. A shard refuses a batch with too many bytes, but batching must not decide what a caller can read. */
+  private readAlone(key: Buffer, error: unknown): Promise<Buffer | undefined> {
+    if (!(error instanceof SynodError) || error.kind !== 'invalid-argument') throw error;
+    const value = (this.singleReads ?? Promise.resolve()).then(() => this.buffered.get(key));
+    this.singleReads = value.catch(() => undefined);
+    return value;
+  }
+
+  private async *iterate(range: () => ScanRange, options: unknown): AsyncGenerator<KeyValue> {
+    if (options !== undefined) checkOptions(options, NOT_FOR_ENTRIES);
+    // Every page shows the same writes. Otherwise a loop would see its own writes only beyond the end of a page.
+    const own = this.buffered.writes();
+    let next: ScanRange & { after?: Buffer } = range();
+    for (;;) {
+      this.reading++;
+      const page = await this.buffered.scan({ ...next, limit: this.pageRows }, own).finally(() => this.reading--);
+      for (const { key, value } of page.rows) yield entryOf(Buffer.from(key), Buffer.from(value));
+      if (page.after === undefined) return;
+      next = { ...next, after: page.after };
+    }
   }
 }

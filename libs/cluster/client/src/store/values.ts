@@ -1,19 +1,45 @@
+import { checkKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { KeyValue } from '../api/key-values';
-import type { Bytes } from '../api/options';
+import { bytesOf, invalid } from '../arguments';
 
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+export function keyOf(key: unknown, name = 'the key'): Buffer {
+  const bytes = bytesOf(key, name, KEY_BYTES_MAX);
+  checkKey(bytes, name);
+  return bytes;
+}
+
+export function valueOf(value: unknown, name = 'the value'): Buffer {
+  return bytesOf(value, name, VALUE_BYTES_MAX);
+}
+
+/**
+ * Converts a value to JSON.
+ * @throws {SynodError} `invalid-argument` if JSON cannot represent the value
+ */
+export function toJson(value: unknown): string {
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(value);
+  } catch (error) {
+    throw invalid(`JSON cannot represent the value: ${error instanceof Error ? error.message : String(error)}`);
+  }
+  if ((text as string | undefined) === undefined)
+    throw invalid('JSON cannot represent the value; delete the key instead');
+  return text;
+}
 
 /**
  * Converts a stored value to text.
  * @throws {SynodError} `failed-precondition` if the value is not UTF-8
  */
-export function textOf(key: Bytes, value: Uint8Array | undefined): string | undefined {
-  if (value === undefined) return undefined;
+export function asText(key: Buffer, value: Buffer): string {
   try {
     return STRICT.decode(value);
   } catch {
-    throw new SynodError('failed-precondition', `the value of ${nameOf(key)} is not UTF-8 text; read it with getBytes`);
+    throw unreadable(key, 'UTF-8 text; read it with getBytes');
   }
 }
 
@@ -21,33 +47,27 @@ export function textOf(key: Bytes, value: Uint8Array | undefined): string | unde
  * Parses a stored value as JSON.
  * @throws {SynodError} `failed-precondition` if the value is not JSON
  */
-export function jsonOf<T>(key: Bytes, value: Uint8Array | undefined): T | undefined {
-  const text = textOf(key, value);
-  if (text === undefined) return undefined;
+export function asJson<T>(key: Buffer, value: Buffer): T {
+  const text = asText(key, value);
   try {
     return JSON.parse(text) as T;
   } catch (error) {
-    throw new SynodError('failed-precondition', `the value of ${nameOf(key)} is not JSON: ${(error as Error).message}`);
+    throw unreadable(key, `JSON: ${(error as Error).message}`);
   }
 }
 
-/**
- * Converts a value to JSON.
- * @throws {SynodError} `invalid-argument` if JSON cannot represent the value
- */
-export function toJson(key: Bytes, value: unknown): string {
-  const text = JSON.stringify(value) as string | undefined;
-  if (text !== undefined) return text;
-  throw new SynodError(
-    'invalid-argument',
-    `JSON cannot represent the value for ${nameOf(key)}; delete the key instead`,
-  );
+/** Copies a stored value into memory of its own. The original is a part of a network message, or belongs to a transaction. */
+export function asBytes(_key: Buffer, value: Buffer): Buffer {
+  const copy = Buffer.allocUnsafeSlow(value.length);
+  copy.set(value);
+  return copy;
 }
 
-function nameOf(key: Bytes): string {
-  return JSON.stringify(Buffer.from(key).toString());
-}
-
+/** Returns an entry for the caller. The client must not use the buffers afterwards. */
 export function entryOf(key: Buffer, value: Buffer): KeyValue {
   return { key: key.toString(), keyBytes: key, value: value.toString(), bytes: value };
+}
+
+function unreadable(key: Buffer, wanted: string): SynodError {
+  return new SynodError('failed-precondition', `the value of ${JSON.stringify(key.toString())} is not ${wanted}`);
 }

@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/runtime';
+import { type Call, SynodError } from '@synod/runtime';
 import {
   type MetadataCodec,
   nodeCodec,
@@ -88,10 +88,10 @@ export function storeStateOf(
  * Reads the state of the store with one linearizable request.
  * @throws {SynodError} `corrupt` if the settings or the initial placements are invalid; other invalid records count as absent
  */
-export async function readStoreState(coordination: Coordination): Promise<StoreSnapshot> {
+export async function readStoreState(coordination: Coordination, call?: Call): Promise<StoreSnapshot> {
   const prefixes = [storePrefix(), storeNodesPrefix(), placementPrefix(), nodesPrefix()];
   const success = prefixes.map((prefix) => ({ kind: 'range', ...prefixRange(prefix) }) as const);
-  const { ranges } = await coordination.transaction({ compare: [], success, failure: [] });
+  const { ranges } = await coordination.transaction({ compare: [], success, failure: [] }, call);
   const [stored = [], nodes = [], placed = [], registered = []] = ranges;
   const byKey = new Map(stored.map((entry) => [entry.key.toString(), entry]));
   const get = (key: Buffer): CoordinationEntry | undefined => byKey.get(key.toString());

@@ -6,7 +6,7 @@ import {
   type NewestValue,
   VALUE_BYTES_MAX,
 } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type Call, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
@@ -27,6 +27,9 @@ interface Session {
 }
 
 const SEQUENCE_MAX = 0xffff_ffff;
+/** Time limits for calls that have none. */
+export const GET_TIMEOUT_US = 10_000_000;
+const MUTATE_TIMEOUT_US = 30_000_000;
 
 /** Sends single-key operations straight to the leaders of their shards, without a transaction coordinator. */
 export class DirectClient {
@@ -41,18 +44,19 @@ export class DirectClient {
     private readonly router: ShardRouter,
     private readonly timestamps: TimestampClient,
   ) {
-    this.gets = new ShardBatcher(ports, routing, (batch) => this.sendGets(batch));
+    this.gets = new ShardBatcher(ports, routing, router, (batch) => this.sendGets(batch));
     this.mutations = new ShardBatcher<Mutation, Mutated>(
       ports,
       routing,
+      router,
       (batch) => this.sendMutations(batch),
       addsData,
     );
   }
 
   /** Returns the newest value of a key. The caller must have validated the key. */
-  get(key: Buffer, timeoutUs: number): Promise<VersionedValue> {
-    return this.gets.run(key, key, key.length, timeoutUs);
+  get(key: Buffer, call = UNLIMITED): Promise<VersionedValue> {
+    return this.gets.run(key, key, key.length, orWithin(call, this.ports.clock, GET_TIMEOUT_US));
   }
 
   /**
@@ -60,9 +64,10 @@ export class DirectClient {
    * @returns a result whose outcome is `written` or `mismatch`
    * @throws {SynodError} `outcome-unknown` if the mutation may have taken effect; any other error kind means that it had no effect
    */
-  async mutate(mutation: Mutation, timeoutUs: number): Promise<Mutated> {
-    if (mutation.ttlMs !== undefined && !this.routing.store.supports('time-to-live')) await this.checkUpgraded();
-    const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), timeoutUs);
+  async mutate(mutation: Mutation, given = UNLIMITED): Promise<Mutated> {
+    const call = orWithin(given, this.ports.clock, MUTATE_TIMEOUT_US);
+    if (mutation.ttlMs !== undefined && !this.routing.store.supports('time-to-live')) await this.checkUpgraded(call);
+    const result = await this.mutations.run(mutation.key, mutation, mutationBytes(mutation), call);
     if (result.outcome === 'written' || result.outcome === 'mismatch') return result;
     const name = JSON.stringify(mutation.key.toString());
     throw new SynodError('failed-precondition', `the value of ${name} ${reasonOf(mutation, result)}; it is unchanged`);
@@ -72,26 +77,32 @@ export class DirectClient {
    * Throws unless the cluster upgrade is finalized. Writes with a TTL need this check, because a node of the previous release would ignore
    * the TTL and keep the key forever.
    */
-  private async checkUpgraded(): Promise<void> {
-    await this.routing.ready();
-    if (await this.routing.store.readSupports('time-to-live')) return;
+  private async checkUpgraded(call: Call): Promise<void> {
+    await this.router.ready({ call });
+    if (await waitFor(this.ports, call, this.routing.store.readSupports('time-to-live'), 'the version of the store'))
+      return;
     throw new SynodError(
       'failed-precondition',
       'a time to live needs a finished upgrade; run "synod upgrade finalize"',
     );
   }
 
-  private async sendGets({ shard, operations: keys, wait, timeoutUs }: Batch<Buffer>): Promise<readonly NewestValue[]> {
-    const answer = await this.router.request(shard, { kind: 'get', shard, keys, wait }, { timeoutUs });
+  private async sendGets({
+    shard,
+    operations: keys,
+    wait,
+    call,
+    delivery,
+  }: Batch<Buffer>): Promise<readonly NewestValue[]> {
+    const answer = await this.router.request(shard, { kind: 'get', shard, keys, wait }, { call, delivery });
     if (answer.kind === 'got') return answer.values;
     throw new SynodError('corrupt', `shard ${shard} answered a get with ${answer.kind}`);
   }
 
   private async sendMutations(batch: Batch<Mutation>): Promise<(Mutated | 'locked')[]> {
-    const { shard, operations: mutations, wait } = batch;
-    const deadlineUs = this.ports.clock.monotonicUs() + batch.timeoutUs;
+    const { shard, operations: mutations, wait, call, delivery } = batch;
     const idle = this.idleSessionsOf(shard);
-    const session = idle.pop() ?? { id: await this.timestamps.next(), sequence: 0 };
+    const session = idle.pop() ?? { id: await this.timestamps.nextFor(call), sequence: 0 };
     const request = {
       kind: 'mutate',
       shard,
@@ -101,8 +112,7 @@ export class DirectClient {
       wait,
     } as const;
     try {
-      const timeoutUs = deadlineUs - this.ports.clock.monotonicUs();
-      const answer = await this.router.request(shard, request, { timeoutUs });
+      const answer = await this.router.request(shard, request, { call, delivery });
       if (answer.kind !== 'mutated')
         throw new SynodError('outcome-unknown', `shard ${shard} answered with ${answer.kind}`);
       if (session.sequence < SEQUENCE_MAX) idle.push(session);
@@ -110,7 +120,10 @@ export class DirectClient {
         outcome === 'locked' ? outcome : { outcome, number, ts: answer.firstTs + BigInt(index) },
       );
     } catch (error) {
-      if (!(error instanceof SynodError) || error.kind !== 'failed-precondition') throw error;
+      if (!(error instanceof SynodError)) throw error;
+      // The batcher may send the same mutations again at once, and must not have to wait for a new session.
+      if (error.kind === 'unavailable' && session.sequence < SEQUENCE_MAX) idle.push(session);
+      if (error.kind !== 'failed-precondition') throw error;
       // The session has expired. No copy of the batch ran, or the router would have reported an unknown outcome. So the batcher may send
       // the mutations again, in a new session.
       idle.length = 0;

@@ -8,10 +8,12 @@ const FOUND = { value: Buffer.from('v'), version: 1n };
 async function readerOf(atReplica: NewestValue) {
   const cluster = new MemoryCluster(1);
   const { time } = cluster;
-  const { routing } = cluster.client();
+  const { routing, router } = cluster.client();
   await time.until(routing.ready());
   const sent: StorageRequest[] = [];
   const reader = new RecentReader(cluster.ports('client:1'), routing, {
+    closed: router.closed,
+    ready: () => routing.ready(),
     request: async (_, request) => {
       sent.push(request);
       await new Promise<void>((resolve) => time.after(20_000, resolve));
@@ -19,7 +21,7 @@ async function readerOf(atReplica: NewestValue) {
       return { kind: 'got-recent', values: request.keys.map(() => atReplica), ageUs: 30_000 };
     },
   });
-  return { time, sent, reader, get: (maxAgeMs: number) => reader.get(Buffer.from('k'), maxAgeMs, 1_000_000) };
+  return { time, sent, reader, get: (maxAgeMs: number) => reader.get(Buffer.from('k'), maxAgeMs) };
 }
 
 it('the age at the replica, the round trip and the time in the cache add up to at most 90 % of the bound', async () => {

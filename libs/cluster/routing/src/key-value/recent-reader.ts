@@ -1,10 +1,11 @@
 import type { NewestValue, StorageRequest } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { orWithin, SynodError, UNLIMITED } from '@synod/runtime';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
 import { type Batch, ShardBatcher } from '../routing/shard-batcher';
 import type { ShardRouter } from '../routing/shard-router';
 import type { VersionedValue } from '../transactions/snapshot-reader';
+import { GET_TIMEOUT_US } from './direct-client';
 import { ValueCache } from './value-cache';
 
 export interface CacheOptions {
@@ -32,22 +33,22 @@ export class RecentReader {
   constructor(
     private readonly ports: Pick<ClientPorts, 'clock' | 'timers'>,
     routing: Routing,
-    private readonly router: Pick<ShardRouter, 'request'>,
+    private readonly router: Pick<ShardRouter, 'request' | 'ready' | 'closed'>,
     { cacheBytes = CACHE_BYTES_DEFAULT }: CacheOptions = {},
   ) {
     this.cache = new ValueCache(cacheBytes);
-    this.batcher = new ShardBatcher(ports, routing, (batch) => this.send(batch));
+    this.batcher = new ShardBatcher(ports, routing, router, (batch) => this.send(batch));
   }
 
   /** Reads a value that is at most `maxAgeMs` out of date at the time of the call. The caller must have validated the arguments. */
-  get(key: Buffer, maxAgeMs: number, timeoutUs: number): Promise<VersionedValue> {
+  get(key: Buffer, maxAgeMs: number, call = UNLIMITED): Promise<VersionedValue> {
     const maxAgeUs = maxAgeMs * SLOW_CLOCK_US_PER_MS;
     const cached = this.cache.get(key, this.ports.clock.monotonicUs() - maxAgeUs);
     if (cached !== undefined) return Promise.resolve(cached);
-    return this.batcher.run(key, { key, maxAgeUs }, key.length, timeoutUs);
+    return this.batcher.run(key, { key, maxAgeUs }, key.length, orWithin(call, this.ports.clock, GET_TIMEOUT_US));
   }
 
-  private async send({ shard, operations, wait, timeoutUs }: Batch<RecentGet>): Promise<readonly NewestValue[]> {
+  private async send({ shard, operations, wait, call, delivery }: Batch<RecentGet>): Promise<readonly NewestValue[]> {
     const keys = operations.map(({ key }) => key);
     const maxAgeUs = Math.min(...operations.map((get) => get.maxAgeUs));
     // Only the leader can wait for a locked key.
@@ -55,7 +56,7 @@ export class RecentReader {
       ? { kind: 'get', shard, keys, wait }
       : { kind: 'get-recent', shard, keys, maxAgeUs };
     const sentUs = this.ports.clock.monotonicUs();
-    const answer = await this.router.request(shard, request, { timeoutUs });
+    const answer = await this.router.request(shard, request, { call, delivery });
     if (answer.kind !== 'got' && answer.kind !== 'got-recent') {
       throw new SynodError('corrupt', `shard ${shard} answered a get with ${answer.kind}`);
     }

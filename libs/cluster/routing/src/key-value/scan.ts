@@ -1,9 +1,9 @@
 import { shardOf } from '@synod/consistent-hashing';
 import type { Row } from '@synod/messages';
-import { compareBytes, successor, SynodError } from '@synod/runtime';
+import { type Call, compareBytes, successor, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { isWithinOneTag, type ScanRange } from './scan-range';
-import type { ShardRouter } from '../routing/shard-router';
+import type { ShardRequestOptions, ShardRouter } from '../routing/shard-router';
 
 /** Minimum number of rows to request from a shard, even if the scan needs fewer. */
 const SHARD_ROWS_MIN = 16;
@@ -24,12 +24,10 @@ interface Cursor {
   next: Buffer | undefined;
 }
 
-interface ScanLimits {
+interface ScanLimits extends ShardRequestOptions {
   /** Maximum number of rows in a page. */
   readonly limit: number;
   readonly readTs: Timestamp;
-  /** Time limit for one request to a shard. */
-  readonly timeoutUs: number;
 }
 
 /** Returns the first page of a `MergedScan`. */
@@ -62,10 +60,10 @@ export class MergedScan {
   }
 
   /** Returns the next `limit` rows, or fewer if the rows are large. `more` is true if the range has more rows. */
-  async nextPage(): Promise<{ rows: Row[]; more: boolean }> {
+  async nextPage(call = this.options.call): Promise<{ rows: Row[]; more: boolean }> {
     const rows: Row[] = [];
     let bytes = 0;
-    await this.refill();
+    await this.refill(call);
     for (;;) {
       const first = smallest(this.cursors);
       if (first === undefined) return { rows, more: false };
@@ -74,7 +72,7 @@ export class MergedScan {
       rows.push(row);
       bytes += row.key.length + row.value.length;
       // The merge needs the next row of every shard before it can select the smallest key.
-      if (first.taken === first.rows.length) await this.fetch(first);
+      if (first.taken === first.rows.length) await this.fetch(first, call);
     }
   }
 
@@ -82,20 +80,20 @@ export class MergedScan {
    * Prefetches rows, in parallel, from every shard whose buffered rows are at least half consumed. Without prefetching, the merge would
    * wait for one shard at a time.
    */
-  private refill(): Promise<void> {
+  private refill(call: Call | undefined): Promise<void> {
     const low = this.cursors.filter(({ rows, taken }) => 2 * taken >= rows.length);
-    return inParallel(low, (cursor) => this.fetch(cursor));
+    return inParallel(low, (cursor) => this.fetch(cursor, call));
   }
 
-  private async fetch(cursor: Cursor): Promise<void> {
+  private async fetch(cursor: Cursor, call: Call | undefined): Promise<void> {
     const { shard, next: start } = cursor;
     if (start === undefined) return;
-    const { limit, readTs, timeoutUs } = this.options;
+    const { limit, readTs } = this.options;
     const share = Math.min(SHARD_ROWS_MAX, Math.max(SHARD_ROWS_MIN, Math.ceil((2 * limit) / this.cursors.length)));
     const answer = await this.router.request(
       shard,
       { kind: 'scan', shard, start, end: this.range.end, limit: share, readTs },
-      { timeoutUs },
+      { ...this.options, call },
     );
     if (answer.kind !== 'scan') throw new SynodError('corrupt', `shard ${shard} answered a scan with ${answer.kind}`);
     const last = answer.rows.at(-1);

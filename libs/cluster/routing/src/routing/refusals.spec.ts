@@ -1,6 +1,6 @@
 import { oracleProtocol, type TimestampRequest, type TimestampResponse } from '@synod/messages';
-import { serveRequests, SynodError } from '@synod/runtime';
-import { type AskOptions, FailoverClient } from './failover-client';
+import { callWithin, type Effect, serveRequests, SynodError } from '@synod/runtime';
+import { FailoverClient } from './failover-client';
 import { ShardBatcher } from './shard-batcher';
 import { MemoryCluster } from '../testing';
 
@@ -25,8 +25,8 @@ function served(login: () => string) {
     oracleProtocol(),
   );
   const target = { name: 'server', candidates: () => ['server:1'], led: false, leader: undefined };
-  const ask = (count: number, options: Pick<AskOptions, 'idempotent' | 'readOnly'> = { idempotent: false }) =>
-    client.ask(target, { kind: 'timestamps', count }, { timeoutUs: 5e6, tryTimeoutUs: 100_000, ...options });
+  const ask = (count: number, effect: Effect = 'once') =>
+    client.ask(target, { kind: 'timestamps', count }, callWithin(time, 5e6), { effect, tryTimeoutUs: 100_000 });
   return { time, valid, ask };
 }
 
@@ -50,7 +50,7 @@ it.each([
   ['cannot reach the login', failing(new SynodError('unavailable', 'down')), 'unavailable'],
 ])('a client that %s gives up, and a lost earlier copy stays unknown', async (_case, login, kind) => {
   const { time, valid, ask } = served(login);
-  const repeated = ask(500, { idempotent: true }).catch((error: unknown) => error);
+  const repeated = ask(500, 'idempotent').catch((error: unknown) => error);
   await time.advance(5_000);
   valid.token = 'new';
   await expect(time.until(ask(1))).rejects.toMatchObject({ kind });
@@ -59,7 +59,7 @@ it.each([
 
 it('a read fails with the answer of the node, although the answer to an earlier copy was lost', async () => {
   const { time, valid, ask } = served(() => 'old');
-  const read = ask(500, { idempotent: true, readOnly: true }).catch((error: unknown) => error);
+  const read = ask(500, 'read').catch((error: unknown) => error);
   await time.advance(5_000);
   valid.token = 'new';
   expect(await time.until(read)).toMatchObject({ kind: 'unauthenticated' });
@@ -67,10 +67,12 @@ it('a read fails with the answer of the node, although the answer to an earlier 
 
 it('a forbidden call does not fail or reorder the other calls of its batch', async () => {
   const cluster = new MemoryCluster();
+  const { routing, router } = cluster.client();
   const ran: number[] = [];
   const batcher = new ShardBatcher<number, number>(
     cluster.ports('client:1'),
-    cluster.client().routing,
+    routing,
+    router,
     async ({ operations }) => {
       if (operations.includes(4)) throw new SynodError('permission-denied', 'not 4');
       // The shard stops early, as it does with large values.
@@ -78,7 +80,9 @@ it('a forbidden call does not fail or reorder the other calls of its batch', asy
       return operations.slice(0, 2);
     },
   );
-  const calls = [0, 1, 2, 3, 4, 5].map((call) => batcher.run(Buffer.from('k'), call, 1, 1e6).catch(() => 'denied'));
+  const calls = [0, 1, 2, 3, 4, 5].map((call) =>
+    batcher.run(Buffer.from('k'), call, 1, callWithin(cluster.time, 1e6)).catch(() => 'denied'),
+  );
   expect(await cluster.time.until(Promise.all(calls))).toEqual([0, 1, 2, 3, 'denied', 5]);
   expect(ran).toEqual([0, 1, 2, 3, 5]);
 });

@@ -14,9 +14,8 @@ import {
   storeStateOf,
   StoreView,
 } from '@synod/metadata';
-import { type Cancel, type Log, type Random, SynodError, type Timers } from '@synod/runtime';
+import { type Cancel, type Log, type Random, SynodError, type Target, type Timers } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
-import type { Target } from './failover-client';
 
 /** The client's view of the cluster: nodes, shards, and the probable leader of each shard. All information may be outdated. */
 export class Routing {

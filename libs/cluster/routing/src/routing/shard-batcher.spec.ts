@@ -1,3 +1,4 @@
+import { callWithin } from '@synod/runtime';
 import { type Batch, type SendBatch, ShardBatcher } from './shard-batcher';
 import { MemoryCluster } from '../testing/memory-cluster';
 
@@ -7,15 +8,15 @@ const TIMEOUT_US = 1_000_000;
 async function batcherWith(send: SendBatch<string, string>) {
   const cluster = new MemoryCluster(1);
   const { time } = cluster;
-  const { routing } = cluster.client();
+  const { routing, router } = cluster.client();
   await time.until(routing.ready());
   const sent: Batch<string>[] = [];
-  const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, async (batch) => {
+  const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, router, async (batch) => {
     sent.push(batch);
     await new Promise<void>((resolve) => time.after(100_000, resolve));
     return send(batch);
   });
-  const run = (key: string, size = 1) => batcher.run(Buffer.from(key), key, size, TIMEOUT_US);
+  const run = (key: string, size = 1) => batcher.run(Buffer.from(key), key, size, callWithin(time, TIMEOUT_US));
   return { time, sent, run, lists: () => sent.map(({ operations }) => operations.join('')) };
 }
 
@@ -56,11 +57,11 @@ describe('a call to an idle shard while another shard has a batch in flight', ()
   ])('$rule', async ({ calls, answerUs, sentUs }) => {
     const cluster = new MemoryCluster(2);
     const { time } = cluster;
-    const { routing } = cluster.client();
+    const { routing, router } = cluster.client();
     await time.until(routing.ready());
     const startUs = time.monotonicUs();
     const sent: number[] = [];
-    const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, ({ operations }) => {
+    const batcher = new ShardBatcher<string, string>(cluster.ports('client:1'), routing, router, ({ operations }) => {
       sent.push(time.monotonicUs() - startUs);
       return new Promise((resolve) => time.after(answerUs, () => resolve(operations)));
     });
@@ -70,7 +71,7 @@ describe('a call to an idle shard while another shard has a batch in flight', ()
         keys.find((key) => routing.shardOf(key) === shard)!,
         '',
         1,
-        TIMEOUT_US,
+        callWithin(time, TIMEOUT_US),
       );
     const first = Array.from({ length: calls }, () => run(0));
     await time.advance(1_000);

@@ -1,7 +1,20 @@
 import { BATCH_OPERATIONS_MAX } from '@synod/messages';
-import { type Clock, SynodError, type Timers, type Traced, type Tracer } from '@synod/runtime';
+import {
+  abortError,
+  type Call,
+  type Cancel,
+  type Clock,
+  type Delivery,
+  gaveUp,
+  onAbort,
+  SynodError,
+  type Timers,
+  type Traced,
+  type Tracer,
+} from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { Routing } from './routing';
+import type { ShardRouter } from './shard-router';
 import { Waves } from './waves';
 
 /** Operations that travel to a shard in one request. */
@@ -10,19 +23,29 @@ export interface Batch<Op> {
   readonly operations: readonly Op[];
   /** Whether the shard should wait for locked keys instead of answering `locked` immediately. */
   readonly wait: boolean;
-  readonly timeoutUs: number;
+  /** Limit of the request, which is the latest deadline of its operations. */
+  readonly call: Call;
+  readonly delivery: Delivery;
 }
 
 /** Sends a batch and returns its results in order. If there are fewer results than operations, the remaining operations did not run. */
 export type SendBatch<Op, Result> = (batch: Batch<Op>) => Promise<readonly (Result | 'locked')[]>;
 
-interface Call<Op, Result> extends Traced {
+/** Operation of one caller, from the call until its result. */
+interface Entry<Op, Result> extends Traced {
+  readonly shard: ShardId;
   readonly key: Buffer;
   readonly operation: Op;
   readonly bytes: number;
-  readonly deadlineUs: number;
+  readonly call: Call;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: unknown) => void;
+  cancelAbort: Cancel | undefined;
+  /** Progress of the request that carries the operation; undefined while the operation is queued. */
+  delivery: Delivery | undefined;
+  /** Whether the shard has answered that the key is locked. */
+  wasLocked: boolean;
+  hasEnded: boolean;
 }
 
 /** Queue identifier: either a shard number, or a locked key that has its own queue. */
@@ -40,92 +63,139 @@ const CALL_BYTES = 256;
  */
 const BUSY_CALLS = 32;
 
+const UNSENT = { inDoubt: false };
+
 /**
  * Collects single-key operations into batches. Each shard has one queue and at most one batch in flight, so batches grow with the load. A
  * locked key gets its own queue, so it does not delay other keys.
+ *
+ * Each call ends at its own deadline or abort, whatever becomes of its batch. Its operation is then not sent any more, unless a copy of the
+ * batch may already have run (invariant `ended-calls-send-nothing`).
  */
 export class ShardBatcher<Op, Result> {
-  private readonly queues = new Map<QueueName, Call<Op, Result>[]>();
+  private readonly queues = new Map<QueueName, Entry<Op, Result>[]>();
+  /** Operations that have left their queues, by request. */
+  private readonly sent = new Set<readonly Entry<Op, Result>[]>();
   private readonly waves: Waves;
   private pendingBytes = 0;
   private pendingCalls = 0;
+  /** One timer for all deadlines. It stays set after its call has ended, so that most calls set no timer. */
+  private alarm: { readonly atUs: number; readonly cancel: Cancel } | undefined;
 
   constructor(
     private readonly ports: { readonly clock: Clock; readonly timers: Timers; readonly tracer?: Tracer | undefined },
     private readonly routing: Routing,
+    private readonly router: Pick<ShardRouter, 'ready' | 'closed'>,
     private readonly send: SendBatch<Op, Result>,
     /** Reports whether an operation needs free disk space. */
     private readonly addsData: (operation: Op) => boolean = () => false,
   ) {
     this.waves = new Waves(ports.timers);
+    onAbort(router.closed, () => this.alarm?.cancel());
   }
 
   /**
    * Queues an operation for its shard's next batch.
    * @param size total size of the key and values, in bytes
-   * @param timeoutUs time limit for the operation. Once a batch is sent, all its operations share the latest of their deadlines.
+   * @param call call with a time limit
    */
-  run(key: Buffer, operation: Op, size: number, timeoutUs: number): Promise<Result> {
-    const { routing } = this;
-    if (routing.cluster === undefined) return routing.ready().then(() => this.run(key, operation, size, timeoutUs));
+  run(key: Buffer, operation: Op, size: number, call: Call): Promise<Result> {
+    const { routing, router } = this;
+    if (routing.cluster === undefined) return router.ready({ call }).then(() => this.run(key, operation, size, call));
     return new Promise((resolve, reject) => {
+      const { signal } = call;
+      signal?.throwIfAborted();
       const bytes = size + CALL_BYTES;
       if (this.pendingBytes + bytes > PENDING_BYTES_MAX) throw tooManyCalls();
       const shard = routing.shardOf(key);
-      const deadlineUs = this.ports.clock.monotonicUs() + timeoutUs;
       this.pendingBytes += bytes;
       this.pendingCalls++;
       const span = this.ports.tracer?.active();
-      this.enqueue(shard, shard, { key, operation, bytes, deadlineUs, resolve, reject, span });
+      // prettier-ignore
+      const entry: Entry<Op, Result> = {
+        shard, key, operation, bytes, call, resolve, reject, span,
+        cancelAbort: undefined, delivery: undefined, wasLocked: false, hasEnded: false,
+      };
+      if (signal !== undefined)
+        entry.cancelAbort = onAbort(signal, () =>
+          this.end(entry)?.reject(abortError(signal, entry.delivery ?? UNSENT)),
+        );
+      this.setAlarm(call.deadlineUs);
+      this.enqueue(shard, entry);
     });
   }
 
-  private enqueue(name: QueueName, shard: ShardId, call: Call<Op, Result>): void {
+  private enqueue(name: QueueName, entry: Entry<Op, Result>): void {
     const queue = this.queues.get(name);
-    if (queue === undefined) void this.drain(name, shard, [call]);
-    else queue.push(call);
+    if (queue === undefined) void this.drain(name, entry.shard, [entry]);
+    else queue.push(entry);
   }
 
-  private async drain(name: QueueName, shard: ShardId, queue: Call<Op, Result>[]): Promise<void> {
+  private async drain(name: QueueName, shard: ShardId, queue: Entry<Op, Result>[]): Promise<void> {
     this.queues.set(name, queue);
     const locked = name !== shard;
-    const send = (): Promise<Call<Op, Result>[]> => this.exchange(shard, takeBatch(queue), locked);
+    const send = async (): Promise<void> => {
+      const taken = takeBatch(queue);
+      this.sent.add(taken);
+      queue.unshift(...(await this.exchange(shard, taken, locked)));
+      this.sent.delete(taken);
+    };
     const inWaves = (): boolean => this.pendingCalls >= BUSY_CALLS && !locked;
     while (queue.length > 0) {
       // Let the other calls of this event-loop turn join the batch.
       if (!inWaves()) await new Promise<void>((resolve) => this.ports.timers.after(0, resolve));
-      queue.unshift(...(await (inWaves() ? this.waves.join(send) : send())));
+      await (inWaves() ? this.waves.join(send) : send());
     }
     this.queues.delete(name);
   }
 
   /**
    * Sends one batch and settles its calls.
-   * @returns the calls that the shard did not execute; they must be sent again
+   * @returns the operations that the shard did not execute; they must be sent again
    */
-  private async exchange(shard: ShardId, taken: Call<Op, Result>[], wait: boolean): Promise<Call<Op, Result>[]> {
+  private async exchange(shard: ShardId, taken: Entry<Op, Result>[], wait: boolean): Promise<Entry<Op, Result>[]> {
     const nowUs = this.ports.clock.monotonicUs();
-    const calls = taken.filter(({ deadlineUs }) => deadlineUs > nowUs);
-    for (const call of taken) if (call.deadlineUs <= nowUs) this.end(call).reject(timedOut(shard, call.key, wait));
-    if (calls.length === 0) return [];
-    const timeoutUs = calls.reduce((latest, { deadlineUs }) => Math.max(latest, deadlineUs), 0) - nowUs;
+    const entries = taken.filter((entry) => this.isLive(entry, nowUs));
+    if (entries.length === 0) return [];
+    let isWithdrawn = false;
+    const delivery: Delivery = {
+      inDoubt: false,
+      failure: undefined,
+      // The shard recognizes a repeat only if it is the same batch. A batch that cannot have run is formed anew, without the ended calls.
+      isWanted: () => {
+        const tryUs = this.ports.clock.monotonicUs();
+        const isLive = (entry: Entry<Op, Result>): boolean => this.isLive(entry, tryUs);
+        isWithdrawn = !(delivery.inDoubt ? entries.some(isLive) : entries.every(isLive));
+        return !isWithdrawn;
+      },
+    };
+    let deadlineUs = 0;
+    for (const entry of entries) {
+      entry.delivery = delivery;
+      deadlineUs = Math.max(deadlineUs, entry.call.deadlineUs);
+    }
     try {
-      const batch = { shard, operations: calls.map(({ operation }) => operation), wait, timeoutUs };
-      const results = await (this.ports.tracer?.shared(calls, this.send.bind(this, batch)) ?? this.send(batch));
+      const call = { deadlineUs, timeoutUs: deadlineUs - nowUs, signal: undefined };
+      const batch = { shard, operations: entries.map(({ operation }) => operation), wait, call, delivery };
+      const results = await (this.ports.tracer?.shared(entries, this.send.bind(this, batch)) ?? this.send(batch));
       results.forEach((result, index) => {
-        const call = calls[index] as Call<Op, Result>;
-        if (result === 'locked') this.enqueue(call.key.toString('latin1'), shard, call);
-        else this.end(call).resolve(result);
+        const entry = entries[index] as Entry<Op, Result>;
+        if (result !== 'locked') return this.end(entry)?.resolve(result);
+        entry.wasLocked = true;
+        this.enqueue(entry.key.toString('latin1'), entry);
       });
-      return calls.slice(results.length);
+      return entries.slice(results.length);
     } catch (error) {
+      if (isWithdrawn) return entries;
       const denied = error instanceof SynodError && (error.kind === 'permission-denied' || error.kind === 'disputed');
-      if (denied && calls.length > 1) return this.exchangeHalves(shard, calls, wait);
+      if (denied && entries.length > 1) return await this.exchangeHalves(shard, entries, wait);
       // A shard without space rejects a whole batch. The batch's deletions succeed when they travel alone.
       const isFull = error instanceof SynodError && error.kind === 'no-space';
-      const mayPass = ({ operation }: Call<Op, Result>): boolean => isFull && !this.addsData(operation);
-      for (const call of calls) if (!mayPass(call)) this.end(call).reject(error);
-      return calls.filter(mayPass);
+      const mayPass = ({ operation }: Entry<Op, Result>): boolean => isFull && !this.addsData(operation);
+      for (const entry of entries) if (!mayPass(entry)) this.end(entry)?.reject(error);
+      return entries.filter(mayPass);
+    } finally {
+      for (const entry of entries) entry.delivery = undefined;
     }
   }
 
@@ -133,16 +203,57 @@ export class ShardBatcher<Op, Result> {
    * Resends a batch in two halves after the shard has rejected one of its keys, so that only the calls for such keys fail. Resending is
    * safe, because a rejected batch has no effect.
    */
-  private async exchangeHalves(shard: ShardId, calls: Call<Op, Result>[], wait: boolean): Promise<Call<Op, Result>[]> {
-    const second = calls.splice(calls.length >>> 1);
-    const unsent = await this.exchange(shard, calls, wait);
-    return unsent.length > 0 ? [...unsent, ...second] : this.exchange(shard, second, wait);
+  private async exchangeHalves(
+    shard: ShardId,
+    entries: Entry<Op, Result>[],
+    wait: boolean,
+  ): Promise<Entry<Op, Result>[]> {
+    const half = entries.length >>> 1;
+    const unsent = await this.exchange(shard, entries.slice(0, half), wait);
+    return unsent.length > 0 ? [...unsent, ...entries.slice(half)] : this.exchange(shard, entries.slice(half), wait);
   }
 
-  private end(call: Call<Op, Result>): Call<Op, Result> {
-    this.pendingBytes -= call.bytes;
+  /** Reports whether the caller still waits. Fails the call if its deadline has passed. */
+  private isLive(entry: Entry<Op, Result>, nowUs: number): boolean {
+    if (entry.call.deadlineUs <= nowUs) this.end(entry)?.reject(timedOut(entry));
+    return !entry.hasEnded;
+  }
+
+  /** Ends a call. Returns undefined if the call had already ended. */
+  private end(entry: Entry<Op, Result>): Entry<Op, Result> | undefined {
+    if (entry.hasEnded) return undefined;
+    entry.hasEnded = true;
+    entry.cancelAbort?.();
+    this.pendingBytes -= entry.bytes;
     this.pendingCalls--;
-    return call;
+    return entry;
+  }
+
+  private setAlarm(atUs: number): void {
+    if (atUs >= (this.alarm?.atUs ?? Infinity) || this.router.closed.aborted) return;
+    this.alarm?.cancel();
+    const delayUs = Math.max(0, atUs - this.ports.clock.monotonicUs());
+    this.alarm = { atUs, cancel: this.ports.timers.after(delayUs, () => this.expire()) };
+  }
+
+  /** Fails the calls whose deadline has passed, and frees the queues of ended calls. */
+  private expire(): void {
+    this.alarm = undefined;
+    const nowUs = this.ports.clock.monotonicUs();
+    let nextUs = Infinity;
+    const isLive = (entry: Entry<Op, Result>): boolean => {
+      if (!this.isLive(entry, nowUs)) return false;
+      nextUs = Math.min(nextUs, entry.call.deadlineUs);
+      return true;
+    };
+    for (const entries of this.sent) entries.forEach(isLive);
+    for (const queue of this.queues.values()) {
+      let kept = 0;
+      for (const entry of queue) if (isLive(entry)) queue[kept++] = entry;
+      queue.length = kept;
+    }
+    // This method visits every call. A pause of 1 µs for each call keeps its share of the processor small.
+    this.setAlarm(Math.max(nextUs, nowUs + this.pendingCalls));
   }
 }
 
@@ -154,11 +265,14 @@ function takeBatch<T extends { readonly bytes: number }>(queue: T[]): T[] {
   return queue.splice(0, last < 0 ? queue.length : last + 1);
 }
 
-function timedOut(shard: ShardId, key: Buffer, locked: boolean): SynodError {
-  const cause = locked
-    ? `a transaction kept ${JSON.stringify(key.toString())} locked`
-    : `shard ${shard} was busy or down`;
-  return new SynodError('unavailable', `${cause} until the time limit; the call had no effect, try again`);
+function timedOut({ shard, key, call, delivery, wasLocked }: Entry<unknown, never>): SynodError {
+  const lock = `a transaction kept ${JSON.stringify(key.toString())} locked until the time limit`;
+  if (delivery?.inDoubt === true) {
+    const cause = wasLocked ? lock : gaveUp({ name: `shard ${shard}` }, call, delivery.failure).message;
+    return new SynodError('outcome-unknown', `${cause}; the call may have taken effect`);
+  }
+  if (wasLocked) return new SynodError('unavailable', `${lock}; the call had no effect, try again`);
+  return gaveUp({ name: `shard ${shard}` }, call, delivery?.failure);
 }
 
 function tooManyCalls(): SynodError {

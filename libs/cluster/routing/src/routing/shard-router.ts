@@ -1,5 +1,6 @@
 import { mutationBytes, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
-import type { ErrorResponse } from '@synod/runtime';
+import type { ClusterRecord } from '@synod/metadata';
+import { type Call, type Delivery, type ErrorResponse, orWithin, UNLIMITED, waitFor } from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from './routing';
@@ -8,8 +9,11 @@ import { FailoverClient } from './failover-client';
 export type StorageAnswer = Exclude<StorageResponse, ErrorResponse>;
 
 export interface ShardRequestOptions {
-  /** Time limit for the whole request, including the search for the leader. */
-  readonly timeoutUs: number;
+  /** Call on whose behalf the request is sent. */
+  readonly call?: Call | undefined;
+  /** Time limit for the whole request, including the search for the leader. A limit of `call` replaces it. */
+  readonly timeoutUs?: number;
+  readonly delivery?: Delivery;
 }
 
 const DEFAULT_TIMEOUT_US = 5_000_000;
@@ -38,17 +42,29 @@ export class ShardRouter {
    * @throws {SynodError} `outcome-unknown` if a write may have taken effect; `unavailable` or `overloaded` if no leader answered in time;
    * otherwise the error that the leader returned
    */
-  async request(shard: ShardId, request: StorageRequest, options?: ShardRequestOptions): Promise<StorageAnswer> {
-    const timeoutUs = options?.timeoutUs ?? DEFAULT_TIMEOUT_US;
+  async request(shard: ShardId, request: StorageRequest, options: ShardRequestOptions = {}): Promise<StorageAnswer> {
     const { routing, ports } = this;
     const target =
       request.kind === 'get-recent' ? routing.anyReplica(shard, ports.random.below(1 << 16)) : routing.shard(shard);
-    return this.failover.ask(target, request, {
-      timeoutUs,
+    return this.failover.ask(target, request, this.callOf(options), {
+      effect: onlyReads(request) ? 'read' : 'idempotent',
       tryTimeoutUs: TRY_TIMEOUT_US + TRY_US_PER_BYTE * writtenBytes(request),
-      idempotent: true,
-      readOnly: onlyReads(request),
+      delivery: options.delivery,
     });
+  }
+
+  /** Waits until the shards of the cluster are known. Unlike `Routing.ready`, the wait ends with its call and with `close`. */
+  async ready(options: ShardRequestOptions): Promise<ClusterRecord> {
+    const { routing, ports, closed } = this;
+    return (
+      routing.cluster ??
+      waitFor({ ...ports, closed }, this.callOf(options), routing.ready(), 'the start of the cluster')
+    );
+  }
+
+  /** Signal that aborts in `close`. */
+  get closed(): AbortSignal {
+    return this.failover.closed;
   }
 
   /** Returns the address of a shard's probable leader; undefined if it is unknown. */
@@ -58,6 +74,10 @@ export class ShardRouter {
 
   close(): void {
     this.failover.close();
+  }
+
+  private callOf({ call = UNLIMITED, timeoutUs = DEFAULT_TIMEOUT_US }: ShardRequestOptions): Call {
+    return orWithin(call, this.ports.clock, timeoutUs);
   }
 }
 

@@ -21,9 +21,9 @@ import {
 import { type Random, serveRequests, silentLog, SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
-import { StoreClient } from '../store-client';
 import { MemoryNetwork } from './memory-network';
 import { ShardDouble } from './shard-double';
+import { TestClient } from './test-client';
 
 const INFLIGHT_MAX = 1_000;
 
@@ -61,8 +61,8 @@ export class MemoryCluster {
     return { clock: time, timers: time, random: this.random(), transport: network.transport(address), log: silentLog };
   }
 
-  client(address = 'client:0'): StoreClient {
-    return new StoreClient(this.coordination, () => ORACLE_NODES, this.ports(address));
+  client(address = 'client:0'): TestClient {
+    return new TestClient(this.coordination, () => ORACLE_NODES, this.ports(address));
   }
 
   register(service: Service, nodeId: string, address: string): void {

@@ -4,11 +4,11 @@ import {
   type CoordinatorResponse,
   type Footprint,
 } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type Call, type FailoverRules, SynodError, type Target } from '@synod/runtime';
 import type { Decision, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from '../routing/routing';
-import { type AskOptions, FailoverClient, type Target } from '../routing/failover-client';
+import { FailoverClient } from '../routing/failover-client';
 
 /** Final outcome of a transaction attempt, as reported by a coordinator. */
 export interface AttemptOutcome {
@@ -44,25 +44,24 @@ export class Committer {
    * @throws {SynodError} `outcome-unknown` if the attempt may have committed; the caller must then ask for the result with `outcome`. Any
    * other error means that the commit did not start.
    */
-  commit(attempt: TxnAttempt, footprint: Footprint, timeoutUs: number): Promise<AttemptOutcome> {
-    const options = { timeoutUs, tryTimeoutUs: COMMIT_TRY_US, idempotent: false };
-    return this.ask({ kind: 'commit', attempt, ...footprint }, options);
+  commit(attempt: TxnAttempt, footprint: Footprint, call: Call): Promise<AttemptOutcome> {
+    return this.ask({ kind: 'commit', attempt, ...footprint }, call, { effect: 'once', tryTimeoutUs: COMMIT_TRY_US });
   }
 
   /**
    * Returns the final outcome of a transaction attempt. Aborts the attempt if it has no decision yet. Asks one coordinator after another.
    * @throws {SynodError} `outcome-unknown`, `unavailable` or `overloaded` if no coordinator returned the outcome in time
    */
-  outcome(txn: TxnHandle, attempt: number, timeoutUs: number): Promise<AttemptOutcome> {
-    return this.ask({ kind: 'outcome', txn, attempt }, { timeoutUs, tryTimeoutUs: OUTCOME_TRY_US, idempotent: true });
+  outcome(txn: TxnHandle, attempt: number, call: Call): Promise<AttemptOutcome> {
+    return this.ask({ kind: 'outcome', txn, attempt }, call, { effect: 'idempotent', tryTimeoutUs: OUTCOME_TRY_US });
   }
 
   close(): void {
     this.failover.close();
   }
 
-  private async ask(request: CoordinatorRequest, options: AskOptions): Promise<AttemptOutcome> {
-    const answer = await this.failover.ask(this.coordinators, request, options);
+  private async ask(request: CoordinatorRequest, call: Call, rules: FailoverRules): Promise<AttemptOutcome> {
+    const answer = await this.failover.ask(this.coordinators, request, call, rules);
     if (answer.kind === 'outcome') return answer;
     throw new SynodError('outcome-unknown', `a coordinator answered ${request.kind} with ${answer.kind}`);
   }

@@ -1,5 +1,5 @@
 import type { Footprint } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { type Call, SynodError } from '@synod/runtime';
 import type { Decision, TxnAttempt } from '@synod/two-phase-commit';
 import type { AttemptOutcome } from './committer';
 import type { ShardRouter, StorageAnswer } from '../routing/shard-router';
@@ -12,17 +12,17 @@ export async function commitAtAnchor(
   router: ShardRouter,
   attempt: TxnAttempt,
   footprint: Footprint,
-  timeoutUs: number,
+  call: Call,
 ): Promise<AttemptOutcome> {
   const shard = attempt.txn.anchor;
   const request = { kind: 'commit-one-phase', shard, attempt, alone: true, afterTs: 0n, ...footprint } as const;
-  const answer = await router.request(shard, request, { timeoutUs });
+  const answer = await router.request(shard, request, { call });
   if (answer.kind !== 'conflict') return outcomeOf(decisionIn(answer), 'recovery aborted the transaction');
   const proposal = { state: 'aborted', attempt: attempt.attempt } as const;
   if (answer.final) return outcomeOf(proposal, answer.reason);
   // Invariant `unlogged-refusal-is-final`: a delayed copy of the request could still commit, so the abort needs a record.
   try {
-    const decided = await router.request(shard, { kind: 'decide', shard, txn: attempt.txn, proposal });
+    const decided = await router.request(shard, { kind: 'decide', shard, txn: attempt.txn, proposal }, { call });
     return outcomeOf(decisionIn(decided), answer.reason);
   } catch (error) {
     throw error instanceof SynodError ? new SynodError('outcome-unknown', error.message, { cause: error }) : error;

@@ -26,6 +26,9 @@ export interface OneShotResult {
   readonly gets: readonly { readonly key: Bytes; readonly value: Buffer | undefined }[];
 }
 
+/** Number of operations that run together at first. */
+const FIRST_STEP = 32;
+
 /**
  * Converts a one-shot transaction into a transaction function.
  * @throws {SynodError} `invalid-argument` with the name of the invalid field. Both branches are validated, whichever one runs.
@@ -44,11 +47,17 @@ export function oneShot({
   return async (transaction) => {
     const values = await transaction.getMany(conditions.map(({ key }) => key));
     const succeeded = conditions.every((condition, index) => holds(condition, values[index]));
-    const results = await Promise.all((succeeded ? then : otherwise).map((operation) => run(transaction, operation)));
-    const gets = results.flat();
-    const bytes = gets.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
-    if (bytes > TRANSACTION_BYTES_MAX)
-      throw invalid(`the gets return ${bytes} bytes: at most ${TRANSACTION_BYTES_MAX}`);
+    const operations = succeeded ? then : otherwise;
+    const gets: OneShotResult['gets'][number][] = [];
+    let bytes = 0;
+    // The steps grow, so that few round trips are needed, and a result that is too large is refused before all of it is read.
+    for (let start = 0, end = FIRST_STEP; start < operations.length; start = end, end *= 4) {
+      const step = (await Promise.all(operations.slice(start, end).map((each) => run(transaction, each)))).flat();
+      gets.push(...step);
+      bytes += step.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+      if (bytes > TRANSACTION_BYTES_MAX)
+        throw invalid(`the gets return ${bytes} bytes or more: at most ${TRANSACTION_BYTES_MAX}`);
+    }
     return { succeeded, gets };
   };
 }

@@ -4,7 +4,7 @@ import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Routing } from '../routing/routing';
 import { scanShards } from '../key-value/scan';
 import type { ScanRange } from '../key-value/scan-range';
-import type { ShardRouter } from '../routing/shard-router';
+import type { ShardRequestOptions, ShardRouter } from '../routing/shard-router';
 
 /** Value of a key at a timestamp, with the timestamp of its last change. */
 export interface VersionedValue {
@@ -26,8 +26,8 @@ export class SnapshotReader {
    * @returns the values in the order of `keys`
    * @throws {SynodError} `unavailable`, `overloaded`
    */
-  async read(keys: readonly Buffer[], readTs: Timestamp, timeoutUs: number): Promise<VersionedValue[]> {
-    await this.routing.ready();
+  async read(keys: readonly Buffer[], readTs: Timestamp, options: ShardRequestOptions): Promise<VersionedValue[]> {
+    await this.router.ready(options);
     const byShard = new Map<ShardId, number[]>();
     keys.forEach((key, index) => {
       const shard = this.routing.shardOf(key);
@@ -39,7 +39,7 @@ export class SnapshotReader {
     await Promise.all(
       [...byShard].map(async ([shard, indexes]) => {
         const asked = indexes.map((index) => keys[index] as Buffer);
-        const values = await this.readShard(shard, asked, readTs, timeoutUs);
+        const values = await this.readShard(shard, asked, readTs, options);
         indexes.forEach((index, position) => (found[index] = values[position] as VersionedValue));
       }),
     );
@@ -51,19 +51,19 @@ export class SnapshotReader {
     range: ScanRange,
     limit: number,
     readTs: Timestamp,
-    timeoutUs: number,
+    options: ShardRequestOptions,
   ): Promise<{ rows: Row[]; more: boolean }> {
-    const { shardCount } = await this.routing.ready();
-    return scanShards(this.router, shardCount, range, { limit, readTs, timeoutUs });
+    const { shardCount } = await this.router.ready(options);
+    return scanShards(this.router, shardCount, range, { ...options, limit, readTs });
   }
 
   private async readShard(
     shard: ShardId,
     keys: Buffer[],
     readTs: Timestamp,
-    timeoutUs: number,
+    options: ShardRequestOptions,
   ): Promise<readonly VersionedValue[]> {
-    const answer = await this.router.request(shard, { kind: 'read', shard, keys, readTs }, { timeoutUs });
+    const answer = await this.router.request(shard, { kind: 'read', shard, keys, readTs }, options);
     if (answer.kind === 'read' && answer.values.length === keys.length) return answer.values;
     throw new SynodError('corrupt', `shard ${shard} answered a read of ${keys.length} keys with ${answer.kind}`);
   }

@@ -4,7 +4,7 @@ import { MemoryCluster } from '../testing/memory-cluster';
 import { serveMemoryCoordinator } from '../testing/memory-coordinator';
 import { oneShot } from './one-shot';
 import { OutcomeUnknownError } from './outcome-unknown-error';
-import type { StoreClient } from '../store-client';
+import type { TestClient } from '../testing/test-client';
 import { TransactionClient } from './transaction-client';
 
 const COORDINATOR = '/synod.txn.v1.TransactionCoordinator/Exchange';
@@ -41,7 +41,7 @@ function bench() {
   return { cluster, client, sent, road };
 }
 
-const add = (client: StoreClient, key: string, amount: number): Promise<number> =>
+const add = (client: TestClient, key: string, amount: number): Promise<number> =>
   client.transaction(async (transaction) => {
     const sum = Number((await transaction.get(key))?.toString() ?? 0) + amount;
     transaction.put(key, String(sum));

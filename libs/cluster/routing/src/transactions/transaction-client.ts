@@ -1,9 +1,8 @@
 import { ownedTxnId } from '@synod/access';
 import { invariant } from '@synod/invariant';
 import { checkTransaction, type Footprint, type Write } from '@synod/messages';
-import { SynodError } from '@synod/runtime';
+import { Backoff, type Call, callWithin, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
-import { Backoff } from '../routing/backoff';
 import type { AttemptOutcome, Committer } from './committer';
 import { commitAtAnchor } from './one-shard-commit';
 import { OutcomeUnknownError } from './outcome-unknown-error';
@@ -14,13 +13,15 @@ import type { ShardRouter } from '../routing/shard-router';
 import type { SnapshotHold, SnapshotHolds } from '../snapshot-holds';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from '../timestamp-client';
-import { BufferedTransaction, type Transaction } from './transaction';
+import { BufferedTransaction } from './transaction';
 import { type Cost, Waves } from '../routing/waves';
 
 export interface TransactionOptions {
   /** Maximum number of attempts; 100 by default. */
-  readonly maxAttempts?: number;
-  /** Overall timeout, including retries; 30 s by default. */
+  readonly maxAttempts?: number | undefined;
+  /** Call that runs the transaction. Its time limit replaces `timeoutUs` and `settleUs`, and also ends the wait for the function. */
+  readonly call?: Call;
+  /** Time limit for all attempts, up to the last commit request; 30 s by default. */
   readonly timeoutUs?: number;
   /** Timeout for querying a transaction's outcome after a lost commit response; 30 s by default. */
   readonly settleUs?: number;
@@ -97,27 +98,29 @@ export class TransactionClient {
    * @throws {SynodError} `conflict`, `unavailable`, `overloaded`, `expired` or `invalid-argument`; nothing was written in these cases
    */
   async run<T>(
-    work: (transaction: Transaction) => Promise<T>,
+    work: (transaction: BufferedTransaction) => Promise<T>,
     options: TransactionOptions = {},
   ): Promise<Committed<T>> {
     this.running++;
     try {
-      const deadlineUs = this.ports.clock.monotonicUs() + (options.timeoutUs ?? DEFAULTS.timeoutUs);
-      const beginTs = await this.nextTimestamp();
-      return await this.parts.holds.during(beginTs, (hold) => this.runAttempts(work, options, hold, deadlineUs));
+      const { call = UNLIMITED, timeoutUs = DEFAULTS.timeoutUs } = options;
+      const limited = orWithin(call, this.ports.clock, timeoutUs);
+      const beginTs = await this.nextTimestamp(call);
+      return await this.parts.holds.during(beginTs, (hold) => this.runAttempts(work, options, hold, limited));
     } finally {
       this.running--;
     }
   }
 
   private async runAttempts<T>(
-    work: (transaction: Transaction) => Promise<T>,
+    work: (transaction: BufferedTransaction) => Promise<T>,
     options: TransactionOptions,
     hold: SnapshotHold,
-    deadlineUs: number,
+    limited: Call,
   ): Promise<Committed<T>> {
-    const { maxAttempts, settleUs } = { ...DEFAULTS, ...options };
-    const { clock, random } = this.ports;
+    const { call = UNLIMITED, maxAttempts = DEFAULTS.maxAttempts, settleUs = DEFAULTS.settleUs } = options;
+    const { closed } = this.parts.router;
+    const { clock, timers, random } = this.ports;
     const lineage: Lineage = {
       id: datedTxnId(hold.ts, random.bytes(4).toString('hex')),
       owner: options.owner,
@@ -125,10 +128,10 @@ export class TransactionClient {
       anchor: undefined,
       settled: 0,
     };
-    const backoff = new Backoff(this.ports, CONFLICT_PAUSE_MIN_US, CONFLICT_PAUSE_MAX_US);
+    const backoff = new Backoff({ clock, timers, random, closed }, CONFLICT_PAUSE_MIN_US, CONFLICT_PAUSE_MAX_US);
     for (let attempt = 1; ; attempt++) {
-      const readTs = attempt === 1 ? hold.ts : await this.nextTimestamp();
-      const { value, footprint } = await this.attempt(work, readTs, deadlineUs - clock.monotonicUs());
+      const readTs = attempt === 1 ? hold.ts : await this.nextTimestamp(call);
+      const { value, footprint } = await this.attempt(work, readTs, call, limited.deadlineUs - clock.monotonicUs());
       const { writes } = footprint;
       // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
       if (writes.length === 0) return { value, ts: readTs, attempts: attempt, settled: lineage.settled };
@@ -138,22 +141,22 @@ export class TransactionClient {
           'expired',
           'the transaction has outlived its snapshot, and nothing was written; run it again',
         );
-      const named = await this.name(lineage, attempt, writes);
+      const named = await this.name(lineage, attempt, writes, limited);
       checkTransaction({ attempt: named, ...footprint });
-      const commitUs = Math.max(0, deadlineUs - clock.monotonicUs());
-      const ended = await this.paced(() => this.commit(lineage, named, footprint, { commitUs, settleUs }), 'costly');
+      const settling = (): Call => orWithin(call, clock, settleUs);
+      const ended = await this.paced(() => this.commit(lineage, named, footprint, limited, settling), 'costly');
       if (ended.outcome.state === 'committed') {
         // The owner may commit under the same id, so a foreign attempt is bad input and must not stop a coordinator.
         if (lineage.owner !== undefined && ended.outcome.attempt !== attempt) throw idReused();
         invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${lineage.id}: ${attempt}`);
         return { value, ts: ended.outcome.commitTs, attempts: attempt, settled: lineage.settled, txn: named.txn };
       }
-      const leftUs = deadlineUs - clock.monotonicUs();
-      if (attempt >= maxAttempts || leftUs <= 0) throw aborted(ended, attempt);
+      if (attempt >= maxAttempts) throw aborted(ended, attempt);
       // Paused transactions do not make the client busy. Waves would only slow down the few that hold a contended key.
       this.running--;
-      await backoff.pause(leftUs);
+      await backoff.pause(limited);
       this.running++;
+      if (clock.monotonicUs() >= limited.deadlineUs) throw aborted(ended, attempt);
     }
   }
 
@@ -163,12 +166,12 @@ export class TransactionClient {
    * @throws {SynodError} `invalid-argument` if `at` lies in the future; `expired` if `at` is too old; `failed-precondition` if `work` writes
    */
   async read<T>(
-    work: (transaction: Transaction) => Promise<T>,
+    work: (transaction: BufferedTransaction) => Promise<T>,
     at?: Timestamp,
-    timeoutUs: number = DEFAULTS.timeoutUs,
+    { call = UNLIMITED, timeoutUs = DEFAULTS.timeoutUs }: Pick<TransactionOptions, 'call' | 'timeoutUs'> = {},
   ): Promise<Committed<T>> {
-    const ts = await readTimestamp(this.parts.timestamps, at, 'the read timestamp');
-    const { value, footprint } = await this.parts.holds.during(ts, () => this.attempt(work, ts, timeoutUs));
+    const ts = await readTimestamp(this.parts.timestamps, at, 'the read timestamp', call);
+    const { value, footprint } = await this.parts.holds.during(ts, () => this.attempt(work, ts, call, timeoutUs));
     if (footprint.writes.length === 0) return { value, ts, attempts: 1, settled: 0 };
     throw new SynodError('failed-precondition', 'a read-only transaction cannot write; nothing was written');
   }
@@ -178,24 +181,30 @@ export class TransactionClient {
    * @throws {SynodError} `expired` if the store has forgotten the outcome; another kind if no coordinator returned the outcome in time
    */
   outcome(txn: TxnHandle, attempt: number, timeoutUs: number = DEFAULTS.settleUs): Promise<AttemptOutcome> {
-    return this.parts.committer.outcome(txn, attempt, timeoutUs);
+    return this.parts.committer.outcome(txn, attempt, callWithin(this.ports.clock, timeoutUs));
   }
 
+  /** @param timeoutUs time limit for each read, if the call has no limit */
   private async attempt<T>(
-    work: (transaction: Transaction) => Promise<T>,
+    work: (transaction: BufferedTransaction) => Promise<T>,
     readTs: Timestamp,
+    call: Call,
     timeoutUs: number,
   ): Promise<{ value: T; footprint: Footprint }> {
-    const transaction = new BufferedTransaction(this.reader, readTs, timeoutUs);
+    const transaction = new BufferedTransaction(this.reader, readTs, { call, timeoutUs });
     try {
-      return { value: await work(transaction), footprint: transaction.footprint() };
+      call.signal?.throwIfAborted();
+      const { clock, timers } = this.ports;
+      const ports = { clock, timers, closed: this.parts.router.closed };
+      const value = await waitFor(ports, call, Promise.resolve(work(transaction)), "the transaction's function");
+      return { value, footprint: transaction.footprint() };
     } finally {
       transaction.end();
     }
   }
 
-  private nextTimestamp(): Promise<Timestamp> {
-    return this.paced(() => this.parts.timestamps.next());
+  private nextTimestamp(call: Call): Promise<Timestamp> {
+    return this.paced(() => this.parts.timestamps.nextFor(call));
   }
 
   /** Sends a request. If many transactions are running, delays the request and sends it in a batch with others. */
@@ -208,17 +217,17 @@ export class TransactionClient {
     return [...writes, ...reads].every(({ key }) => atAnchor(key)) && ranges.every(({ start }) => atAnchor(start));
   }
 
-  private async name(lineage: Lineage, attempt: number, writes: readonly Write[]): Promise<TxnAttempt> {
-    await this.parts.routing.ready();
+  private async name(lineage: Lineage, attempt: number, writes: readonly Write[], call: Call): Promise<TxnAttempt> {
+    await this.parts.router.ready({ call });
     const [smallest] = writes as readonly [Write];
     lineage.anchor ??= this.parts.routing.shardOf(smallest.key);
-    if (this.ports.tokens !== undefined) this.user ??= await this.identify(lineage.anchor);
+    if (this.ports.tokens !== undefined) this.user ??= await this.identify(lineage.anchor, call);
     const id = ownedTxnId(lineage.id, lineage.owner ?? this.user);
     return { txn: { id, anchor: lineage.anchor }, attempt, priority: lineage.priority };
   }
 
-  private async identify(shard: ShardId): Promise<string | undefined> {
-    const answer = await this.parts.router.request(shard, { kind: 'identify', shard });
+  private async identify(shard: ShardId, call: Call): Promise<string | undefined> {
+    const answer = await this.parts.router.request(shard, { kind: 'identify', shard }, { call });
     if (answer.kind === 'identity') return answer.user;
     throw new SynodError('corrupt', `shard ${shard} answered identify with ${answer.kind}`);
   }
@@ -231,25 +240,26 @@ export class TransactionClient {
     lineage: Lineage,
     attempt: TxnAttempt,
     footprint: Footprint,
-    { commitUs, settleUs }: { readonly commitUs: number; readonly settleUs: number },
+    call: Call,
+    settling: () => Call,
   ): Promise<AttemptOutcome> {
     try {
       if (this.staysAtAnchor(attempt.txn, footprint))
-        return await commitAtAnchor(this.parts.router, attempt, footprint, commitUs);
-      return await this.parts.committer.commit(attempt, footprint, commitUs);
+        return await commitAtAnchor(this.parts.router, attempt, footprint, call);
+      return await this.parts.committer.commit(attempt, footprint, call);
     } catch (error) {
       // Invariant `unknown-is-never-reported-as-aborted`: if the transaction may have committed, ask for its outcome instead of running it
       // again.
       if (!(error instanceof SynodError) || error.kind !== 'outcome-unknown') throw error;
       lineage.settled++;
-      return await this.settle(attempt, settleUs, error);
+      return await this.settle(attempt, settling(), error);
     }
   }
 
-  private async settle(attempt: TxnAttempt, settleUs: number, lost: SynodError): Promise<AttemptOutcome> {
+  private async settle(attempt: TxnAttempt, call: Call, lost: SynodError): Promise<AttemptOutcome> {
     this.ports.log.debug('the answer to a commit was lost; asking for its outcome', { txn: attempt.txn.id });
     try {
-      return await this.outcome(attempt.txn, attempt.attempt, settleUs);
+      return await this.parts.committer.outcome(attempt.txn, attempt.attempt, call);
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       throw new OutcomeUnknownError(attempt.txn, attempt.attempt, lost);

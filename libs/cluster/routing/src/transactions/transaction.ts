@@ -10,6 +10,7 @@ import { compareBytes, successor, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, valueBytes, type Bytes } from '../limits';
 import { checkRangeTags, contains, limitOf, rangeOf, type RangeOptions } from '../key-value/scan-range';
+import type { ShardRequestOptions } from '../routing/shard-router';
 import type { SnapshotReader, VersionedValue } from './snapshot-reader';
 
 /** Page of a scan in a transaction. */
@@ -55,7 +56,7 @@ export class BufferedTransaction implements Transaction {
   constructor(
     private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,
     readonly readTs: Timestamp,
-    private readonly timeoutUs: number,
+    private readonly limits: ShardRequestOptions,
   ) {}
 
   async get(key: Bytes): Promise<Buffer | undefined> {
@@ -69,12 +70,12 @@ export class BufferedTransaction implements Transaction {
     return Promise.all(keys.map((key) => this.get(key)));
   }
 
-  async scan(options: RangeOptions): Promise<TransactionPage> {
+  /** @param own writes that the page shows. Pass the same `writes()` for all pages of an iteration. */
+  async scan(options: RangeOptions, own = this.writes()): Promise<TransactionPage> {
     this.checkOpen();
     const { readTs } = this;
     const range = rangeOf(options);
-    const own = [...this.buffered.values()];
-    const { rows: stored, more } = await this.reader.scan(range, limitOf(options), readTs, this.timeoutUs);
+    const { rows: stored, more } = await this.reader.scan(range, limitOf(options), readTs, this.limits);
     const after = more ? stored.at(-1)?.key : undefined;
     // Changes beyond this page are no conflict.
     const read = { start: range.start, end: after === undefined ? range.end : successor(after) };
@@ -94,6 +95,11 @@ export class BufferedTransaction implements Transaction {
     this.write({ key: keyBytes(key), value: undefined });
   }
 
+  /** Returns the writes so far. */
+  writes(): Write[] {
+    return [...this.buffered.values()];
+  }
+
   /** Makes all further reads and writes fail. */
   end(): void {
     this.ended = true;
@@ -104,7 +110,7 @@ export class BufferedTransaction implements Transaction {
    * @throws {SynodError} `invalid-argument` if a read-write transaction has scanned a range that spans several hash tags
    */
   footprint(): Footprint {
-    const writes = [...this.buffered.values()].sort(byKey);
+    const writes = this.writes().sort(byKey);
     if (writes.length > 0) checkRangeTags(this.ranges);
     return { reads: [...this.versions.values()], ranges: [...this.ranges], writes };
   }
@@ -132,7 +138,7 @@ export class BufferedTransaction implements Transaction {
   private sendRound(): Promise<VersionedValue[]> {
     const keys = this.round?.keys ?? [];
     this.round = undefined;
-    return this.reader.read(keys, this.readTs, this.timeoutUs);
+    return this.reader.read(keys, this.readTs, this.limits);
   }
 
   private checkOpen(): void {
@@ -143,7 +149,8 @@ export class BufferedTransaction implements Transaction {
     );
   }
 
-  private write(write: Write): void {
+  /** Buffers a write whose key and value are checked, and which the caller does not change afterwards. */
+  write(write: Write): void {
     this.checkOpen();
     const before = this.buffered.get(name(write.key));
     if (before === undefined) this.checkRoomForKey();

@@ -14,9 +14,11 @@ import {
   type Channels,
   type ClientStream,
   type NodeRole,
+  onAbort,
   type Span,
   type StreamHandler,
   SynodError,
+  systemTimers,
   type Tracer,
 } from '@synod/runtime';
 import { parseAddress } from '../address';
@@ -33,6 +35,11 @@ import type { ChannelTls } from '../tls/channel-tls';
 import type { TlsMaterial } from '../tls/tls-material';
 import { currentTraceId, TRACE_ID_KEY, TRACEPARENT_KEY } from '../trace';
 
+type TimedOptions = CallOptions & { readonly deadlineMs?: number };
+
+/** Longest time limit that a timer of Node can hold, about 24 days. A call with a longer limit is sent without one. */
+const DEADLINE_MS_MAX = 2 ** 31 - 1;
+
 const untouched = (bytes: Buffer): Buffer => bytes;
 
 /** Manages the connections to other nodes. A broken connection opens again automatically. */
@@ -40,6 +47,9 @@ export class GrpcChannels implements Channels {
   readonly limits: RpcLimits;
   private readonly clients = new Map<string, Client>();
   private readonly dialler: Http2Dialler;
+  /** Calls in progress. grpc-js keeps a connection open until its last call has ended, so `close` must cancel them. */
+  private readonly calls = new Set<ClientUnaryCall>();
+  private closed = false;
 
   /**
    * Creates a set of gRPC client channels.
@@ -87,9 +97,10 @@ export class GrpcChannels implements Channels {
     request: NoInfer<Request>,
     options: CallOptions & { readonly deadlineMs: number },
   ): Promise<Response> {
+    this.checkWanted(address, options);
     const bytes = encoded(method, request);
     const client = this.client(address, method.path, options.serverRole);
-    const deadline = Date.now() + options.deadlineMs;
+    const deadline = deadlineOf(options);
     const answer = await new Promise<Buffer>((resolve, reject) => {
       const call = client.makeUnaryRequest(
         method.path,
@@ -103,7 +114,7 @@ export class GrpcChannels implements Channels {
           else resolve(response ?? Buffer.alloc(0));
         },
       );
-      cancelOn(options.signal, call);
+      this.track(call, options.signal);
     });
     return decoded(method, answer, address);
   }
@@ -118,16 +129,16 @@ export class GrpcChannels implements Channels {
     request: NoInfer<Request>,
     options: CallOptions & { readonly deadlineMs?: number },
   ): AsyncGenerator<Response, void, undefined> {
-    const { deadlineMs = Infinity } = options;
+    this.checkWanted(address, options);
     const call = this.client(address, method.path).makeServerStreamRequest(
       method.path,
       untouched,
       untouched,
       encoded(method, request),
       requestMetadata(options),
-      { deadline: deadlineMs === Infinity ? Infinity : Date.now() + deadlineMs },
+      { deadline: deadlineOf(options) },
     );
-    cancelOn(options.signal, call);
+    this.track(call, options.signal);
     try {
       for await (const bytes of call) yield decoded(method, bytes as Buffer, address);
     } catch (error) {
@@ -144,8 +155,9 @@ export class GrpcChannels implements Channels {
     handler: StreamHandler<Response>,
     options: CallOptions = {},
   ): ClientStream<Request> {
+    if (this.closed) return closedStream(address, handler);
     const call = this.openBytes(address, method.path, requestMetadata(options));
-    cancelOn(options.signal, call);
+    this.track(call, options.signal);
     const queue = new OutgoingQueue(call, this.limits);
     let open = true;
     const end = (error: SynodError | undefined): void => {
@@ -196,6 +208,7 @@ export class GrpcChannels implements Channels {
     events: CallEvents,
     metadata: Readonly<Record<string, string>> = {},
   ): OutgoingCall {
+    this.checkWanted(address, {});
     if (this.engine === 'grpc-js')
       return new GrpcJsOutgoingCall(this.openBytes(address, path, Metadata.fromHttp2Headers(metadata)), events);
     return this.dialler.open(address, path, this.materialFor(path), events, metadata);
@@ -209,11 +222,31 @@ export class GrpcChannels implements Channels {
     return this.client(address, path).makeBidiStreamRequest(path, untouched, untouched, metadata);
   }
 
-  /** Closes every connection. Calls in progress fail. */
+  /** Closes every connection. Calls in progress fail, and so do later calls. */
   close(): void {
+    this.closed = true;
+    for (const call of this.calls) call.cancel();
     for (const client of new Set(this.clients.values())) client.close();
     this.clients.clear();
     this.dialler.close();
+  }
+
+  /** Throws `unavailable` instead of sending a call that has already ended. */
+  private checkWanted(address: string, { signal, deadlineMs = Infinity }: TimedOptions): void {
+    if (this.closed) throw notSent(address, 'the client is closed');
+    if (signal?.aborted === true) throw notSent(address, 'the call was aborted');
+    if (deadlineMs <= 0) throw notSent(address, 'the time limit had ended');
+  }
+
+  /** Cancels a call when its signal aborts or the channels close. */
+  private track(call: ClientUnaryCall, signal: AbortSignal | undefined): void {
+    if (signal?.aborted === true) return call.cancel();
+    const cancelAbort = onAbort(signal, () => call.cancel());
+    this.calls.add(call);
+    call.once('status', () => {
+      cancelAbort();
+      this.calls.delete(call);
+    });
   }
 
   private materialFor(path: string, serverRole?: NodeRole): TlsMaterial | undefined {
@@ -283,13 +316,18 @@ function requestMetadata({ metadata = {} }: CallOptions): Metadata {
   return all;
 }
 
-/** Cancels a call when a signal aborts. Removes the abort listener when the call ends, because many calls may share one signal. */
-function cancelOn(signal: AbortSignal | undefined, call: ClientUnaryCall): void {
-  if (signal === undefined) return;
-  const cancel = (): void => call.cancel();
-  if (signal.aborted) return cancel();
-  signal.addEventListener('abort', cancel, { once: true });
-  call.once('status', () => signal.removeEventListener('abort', cancel));
+function deadlineOf({ deadlineMs = Infinity }: TimedOptions): number {
+  return deadlineMs > DEADLINE_MS_MAX ? Infinity : Date.now() + Math.ceil(deadlineMs);
+}
+
+function notSent(address: string, reason: string): SynodError {
+  return new SynodError('unavailable', `nothing was sent to ${address}: ${reason}`);
+}
+
+/** Returns a stream that fails in the next turn, as a stream to a server that is down does. */
+function closedStream(address: string, handler: StreamHandler<never>): ClientStream<unknown> {
+  const close = systemTimers.after(0, () => handler.closed(notSent(address, 'the client is closed')));
+  return { send: () => false, close };
 }
 
 function kindOf({ idempotent = false }: CallOptions): CallKind {

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/runtime';
-import type { CallOptions } from './api/options';
+import type { CallOptions } from '../api/options';
 
 /**
  * Runs a call, and rejects early if its timeout expires or its signal is aborted.

@@ -1,8 +1,10 @@
 import path from 'node:path';
+import { MemoryCluster } from '@synod/routing/testing';
 import { formatAddress, GrpcChannels, GrpcServer, type ServiceHandlers } from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
 import { type JobRequest, jobSpec } from './job-request';
-import { MapReduceClient } from './mapreduce';
+import { MapReduceClient } from '../deprecated';
+import { Masters } from './masters';
 
 type Handlers = ServiceHandlers<'synod.mapreduce.v1.MapReduce'>;
 
@@ -204,33 +206,31 @@ it('the working folder is not read as a glob', () => {
 });
 
 it('a watch leaves silent masters, and finally reports that the job may still run', async () => {
-  jest.useFakeTimers();
-  cleanups.push(() => void jest.useRealTimers());
+  const cluster = new MemoryCluster();
   const channels = new GrpcChannels();
   const calls = jest.spyOn(channels, 'callServerStream').mockImplementation(async function* (...[, , , { signal }]) {
     yield await new Promise((_, reject) => signal?.addEventListener('abort', reject));
   });
-  const failure = new MapReduceClient(channels, () => ['m:1', 'm:2'])
+  const failure = new Masters({ ...cluster.ports('client:0'), channels }, () => ['m:1', 'm:2'])
     .watch('j')
     .next()
     .catch((error: unknown) => error);
-  await jest.runAllTimersAsync();
-  expect(await failure).toMatchObject({ kind: 'outcome-unknown' });
+  expect(await cluster.time.until(failure)).toMatchObject({ kind: 'outcome-unknown' });
   expect(calls.mock.calls.slice(0, 3).map(([address]) => address)).toEqual(['m:1', 'm:2', 'm:1']);
 });
 
 it.each(['unavailable', 'overloaded', 'already-exists'] as const)(
   'a lost submission stays unknown if its repeats fail with %s',
   async (kind) => {
-    jest.useFakeTimers();
-    cleanups.push(() => void jest.useRealTimers());
+    const cluster = new MemoryCluster();
     const channels = new GrpcChannels();
     jest
       .spyOn(channels, 'callUnary')
       .mockRejectedValueOnce(new SynodError('outcome-unknown', 'lost'))
       .mockRejectedValue(new SynodError(kind, 'no'));
-    const failure = new MapReduceClient(channels, () => ['m:1']).submit(request).catch((error: unknown) => error);
-    await jest.runAllTimersAsync();
-    expect(await failure).toMatchObject({ kind: 'outcome-unknown' });
+    const failure = new Masters({ ...cluster.ports('client:0'), channels }, () => ['m:1'])
+      .submit(request)
+      .catch((error: unknown) => error);
+    expect(await cluster.time.until(failure)).toMatchObject({ kind: 'outcome-unknown' });
   },
 );

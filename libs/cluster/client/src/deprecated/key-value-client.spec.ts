@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { DEFAULT_SETTINGS, settingsCodec, settingsKey } from '@synod/metadata';
-import type { StorageAnswer } from '../routing/shard-router';
-import { MemoryCluster } from '../testing/memory-cluster';
-import { serveMemoryCoordinator } from '../testing/memory-coordinator';
+import type { StorageAnswer } from '@synod/routing';
+import { MemoryCluster, ORACLE_NODES, serveMemoryCoordinator } from '@synod/routing/testing';
+import { SynodClient } from './synod-client';
 
 function bench(shardCount = 8) {
   const cluster = new MemoryCluster(shardCount);
   serveMemoryCoordinator(cluster, 'txn-coordinator-1', 'txn-coordinator-1:2700');
-  return { cluster, client: cluster.client() };
+  return { cluster, client: new SynodClient(cluster.coordination, () => ORACLE_NODES, cluster.ports('client:0')) };
 }
 
 const text = (rows: readonly { key: Buffer }[]): string[] => rows.map(({ key }) => key.toString());

@@ -1,0 +1,90 @@
+import { EtcdCoordination, underReplicated } from '@synod/metadata';
+import { type ClientPorts, dialCluster, type DialOptions, StoreClient } from '@synod/routing';
+import type { Call, Channels } from '@synod/runtime';
+import type { Synod } from './api/synod';
+import { Calls } from './calls';
+import { openCoordination } from './coordination';
+import { ClusterJobs } from './jobs/jobs';
+import { Masters } from './jobs/masters';
+import { StoredKeyValues } from './store/key-values';
+import { Transactions } from './store/transactions';
+
+/** Ports of a client. `connect` passes real ones, and the simulator its own. */
+export interface Ports extends ClientPorts {
+  readonly channels: Channels;
+}
+
+export interface ClientOptions {
+  /** Addresses of consensus members as `host:port`. */
+  readonly endpoints: readonly string[];
+  /** Connection to the consensus members; by default one without credentials. The client closes it. */
+  readonly etcd?: EtcdCoordination;
+  readonly cacheBytes?: number | undefined;
+  /** Number of rows that an iteration fetches at a time. No result depends on it. */
+  readonly pageRows?: number;
+  /** Closes the ports, as the last step of `close`. */
+  readonly release?: () => void | Promise<void>;
+}
+
+/** The public client, and the parts behind it. Synod's own tools use the parts for what only an operator needs. */
+export interface Client extends Synod {
+  readonly store: StoreClient;
+  readonly masters: Masters;
+  readonly etcd: EtcdCoordination;
+}
+
+const PAGE_ROWS = 1_000;
+
+/** Connects a client with real ports. Throws the errors of `dialCluster`. */
+export async function openClient(options: DialOptions, call?: Call): Promise<Client> {
+  const link = await dialCluster(options, call);
+  return createClient(link.ports, link);
+}
+
+/** Assembles a client. Its functions need no `this`, so an application may destructure it. */
+export function createClient(ports: Ports, options: ClientOptions): Client {
+  const { endpoints, cacheBytes, pageRows = PAGE_ROWS, release } = options;
+  const etcd = options.etcd ?? new EtcdCoordination(ports, { endpoints, identity: 'client' });
+  const calls = new Calls(ports.clock);
+  const store = new StoreClient(etcd, () => endpoints, ports, { cacheBytes });
+  const masters = new Masters(ports, () => store.routing.nodes('mapreduce-master').map(({ address }) => address));
+  const transactions = new Transactions(store.transactions, calls, pageRows);
+  const coordinating = openCoordination(ports, etcd, calls);
+
+  let closing: Promise<void> | undefined;
+  const closeParts = async (): Promise<void> => {
+    calls.close();
+    store.close();
+    masters.close();
+    // Releasing locks and leases needs the connections.
+    await coordinating.close();
+    etcd.close();
+    await release?.();
+  };
+  const close = (): Promise<void> => (closing ??= closeParts());
+
+  return {
+    kv: new StoredKeyValues(store, calls, pageRows),
+    locks: coordinating.locks,
+    coordination: coordinating.coordination,
+    jobs: new ClusterJobs(ports, masters, calls),
+    transaction: (work, options) => transactions.run(work, options),
+    snapshot: (work, options) => transactions.snapshot(work, options),
+    execute: (transaction, options) => transactions.execute(transaction, options),
+    status: async (options) => {
+      const { nodes, cluster, shards, store: state } = await store.status(calls.begin(options));
+      return {
+        nodes: nodes.map(({ service, nodeId: id, address }) => ({ service, id, address })),
+        shards: cluster.shardCount,
+        shardsWithLeader: shards.filter(({ leader }) => leader !== undefined).length,
+        shardsUnderReplicated: underReplicated(state).length,
+      };
+    },
+    metrics: () => ({ cache: store.recent.cache.metrics() }),
+    close,
+    [Symbol.asyncDispose]: close,
+    store,
+    masters,
+    etcd,
+  };
+}

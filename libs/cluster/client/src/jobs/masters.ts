@@ -1,0 +1,262 @@
+import { type mapreduceV1, serviceDefinition } from '@synod/messages';
+import {
+  type Call,
+  type CalledMethod,
+  callWithin,
+  type Channels,
+  type Effect,
+  Failover,
+  type FailoverPorts,
+  mayResend,
+  onAbort,
+  orWithin,
+  pause,
+  SynodError,
+  type Target,
+  UNLIMITED,
+  waitFor,
+} from '@synod/runtime';
+import {
+  type AttemptLog,
+  type AttemptSpan,
+  attemptSpanOf,
+  type BadRecord,
+  badRecordOf,
+  failureOf,
+  type JobProgress,
+  progressOf,
+  type TaskStatus,
+  taskStatus,
+} from './job-progress';
+import { type JobRequest, jobSpec } from './job-request';
+
+interface Rules {
+  readonly effect: Effect;
+  /** Time limit for the answer of one master, or for the next message of a stream. */
+  readonly tryTimeoutUs: number;
+  /** Time limit for finding another master after a failure, if the call has no limit. It allows for a standby master to take over. */
+  readonly patienceUs: number;
+}
+
+const READ: Rules = { effect: 'read', tryTimeoutUs: 10_000_000, patienceUs: 10_000_000 };
+/** Starting or stopping a job. The masters record request ids in their journal, and so detect a repeat. */
+const CHANGE: Rules = { effect: 'idempotent', tryTimeoutUs: 30_000_000, patienceUs: 10_000_000 };
+/** A healthy master sends an update every second, and a master can restart within the patience. */
+const WATCH: Rules = { effect: 'read', tryTimeoutUs: 5_000_000, patienceUs: 15_000_000 };
+/** The master may have to wait for a slow worker. */
+const LOGS: Rules = { ...READ, tryTimeoutUs: 60_000_000 };
+/** Pause before a stream that has broken is opened again. */
+const REOPEN_US = 100_000;
+
+/** Calls the MapReduce masters. Every call finds the leading master, and survives a change of leader. */
+export class Masters {
+  private readonly methods = serviceDefinition('synod.mapreduce.v1.MapReduce');
+  private readonly failover: Failover;
+  private readonly target: Target;
+
+  /** @param addresses returns the addresses of the running masters */
+  constructor(
+    private readonly ports: FailoverPorts & { readonly channels: Channels },
+    addresses: () => readonly string[],
+  ) {
+    this.failover = new Failover(ports);
+    this.target = { name: 'the MapReduce master', candidates: addresses, led: true, leader: undefined };
+  }
+
+  /** Ends all watches, and stops repeating calls. The jobs keep running. */
+  close(): void {
+    this.failover.close();
+  }
+
+  /**
+   * Submits a job, and returns the job's id.
+   * @throws {SynodError} `already-exists` if the output folder exists; `not-found` if there is no input; `unavailable` if no master
+   * answers; `outcome-unknown` if the job may be running
+   */
+  async submit(request: JobRequest, call = UNLIMITED): Promise<string> {
+    const submission = { requestId: this.requestId(), spec: jobSpec(request) };
+    const { jobId, leader } = await this.ask(this.methods.SubmitJob, submission, CHANGE, call);
+    // An unknown address may be out of this client's reach.
+    if (this.target.candidates().includes(leader)) this.target.leader = leader;
+    return jobId;
+  }
+
+  /** Restarts a failed or cancelled job. Returns the id of the new job, and a description of the work that will be repeated. */
+  retry(jobId: string, call = UNLIMITED): Promise<{ jobId: string; repeats: string }> {
+    return this.ask(this.methods.RetryJob, { requestId: this.requestId(), jobId }, CHANGE, call);
+  }
+
+  /** Cancels a job, unless the job has ended or is committing. Returns the state of the job. */
+  async cancel(jobId: string, call = UNLIMITED): Promise<JobProgress> {
+    return progressOf((await this.ask(this.methods.CancelJob, { jobId }, CHANGE, call)).job);
+  }
+
+  async job(jobId: string, call = UNLIMITED): Promise<JobProgress> {
+    return progressOf((await this.ask(this.methods.GetJob, { jobId }, READ, call)).job);
+  }
+
+  async tasks(jobId: string, call = UNLIMITED): Promise<TaskStatus[]> {
+    return (await this.ask(this.methods.GetJob, { jobId, withTasks: true }, READ, call)).tasks.map(taskStatus);
+  }
+
+  async skipped(jobId: string, call = UNLIMITED): Promise<BadRecord[]> {
+    return (await this.ask(this.methods.GetJob, { jobId, withSkipped: true }, READ, call)).skipped.map(badRecordOf);
+  }
+
+  /** Returns a consistent snapshot of a job's progress, its skipped records and the timeline of its attempts. */
+  async details(
+    jobId: string,
+    call = UNLIMITED,
+  ): Promise<{ job: JobProgress; skipped: BadRecord[]; timeline: AttemptSpan[] }> {
+    const request = { jobId, withSkipped: true, withTimeline: true };
+    const { job, skipped, timeline } = await this.ask(this.methods.GetJob, request, READ, call);
+    return { job: progressOf(job), skipped: skipped.map(badRecordOf), timeline: timeline.map(attemptSpanOf) };
+  }
+
+  /** Returns all running jobs and the most recent finished jobs, oldest first. */
+  async list(call = UNLIMITED): Promise<JobProgress[]> {
+    return (await this.ask(this.methods.ListJobs, {}, READ, call)).jobs.map(progressOf);
+  }
+
+  /**
+   * Yields a job's progress, at most once every 100 ms, until the job ends.
+   * @throws {SynodError} after the final update, if the job failed or was cancelled; `not-found` if no master knows the job;
+   * `unavailable` at the call's deadline; `outcome-unknown` if the watch fails for any other reason
+   */
+  async *watch(jobId: string, call = UNLIMITED): AsyncGenerator<JobProgress> {
+    let failed: mapreduceV1.Job__Output | null = null;
+    try {
+      // A master that shuts down may end the stream before the job ends.
+      while (failed === null) {
+        for await (const { job } of this.stream(this.methods.WatchJob, jobId, WATCH, call)) {
+          const progress = progressOf(job);
+          yield progress;
+          if (progress.state === 'succeeded') return;
+          if (progress.state !== 'failed' && progress.state !== 'cancelled') continue;
+          failed = job;
+          break;
+        }
+      }
+    } catch (cause) {
+      const hasEnded = call.signal?.aborted === true || this.ports.clock.monotonicUs() >= call.deadlineUs;
+      if (hasEnded || !(cause instanceof SynodError) || cause.kind === 'not-found') throw cause;
+      // A failed job can have the same kinds of error, and the caller would then submit the job again.
+      throw new SynodError('outcome-unknown', `job ${jobId} may still be running; ${cause.message}`, { cause });
+    }
+    throw failureOf(failed);
+  }
+
+  /** Yields the console output that a job has written so far, as one item per task attempt. */
+  async *logs(jobId: string, call = UNLIMITED): AsyncGenerator<AttemptLog> {
+    const seen = new Set<string>();
+    for await (const { log } of this.stream(this.methods.GetJobLogs, jobId, LOGS, call)) {
+      if (log === null || seen.has(log.attempt)) continue;
+      seen.add(log.attempt);
+      yield { ...log, droppedBytes: Number(log.droppedBytes) };
+    }
+  }
+
+  private requestId(): string {
+    return this.ports.random.bytes(16).toString('hex');
+  }
+
+  private ask<Request, Response>(
+    method: CalledMethod<Request, Response>,
+    request: NoInfer<Request>,
+    rules: Rules,
+    call: Call,
+  ): Promise<Response> {
+    return this.search(rules, call, (address) => {
+      const deadlineMs = this.tryOf(rules, call).timeoutUs / 1_000;
+      const options = {
+        deadlineMs,
+        idempotent: rules.effect === 'read',
+        metadata: this.metadata(),
+        signal: call.signal,
+      };
+      return this.ports.channels.callUnary(address, method, request, options);
+    });
+  }
+
+  /** Yields the messages of a stream. Starts the stream again at another master if the stream breaks or falls silent. */
+  private async *stream<Response>(
+    method: CalledMethod<{ jobId: string }, Response>,
+    jobId: string,
+    rules: Rules,
+    call: Call,
+  ): AsyncGenerator<Response> {
+    const { clock, timers, channels } = this.ports;
+    const waiting = { clock, timers, closed: this.failover.closed };
+    let end = new AbortController();
+    // The stream must also end while its reader does not ask for a message.
+    const cancels = [call.signal, waiting.closed].map((signal) => onAbort(signal, () => end.abort()));
+    try {
+      for (;;) {
+        const { first, next, token } = await this.search(rules, call, async (address) => {
+          end.abort();
+          end = new AbortController();
+          const metadata = this.metadata();
+          const options = { idempotent: true, metadata, signal: end.signal };
+          const messages = channels.callServerStream(address, method, { jobId }, options);
+          const next = () => waitFor(waiting, this.tryOf(rules, call), messages.next(), address);
+          return { first: await next(), next, token: metadata['token'] };
+        });
+        try {
+          for (let message = first; message.done !== true; message = await next()) yield message.value;
+          return;
+        } catch (error) {
+          if (!(error instanceof SynodError)) throw error;
+          const login = error.kind === 'unauthenticated' ? this.ports.tokens?.renewToken(token) : undefined;
+          const hasNewToken = login !== undefined && (await waitFor(waiting, call, login, 'a login')) !== token;
+          if (!hasNewToken && !mayResend(error, { idempotent: true })) throw error;
+          await pause(waiting, call, REOPEN_US);
+        }
+      }
+    } finally {
+      end.abort();
+      for (const cancel of cancels) cancel();
+    }
+  }
+
+  /** Returns the answer of the leading master. The default time limit starts again after the first failure, which may have used it up. */
+  private async search<T>(rules: Rules, call: Call, ask: (address: string) => Promise<T>): Promise<T> {
+    const { clock } = this.ports;
+    const search = { ...orWithin(call, clock, rules.patienceUs) };
+    let failures = 0;
+    try {
+      return await this.failover.run(this.target, search, rules, (address) =>
+        ask(address).catch((error: unknown) => {
+          if (failures++ === 0) search.deadlineUs = orWithin(call, clock, rules.patienceUs).deadlineUs;
+          throw error;
+        }),
+      );
+    } catch (cause) {
+      if (!(cause instanceof SynodError) || mayResend(cause, { idempotent: true }) || cause === call.signal?.reason)
+        throw cause;
+      // A refusal does not depend on which master has answered, so its message names none.
+      const parts = cause.message.split(': ').filter((part) => !this.target.candidates().includes(part));
+      throw new SynodError(cause.kind, parts.join(': '), { cause });
+    }
+  }
+
+  /** Returns the limits of one wait for a master. */
+  private tryOf({ tryTimeoutUs }: Rules, { deadlineUs, signal }: Call): Call {
+    const { clock } = this.ports;
+    return callWithin(clock, Math.max(0, Math.min(tryTimeoutUs, deadlineUs - clock.monotonicUs())), signal);
+  }
+
+  private metadata(): Readonly<Record<string, string>> {
+    const token = this.ports.tokens?.token;
+    return token === undefined ? {} : { token };
+  }
+}
+
+/** Waits for the end of a job. Returns its last state. */
+export async function lastOf<T>(states: AsyncIterable<T>, onProgress?: (progress: T) => void): Promise<T> {
+  let last: T | undefined;
+  for await (const state of states) {
+    last = state;
+    onProgress?.(state);
+  }
+  return last as T;
+}

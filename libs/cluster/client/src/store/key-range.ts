@@ -1,0 +1,37 @@
+import { isUint8Array } from 'node:util/types';
+import { rangeOf, type ScanRange } from '@synod/routing';
+import type { KeyRange } from '../api/key-values';
+import { bytesOf, checkFields, invalid } from '../arguments';
+
+/** Fields of a range. The last two let an application pass one object as both range and options. */
+const FIELDS = ['prefix', 'start', 'end', 'signal', 'timeoutMs'];
+
+/** Options that an iteration would ignore with harm: it would yield other rows than the caller expects. */
+export const NOT_FOR_ENTRIES = ['prefix', 'start', 'end', 'at', 'limit', 'reverse', 'after'];
+
+/**
+ * Copies the range of an iteration at the time of the call. Returns a function that gives the range, or throws `invalid-argument`: an
+ * iteration reports its errors when it is awaited. A mistake must never widen the range, because the loop may delete what it gets.
+ */
+export function captureRange(given: unknown = {}): () => ScanRange {
+  try {
+    const range = scanRangeOf(typeof given === 'string' || isUint8Array(given) ? { prefix: given } : given);
+    return () => range;
+  } catch (error) {
+    return () => {
+      throw error;
+    };
+  }
+}
+
+function scanRangeOf(given: unknown): ScanRange {
+  checkFields(given, 'the range', FIELDS);
+  const range = given as KeyRange;
+  const bounds: { prefix?: Buffer; start?: Buffer; end?: Buffer } = {};
+  for (const name of ['prefix', 'start', 'end'] as const) {
+    if (range[name] !== undefined) bounds[name] = bytesOf(range[name], name);
+  }
+  if ('prefix' in range && Object.keys(bounds).length === 0)
+    throw invalid('prefix is undefined; to read all keys, pass no range');
+  return rangeOf(bounds);
+}

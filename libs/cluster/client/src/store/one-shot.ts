@@ -1,0 +1,43 @@
+import type { Condition, OneShot, Operation } from '../api/transactions';
+import { checkFields, checkObject, invalid, wrong } from '../arguments';
+import { keyOf, valueOf } from './values';
+
+/**
+ * Checks a one-shot transaction, and returns a copy that shares nothing with the caller. Unknown fields are refused, because a misspelt
+ * condition would let the writes run unconditionally.
+ * @throws {SynodError} `invalid-argument` with the name of the field
+ */
+export function copyOneShot(given: OneShot): OneShot {
+  checkFields(given, 'the transaction', ['conditions', 'then', 'else']);
+  return {
+    conditions: copyAll(given.conditions, 'conditions', copyCondition),
+    // oxlint-disable-next-line no-thenable
+    then: copyAll(given.then, 'then', copyOperation),
+    else: copyAll(given.else, 'else', copyOperation),
+  };
+}
+
+function copyAll<T>(given: unknown = [], name: string, copy: (item: unknown, name: string) => T): T[] {
+  if (!Array.isArray(given)) throw wrong(given, name, 'an array');
+  return Array.from(given, (item, index) => copy(item, `${name}[${index}]`));
+}
+
+function copyCondition(given: unknown, name: string): Condition {
+  checkObject(given, name);
+  checkFields(given, name, ['key', 'exists' in given ? 'exists' : 'equals']);
+  const key = keyOf(given['key'], `${name}.key`);
+  if ('equals' in given) return { key, equals: valueOf(given['equals'], `${name}.equals`) };
+  if (!('exists' in given)) throw invalid(`${name} needs one of equals and exists`);
+  if (typeof given['exists'] !== 'boolean') throw wrong(given['exists'], `${name}.exists`, 'true or false');
+  return { key, exists: given['exists'] };
+}
+
+function copyOperation(given: unknown, name: string): Operation {
+  checkObject(given, name);
+  const kind = (['get', 'put', 'delete'] as const).find((each) => each in given);
+  if (kind === undefined) throw invalid(`${name} needs one of get, put and delete`);
+  checkFields(given, name, kind === 'put' ? [kind, 'value'] : [kind]);
+  const key = keyOf(given[kind], `${name}.${kind}`);
+  if (kind === 'put') return { put: key, value: valueOf(given['value'], `${name}.value`) };
+  return kind === 'get' ? { get: key } : { delete: key };
+}

@@ -1,0 +1,206 @@
+import { Backoff } from './backoff';
+import { abortError, type Call, waitFor } from './call';
+import type { TokenSource } from './caller';
+import type { Clock, Timers } from './clock';
+import { SynodError } from './errors';
+import type { Random } from './random';
+import { mayResend } from './retry';
+
+/** Logical destination of a request, such as a shard, the masters or the consensus members. Several nodes may serve it. */
+export interface Target {
+  /** Name of the destination in error messages, such as `shard 17`. */
+  readonly name: string;
+  /** Returns the known addresses in the order in which to try them. */
+  candidates(): readonly string[];
+  /** Whether requests go to `leader` first. If false, they follow the order of the candidates. */
+  readonly led: boolean;
+  /** Address of the node that answered last, or that another node named as the leader. `Failover` maintains it. */
+  leader: string | undefined;
+}
+
+/**
+ * Effect of a request, which decides what happens after a lost answer. A `read` is sent again, and never ends as `outcome-unknown`. An
+ * `idempotent` write is sent again. A write that must run only `once` ends as `outcome-unknown`.
+ */
+export type Effect = 'read' | 'idempotent' | 'once';
+
+/** Progress of a request that carries several calls, each of which may end before the request does. */
+export interface Delivery {
+  /** Whether a copy of the request may have taken effect, or still may. `Failover` maintains it. */
+  inDoubt: boolean;
+  /** Error of the latest try. `Failover` maintains it. */
+  failure: SynodError | undefined;
+  /** Reports whether the request should still be sent. Called before each try. */
+  isWanted(): boolean;
+}
+
+export interface FailoverRules {
+  readonly effect: Effect;
+  /** Time limit for the answer of one node. The limit doubles after each round in which a node has exceeded it. */
+  readonly tryTimeoutUs: number;
+  readonly delivery?: Delivery | undefined;
+}
+
+export interface FailoverPorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly tokens?: TokenSource | undefined;
+}
+
+const PAUSE_MIN_US = 10_000;
+/** Maximum pause between retries. With a longer pause, clients would notice a new leader too late. */
+const PAUSE_MAX_US = 250_000;
+/** Time for which a node that is down gets no request while others are up. Matches the TTL of node registrations. */
+const AVOID_US = 10_000_000;
+/** Time for which leader hints that point to a node that is down are ignored, because they may be stale. */
+const DOUBT_US = 2_000_000;
+/** Margin within which a failure counts as caused by the deadline. Timers of gRPC may fire a little early. */
+const CUT_SHORT_US = 2_000;
+/** Maximum number of token renewals for one request. */
+const LOGINS_MAX = 3;
+
+/**
+ * Tries one node after another until a node answers, starting with the leader. Pauses after all nodes have failed, and starts over. Every
+ * client of shards, coordinators, the oracle, masters and consensus members uses this loop.
+ */
+export class Failover {
+  /** Time at which each node was last found down. */
+  private readonly down = new Map<string, number>();
+  private readonly closing = new AbortController();
+  private readonly ports: FailoverPorts & { readonly closed: AbortSignal };
+
+  constructor({ clock, timers, random, tokens }: FailoverPorts) {
+    this.ports = { clock, timers, random, tokens, closed: this.closing.signal };
+  }
+
+  /** Signal that aborts in `close`. Its reason is an `unavailable` error. */
+  get closed(): AbortSignal {
+    return this.ports.closed;
+  }
+
+  /**
+   * Returns the first answer. Invariant `ended-calls-send-nothing`: no try starts after the deadline, an abort or `close`.
+   * @param ask sends the request to one node, and fails when `timeoutUs` has passed or the call's signal aborts
+   * @throws the reason of the call's signal; {SynodError} `outcome-unknown` if a write may have taken effect; `unavailable` or `overloaded`
+   * if no node answered in time; otherwise the error that a node returned
+   */
+  async run<T>(
+    target: Target,
+    call: Call,
+    { effect, tryTimeoutUs, delivery }: FailoverRules,
+    ask: (address: string, timeoutUs: number) => Promise<T>,
+  ): Promise<T> {
+    const { clock, tokens, closed } = this.ports;
+    const backoff = new Backoff(this.ports, PAUSE_MIN_US, PAUSE_MAX_US);
+    const tried: string[] = [];
+    /** Error of a try that may have taken effect. A later rejection applies to a later copy only, so this error outranks it. */
+    let lost: SynodError | undefined;
+    let last: SynodError | undefined;
+    let logins = 0;
+    let wasSlow = false;
+    for (;;) {
+      if (call.signal?.aborted === true) throw abortError(call.signal, { inDoubt: lost !== undefined });
+      if (closed.aborted) throw lost ?? (closed.reason as Error);
+      const startUs = clock.monotonicUs();
+      if (startUs >= call.deadlineUs || delivery?.isWanted() === false)
+        throw lost ?? gaveUp(target, call, last ?? noNode(target));
+      const address = this.choose(target, tried);
+      if (address === undefined) {
+        await backoff.pause(call);
+        tried.length = 0;
+        if (wasSlow) tryTimeoutUs *= 2;
+        wasSlow = false;
+        continue;
+      }
+      tried.push(address);
+      const token = tokens?.token;
+      try {
+        if (delivery !== undefined) delivery.inDoubt = effect !== 'read';
+        const answer = await ask(address, Math.min(tryTimeoutUs, call.deadlineUs - startUs));
+        if (target.led) target.leader = address;
+        return answer;
+      } catch (error) {
+        if (!(error instanceof SynodError)) throw error;
+        if (error.kind === 'outcome-unknown' && effect !== 'read') lost = error;
+        if (delivery !== undefined) [delivery.inDoubt, delivery.failure] = [lost !== undefined, error];
+        if (isAborted(call)) continue;
+        // A try that the deadline has cut short says less about the cause than the try before.
+        if (last === undefined || clock.monotonicUs() < call.deadlineUs - CUT_SHORT_US) last = error;
+        wasSlow ||= clock.monotonicUs() - startUs >= tryTimeoutUs / 2;
+        learnLeader(target, address, error);
+        if (error.kind === 'unauthenticated' && logins++ < LOGINS_MAX && (await this.logIn(token, call, lost)))
+          tried.pop();
+        else if (error.kind === 'overloaded') await backoff.pause(call);
+        else if (!mayResend(error, { idempotent: effect !== 'once' })) throw lost ?? error;
+      }
+    }
+  }
+
+  /** Records that a node's connection has broken or fallen silent. */
+  markDown(address: string): void {
+    this.down.set(address, this.ports.clock.monotonicUs());
+  }
+
+  markUp(address: string): void {
+    this.down.delete(address);
+  }
+
+  /** Ends all pauses and retries. The owner of the connections ends the tries that are in progress. */
+  close(): void {
+    this.closing.abort(new SynodError('unavailable', 'the client is closed'));
+  }
+
+  /** Logs in again after a node has rejected a token. Reports whether the loop should go on. */
+  private async logIn(rejected: string | undefined, call: Call, lost: SynodError | undefined): Promise<boolean> {
+    const { tokens } = this.ports;
+    try {
+      return (
+        tokens !== undefined && (await waitFor(this.ports, call, tokens.renewToken(rejected), 'a login')) !== rejected
+      );
+    } catch (failure) {
+      if (isAborted(call)) return true;
+      if (!(failure instanceof SynodError)) throw failure;
+      // An outage of the coordination service must not look like a wrong password.
+      if (failure.kind === 'unavailable' || failure.kind === 'overloaded') throw lost ?? failure;
+      return false;
+    }
+  }
+
+  /** Returns the address to try next; undefined if every usable node was tried in this round. */
+  private choose(target: Target, tried: readonly string[]): string | undefined {
+    const { leader } = target;
+    if (leader !== undefined && !tried.includes(leader) && this.downForUs(leader) > DOUBT_US) return leader;
+    const candidates = target.candidates();
+    const usable = candidates.filter((address) => this.downForUs(address) > AVOID_US);
+    return (usable.length > 0 ? usable : candidates).find((address) => !tried.includes(address));
+  }
+
+  /** Returns the time since a node was last found down; infinity if the node is not known to be down. */
+  private downForUs(address: string): number {
+    const sinceUs = this.down.get(address);
+    return sinceUs === undefined ? Infinity : this.ports.clock.monotonicUs() - sinceUs;
+  }
+}
+
+function noNode(target: Target): SynodError | undefined {
+  return target.candidates().length > 0 ? undefined : new SynodError('unavailable', 'no node of it is known');
+}
+
+function isAborted({ signal }: Call): boolean {
+  return signal?.aborted === true;
+}
+
+function learnLeader(target: Target, address: string, { kind, details }: SynodError): void {
+  if (!target.led) return;
+  if (kind === 'not-leader') target.leader = details.hint;
+  else if ((kind === 'unavailable' || kind === 'outcome-unknown') && target.leader === address)
+    target.leader = undefined;
+}
+
+/** Returns the error of a request that had no effect until the end of its call. */
+export function gaveUp({ name }: Pick<Target, 'name'>, { timeoutUs }: Call, last: SynodError | undefined): SynodError {
+  const reason = last === undefined ? '' : `: ${last.message}`;
+  const kind = last?.kind === 'overloaded' ? 'overloaded' : 'unavailable';
+  return new SynodError(kind, `${name} did not answer in ${timeoutUs / 1_000} ms${reason}`, { cause: last });
+}
