@@ -4,7 +4,7 @@ import { mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { where } from '@synod/harness';
+import { where, whereProcessesShow } from '@synod/harness';
 import { lockFolder, lockHolder } from '.';
 
 let folder = '';
@@ -42,11 +42,13 @@ it('the error names a folder that cannot be created', async () => {
   });
 });
 
-it('a lock is taken over from a dead holder, even if its pid is in use again', async () => {
-  await writeFile(join(folder, 'synod.lock'), `${process.ppid} 12345\n`);
-  const lock = await lockFolder(folder);
-  expect(await readFile(join(folder, 'synod.lock'), 'utf8')).toMatch(new RegExp(`^${process.pid} \\d+ locked\n$`));
-  await lock.release();
+whereProcessesShow('with the start times of processes', () => {
+  it('a lock is taken over from a dead holder, even if its pid is in use again', async () => {
+    await writeFile(join(folder, 'synod.lock'), `${process.ppid} 12345\n`);
+    const lock = await lockFolder(folder);
+    expect(await readFile(join(folder, 'synod.lock'), 'utf8')).toMatch(new RegExp(`^${process.pid} \\d+ locked\n$`));
+    await lock.release();
+  });
 });
 
 it('a lock that is released twice, or after its folder was replaced, leaves the next holder alone', async () => {
