@@ -59,6 +59,7 @@ async function addEntry(name, { file, source, names, types }) {
       entryPoints: [path.join(WORKSPACE, source)],
       outfile: path.join(TARGET, file),
       sourcemap: false,
+      inject: name === 'jobs' ? [] : [path.join(WORKSPACE, 'tools/package/real-timers.mjs')],
     }),
   );
   writeFileSync(

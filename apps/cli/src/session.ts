@@ -1,10 +1,9 @@
 import { isatty } from 'node:tty';
 import { UsageError } from '@synod/service-kit';
 import { type Command, Option } from 'commander';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { addressesOf, DEFAULT_PORT_BASE, DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
-import type { EtcdCoordination } from '@synod/metadata';
-import { channelTls, GrpcChannels, listening, parseAddress, TlsMaterial } from '@synod/rpc';
+import { addressOfEndpoint, channelTls, GrpcChannels, listening, TlsMaterial } from '@synod/rpc';
 import { silentLog, SynodError } from '@synod/runtime';
 import { DEFAULT_FOLDER } from './foreground';
 import { localPlan } from './store/local-nodes';
@@ -73,6 +72,8 @@ export async function namedTarget(options: EndpointOptions): Promise<Target> {
     localCertsDir: (await localPlan(DEFAULT_FOLDER, endpoints))?.security?.certsDir,
     askPassword: isatty(0) ? (user) => askPassword(`Password of ${user}`) : undefined,
   });
+  for (const endpoint of endpointText(options).split(','))
+    if (/^\s*https:/i.test(endpoint)) addressOfEndpoint(endpoint.trim(), identity.tls);
   return { ...identity, endpoints };
 }
 
@@ -95,18 +96,22 @@ async function endpointsOf(options: EndpointOptions): Promise<string[]> {
 
 /** Returns the endpoint addresses and their `source`: the flag or environment variable that set them. Default addresses have no `source`. */
 export function namedEndpoints({ endpoints }: EndpointOptions): { addresses: readonly string[]; source?: string } {
-  const text = endpoints ?? process.env['SYNOD_ENDPOINTS'] ?? '';
+  const text = endpointText({ endpoints });
   if (endpoints === undefined && text === '') return { addresses: DEFAULT_ENDPOINTS };
   const source = endpoints === undefined ? 'SYNOD_ENDPOINTS' : '--endpoints';
-  const addresses = text.split(',').map((address) => address.trim());
-  for (const address of addresses) {
+  const addresses = text.split(',').map((endpoint) => {
     try {
-      parseAddress(address);
+      // Whether `https://` has its TLS settings is checked in `namedTarget`.
+      return addressOfEndpoint(endpoint.trim(), {});
     } catch (error) {
       throw new UsageError(`${source}: ${(error as Error).message}`);
     }
-  }
+  });
   return { addresses, source };
+}
+
+function endpointText({ endpoints }: { readonly endpoints?: string | undefined }): string {
+  return endpoints ?? process.env['SYNOD_ENDPOINTS'] ?? '';
 }
 
 /**
@@ -115,10 +120,10 @@ export function namedEndpoints({ endpoints }: EndpointOptions): { addresses: rea
  */
 export async function withClient<T>(
   options: EndpointOptions,
-  work: (client: SynodClient<EtcdCoordination>, target: Target) => Promise<T>,
+  work: (client: Client, target: Target) => Promise<T>,
 ): Promise<T> {
   const target = await targetOf(options);
-  const client = await connect(target);
+  const client = await openClient(target);
   try {
     return await work(client, target);
   } catch (error) {
@@ -126,7 +131,7 @@ export async function withClient<T>(
     const hint = '--cacert covers only the consensus members, so use --certs-dir for a secure cluster';
     throw new SynodError('unavailable', `${error.message}; ${hint}`, { cause: error });
   } finally {
-    client.close();
+    await client.close();
   }
 }
 

@@ -104,13 +104,9 @@ export class Calls {
   }
 
   private createHandlers(): Handlers {
-    const clients = (token: string) => this.observer(token).connection.clients();
-    const etcd = async (token: string) => (await clients(token)).synod.coordination;
-    const jobs = async (token: string) => {
-      const { synod, jobs: client } = await clients(token);
-      await synod.routing.ready();
-      return client;
-    };
+    const client = (token: string) => this.observer(token).connection.client();
+    const etcd = async (token: string) => (await client(token)).etcd;
+    const jobs = async (token: string) => (await client(token)).masters;
     return {
       hello: () => ({ token: this.sessions.ownToken }),
       signIn: async (credentials, _, host) => ({ token: await this.sessions.signIn(credentials, host) }),
@@ -137,8 +133,8 @@ export class Calls {
       leases: async (_, token) => listLeases(await etcd(token)),
       locks: async ({ prefix }, token) => listLocks(await etcd(token), prefix),
       watches: (_, token) => listWatches(this.observer(token)),
-      rows: async (request, token) => listRows((await clients(token)).synod, request),
-      row: async ({ key }, token) => readRow((await clients(token)).synod, key),
+      rows: async (request, token) => listRows(await client(token), request),
+      row: async ({ key }, token) => readRow(await client(token), key),
       activity: (_, token) => readActivity(this.observer(token)),
       jobs: async (request, token) => listJobs(await jobs(token), request),
       job: async ({ id }, token) => readJob(await jobs(token), id),

@@ -1,4 +1,4 @@
-import { connect, MapReduceClient, type NodeAddress, NodeClient, type SynodClient } from '@synod/client';
+import { type Client, type NodeAddress, NodeClient, openClient } from '@synod/client';
 import type { EtcdCoordination, PasswordCredentials } from '@synod/metadata';
 import { type GrpcChannels, statusOf, type TlsFiles } from '@synod/rpc';
 import { SynodError } from '@synod/runtime';
@@ -9,18 +9,13 @@ export interface Target {
   readonly tls?: TlsFiles | undefined;
 }
 
-export interface Clients {
-  readonly synod: SynodClient<EtcdCoordination>;
-  readonly jobs: MapReduceClient;
-}
-
 /** Error message for a request without a user, from a cluster that uses etcd-style authentication instead of secure mode. */
 const NO_USER = 'etcdserver: user name is empty';
 
-/** Clients that act for one visitor. They connect when they are first needed, and again after `close`. */
+/** Client that acts for one visitor. It connects when it is first needed, and again after `close`. */
 export class Connection {
   readonly nodes: NodeClient;
-  private connecting: Promise<Clients> | undefined;
+  private connecting: Promise<Client> | undefined;
   private coordination: EtcdCoordination | undefined;
 
   /** @param running returns the nodes that are known to run */
@@ -39,7 +34,7 @@ export class Connection {
   }
 
   /** @throws {SynodError} `unavailable` if no consensus member answers; `unauthenticated` if the cluster does not accept the visitor */
-  clients(): Promise<Clients> {
+  client(): Promise<Client> {
     if (this.connecting !== undefined) return this.connecting;
     const connecting = (this.connecting = this.connect());
     connecting.catch(() => {
@@ -50,10 +45,7 @@ export class Connection {
 
   close(): void {
     this.connecting?.then(
-      ({ synod, jobs }) => {
-        jobs.close();
-        synod.close();
-      },
+      (client) => client.close(),
       () => undefined,
     );
     this.connecting = undefined;
@@ -63,16 +55,15 @@ export class Connection {
     return this.target.tls?.cluster !== undefined;
   }
 
-  private async connect(): Promise<Clients> {
-    const synod = await connect({ ...this.target, credentials: this.credentials, cacheBytes: 0 }).catch(
+  private async connect(): Promise<Client> {
+    const synod = await openClient({ ...this.target, credentials: this.credentials, cacheBytes: 0 }).catch(
       (error: unknown) => {
         throw statusOf(error)?.details === NO_USER
           ? new SynodError('unauthenticated', 'this cluster has users')
           : error;
       },
     );
-    this.coordination = synod.coordination;
-    const masters = (): string[] => synod.routing.nodes('mapreduce-master').map(({ address }) => address);
-    return { synod, jobs: new MapReduceClient(this.channels, masters, this.secure ? synod.coordination : undefined) };
+    this.coordination = synod.etcd;
+    return synod;
   }
 }

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import {
   addressesOf,
   type ClusterPlan,
@@ -13,7 +13,7 @@ import {
   securePlan,
   Supervisor,
 } from '@synod/launcher';
-import type { EtcdCoordination, EtcdCredentials, Service } from '@synod/metadata';
+import type { EtcdCredentials, Service } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { silentLog } from '@synod/runtime';
 
@@ -54,10 +54,10 @@ export class DemoCluster {
   }
 
   /** Connects a client. In a secure cluster, a client without credentials presents the certificate of the `root` user. */
-  connect(credentials?: EtcdCredentials): Promise<SynodClient<EtcdCoordination>> {
+  connect(credentials?: EtcdCredentials): Promise<Client> {
     const { security } = this.plan;
     const tls = security && clientTlsFiles(security.certsDir, credentials === undefined ? 'root' : undefined);
-    return connect({ endpoints: this.addresses('consensus'), credentials, tls });
+    return openClient({ endpoints: this.addresses('consensus'), credentials, tls });
   }
 
   /** Returns new channels for direct gRPC calls as root. The caller closes the channels. */

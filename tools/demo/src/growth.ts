@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { SynodClient } from '@synod/client';
+import type { Client } from '@synod/client';
 import { freePorts, listedPorts, planStorageNode, withProcess } from '@synod/launcher';
 import { readStoreState, remainingMoves, type ShardMember, type StoreState, underReplicated } from '@synod/metadata';
 import type { DemoCluster } from './demo-cluster';
@@ -20,7 +20,7 @@ const NOTE_PREFIX = 'note/';
 export async function showGrowth(
   report: Report,
   cluster: DemoCluster,
-  client: SynodClient,
+  client: Client,
   stored: readonly Document[],
 ): Promise<Record<string, number>> {
   const latencies = new Latencies();
@@ -47,7 +47,7 @@ export async function showGrowth(
 }
 
 /** Starts a fourth storage node. Returns the seconds until the node has received its share of the replicas. */
-async function join(report: Report, { supervisor }: DemoCluster, client: SynodClient): Promise<number> {
+async function join(report: Report, { supervisor }: DemoCluster, client: Client): Promise<number> {
   const usedIds = supervisor.plan.processes.map(({ id }) => id);
   const node = planStorageNode(usedIds, listedPorts(await freePorts(3)));
   await supervisor.replan(await withProcess(supervisor.plan, node));
@@ -65,8 +65,8 @@ async function join(report: Report, { supervisor }: DemoCluster, client: SynodCl
 }
 
 /** Kills a storage node, and restarts the node without its data. Returns the seconds until the lost replicas are rebuilt. */
-async function loseDisk(report: Report, { supervisor, folder }: DemoCluster, client: SynodClient): Promise<number> {
-  const lost = replicasOn(await readStoreState(client.coordination), VICTIM);
+async function loseDisk(report: Report, { supervisor, folder }: DemoCluster, client: Client): Promise<number> {
+  const lost = replicasOn(await readStoreState(client.etcd), VICTIM);
   await supervisor.kill(VICTIM);
   await rm(path.join(folder, VICTIM), { recursive: true });
   report.killed(VICTIM, 'and deleted its data folder');
@@ -83,14 +83,14 @@ async function loseDisk(report: Report, { supervisor, folder }: DemoCluster, cli
 /** Shows the progress of the replica moves until all are finished and `hasChanged` returns true. */
 function settle(
   report: Report,
-  client: SynodClient,
+  client: Client,
   hasChanged: (store: StoreState) => boolean,
 ): Promise<{ store: StoreState; seconds: number }> {
   const startedAt = performance.now();
   let [left, total] = [0, 0];
   const poll = async () => {
     while (performance.now() - startedAt < SETTLE_MS) {
-      const store = await readStoreState(client.coordination);
+      const store = await readStoreState(client.etcd);
       left = remainingMoves(store).length;
       total = Math.max(total, left);
       if (left === 0 && hasChanged(store)) return { store, seconds: rounded((performance.now() - startedAt) / 1000) };

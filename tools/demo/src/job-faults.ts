@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { JobProgress, MapReduceClient, TaskStatus } from '@synod/client';
+import type { JobProgress, Masters, TaskStatus } from '@synod/client';
 import type { DemoCluster } from './demo-cluster';
 import type { Report } from './report';
 
@@ -8,7 +8,7 @@ const READY_MS = 60_000;
 
 /** Running job into which the demo injects faults. */
 export interface RunningJob {
-  readonly client: MapReduceClient;
+  readonly client: Masters;
   readonly jobId: string;
 }
 

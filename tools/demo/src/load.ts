@@ -1,4 +1,5 @@
-import { type SynodClient, VALUE_BYTES_MAX } from '@synod/client';
+import type { Client } from '@synod/client';
+import { VALUE_BYTES_MAX } from '@synod/messages';
 import { type ErrorKind, SynodError } from '@synod/runtime';
 import { cutAtLineEnds, readCorpus } from './corpus';
 import { Latencies, rounded, speed } from './latencies';
@@ -14,7 +15,7 @@ const TRIES_MAX = 5;
 /** Puts every file into the store, then reads all of them back from one snapshot. Returns the expected content of the store. */
 export async function loadText(
   report: Report,
-  client: SynodClient,
+  client: Client,
   corpus: { readonly folder: string; readonly names: readonly string[] },
 ): Promise<{ stored: Document[]; figures: Record<string, number | string> }> {
   const stored: Document[] = [];
@@ -54,22 +55,22 @@ export async function loadText(
 export async function checkDocuments(
   report: Report,
   check: string,
-  client: SynodClient,
+  client: Client,
   documents: readonly Document[],
   prefix = PREFIX,
 ): Promise<void> {
   const expected = new Map(documents.map(({ name, bytes }) => [name, bytes]));
   let wrong = 0;
-  for await (const { key, value } of client.kv.rows({ prefix })) {
-    if (expected.get(key.toString())?.equals(value) !== true) wrong++;
-    expected.delete(key.toString());
+  for await (const { key, bytes } of client.kv.entries(prefix)) {
+    if (expected.get(key)?.equals(bytes) !== true) wrong++;
+    expected.delete(key);
   }
   const detail = `${documents.length} documents; ${wrong} differ, ${expected.size} missing`;
   report.check(check, wrong === 0 && expected.size === 0, detail);
 }
 
 /** Retries a write until it is acknowledged. Retries are safe, because the key has no other writer. */
-export async function write(client: SynodClient, name: string, bytes: Buffer): Promise<void> {
+export async function write(client: Client, name: string, bytes: Buffer): Promise<void> {
   for (let tries = 1; ; tries++) {
     try {
       await client.kv.put(name, bytes);

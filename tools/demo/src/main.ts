@@ -73,19 +73,19 @@ async function run(report: Report, cluster: DemoCluster, input: string | undefin
   const client = await cluster.connect();
   try {
     const secure = cluster.plan.security !== undefined;
-    if (secure) await report.phase(USERS, () => showUsers(report, cluster, client.coordination));
+    if (secure) await report.phase(USERS, () => showUsers(report, cluster, client.etcd));
     let stored: Awaited<ReturnType<typeof loadText>>['stored'] = [];
     await report.phase(LOAD, async () => {
       const loaded = await loadText(report, client, { folder: corpus, names });
       stored = loaded.stored;
       return loaded.figures;
     });
-    const teller = secure ? await addUser(client.coordination, 'teller', ACCOUNT_PREFIX) : undefined;
+    const teller = secure ? await addUser(client.etcd, 'teller', ACCOUNT_PREFIX) : undefined;
     await report.phase(TRANSFERS, () => showTransfers(report, cluster, teller));
     await report.phase(GROWTH, () => showGrowth(report, cluster, client, stored));
     await report.phase(MAP_REDUCE, () => showMapReduce(report, cluster, { folder: corpus, names, stored }));
   } finally {
-    client.close();
+    await client.close();
   }
 }
 

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { type JobProgress, type JobRequest, MapReduceClient } from '@synod/client';
+import type { JobProgress, JobRequest } from '@synod/client';
 import { readCorpus } from './corpus';
 import type { DemoCluster } from './demo-cluster';
 import { killMaster, killWorker } from './job-faults';
@@ -65,9 +65,9 @@ async function runJob(
   request: JobRequest,
   fault: typeof killWorker | undefined,
 ): Promise<JobProgress> {
-  const channels = cluster.channels();
+  const synod = await cluster.connect();
   try {
-    const client = new MapReduceClient(channels, () => cluster.addresses('mapreduce-master'));
+    const client = synod.masters;
     const jobId = await client.submit(request);
     let latest: JobProgress | undefined;
     const watch = async (): Promise<void> => {
@@ -77,7 +77,7 @@ async function runJob(
     await report.during(running, () => tasksOf(title, latest));
     return await client.job(jobId);
   } finally {
-    channels.close();
+    await synod.close();
   }
 }
 

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { OutcomeUnknownError, type SynodClient } from '@synod/client';
+import type { Client } from '@synod/client';
 import type { EtcdCredentials } from '@synod/metadata';
+import { OutcomeUnknownError } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { consensusLeader } from './consensus-leader';
 import type { DemoCluster } from './demo-cluster';
@@ -39,7 +40,7 @@ export async function showTransfers(
   credentials?: EtcdCredentials,
 ): Promise<Record<string, number | string>> {
   const clients = await Promise.all(Array.from({ length: CLIENTS }, () => cluster.connect(credentials)));
-  const first = clients[0] as SynodClient;
+  const first = clients[0] as Client;
   const accounts = await spreadAccounts(first);
   const ledger: Ledger = {
     acknowledged: 0,
@@ -63,7 +64,7 @@ export async function showTransfers(
   );
   await cluster.supervisor.ready(60_000);
 
-  const { shardCount } = await first.routing.ready();
+  const { shardCount } = await first.store.routing.ready();
   report.check(
     'transfers: accounts are spread over all shards',
     shards.size === shardCount,
@@ -78,7 +79,7 @@ export async function showTransfers(
   );
   await compare(report, first, ledger);
   report.say(`${figures.operations} transfers: ${speed(figures)}.`);
-  for (const client of clients) client.close();
+  await Promise.all(clients.map((client) => client.close()));
   return {
     ...figures,
     attempts: ledger.attempts,
@@ -104,14 +105,14 @@ interface Account {
 }
 
 /** Chooses account names that are spread evenly over all shards. */
-async function spreadAccounts(client: SynodClient): Promise<Account[]> {
-  const { shardCount } = await client.routing.ready();
+async function spreadAccounts(client: Client): Promise<Account[]> {
+  const { shardCount } = await client.store.routing.ready();
   const most = Math.ceil(ACCOUNTS / shardCount);
   const perShard = new Map<number, number>();
   const accounts: Account[] = [];
   for (let number = 1; accounts.length < ACCOUNTS; number++) {
     const name = `${ACCOUNT_PREFIX}${number}`;
-    const shard = client.routing.shardOf(Buffer.from(name));
+    const shard = client.store.routing.shardOf(Buffer.from(name));
     const have = perShard.get(shard) ?? 0;
     // Every shard gets one account before any shard gets a second one.
     const round = Math.floor(accounts.length / shardCount);
@@ -123,7 +124,7 @@ async function spreadAccounts(client: SynodClient): Promise<Account[]> {
 }
 
 async function work(
-  client: SynodClient,
+  client: Client,
   seed: number,
   accounts: readonly Account[],
   ledger: Ledger,
@@ -152,15 +153,10 @@ async function work(
  * Transfers money between two accounts in one transaction.
  * @returns whether the transfer took effect
  */
-async function transfer(
-  client: SynodClient,
-  from: string,
-  to: string,
-  amount: number,
-  ledger: Ledger,
-): Promise<boolean> {
+async function transfer(client: Client, from: string, to: string, amount: number, ledger: Ledger): Promise<boolean> {
   try {
-    const { attempts, settled } = await client.execute(async (transaction) => {
+    // The report shows attempts and lost answers, which `client.transaction` hides.
+    const { attempts, settled } = await client.store.transactions.run(async (transaction) => {
       const [have, had] = await transaction.getMany([from, to]);
       transaction.put(from, String(Number(have?.toString()) - amount));
       transaction.put(to, String(Number(had?.toString()) + amount));
@@ -181,12 +177,12 @@ async function transfer(
  * Looks up the outcome of an in-doubt transaction, retrying on errors.
  * @returns whether it committed
  */
-async function resolve(client: SynodClient, lost: OutcomeUnknownError, ledger: Ledger): Promise<boolean> {
+async function resolve(client: Client, lost: OutcomeUnknownError, ledger: Ledger): Promise<boolean> {
   ledger.unknown++;
   const deadline = performance.now() + SETTLE_MS;
   for (;;) {
     try {
-      const { outcome } = await client.outcome(lost.txn, lost.attempt);
+      const { outcome } = await client.store.transactions.outcome(lost.txn, lost.attempt);
       const committed = outcome.state === 'committed';
       if (committed) ledger.unknownCommitted++;
       return committed;
@@ -253,11 +249,11 @@ async function trouble(
 }
 
 /** Reads all accounts from one snapshot and compares them with the expected balances. */
-async function compare(report: Report, client: SynodClient, ledger: Ledger): Promise<void> {
+async function compare(report: Report, client: Client, ledger: Ledger): Promise<void> {
   const names = [...ledger.balances.keys()];
-  const values = await client.kv.getMany(names);
-  const wrong = names.filter((name, index) => values[index]?.toString() !== String(ledger.balances.get(name)));
-  const total = values.reduce((sum, value) => sum + Number(value?.toString()), 0);
+  const values = await client.snapshot((snapshot) => Promise.all(names.map((name) => snapshot.get(name))));
+  const wrong = names.filter((name, index) => values[index] !== String(ledger.balances.get(name)));
+  const total = values.reduce((sum, value) => sum + Number(value), 0);
   report.check(
     'transfers: every account equals the clients’ ledger',
     wrong.length === 0,

@@ -1,6 +1,6 @@
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { eventually, succeeds } from '@synod/harness';
-import { systemClock, systemRandom, systemTimers } from '@synod/runtime';
+import { callWithin, systemClock, systemRandom, systemTimers } from '@synod/runtime';
 import { verdictLines } from '@synod/simulation';
 import { Bank } from '../src/workload/bank';
 import { ListAppend } from '../src/workload/list-append';
@@ -45,7 +45,7 @@ export async function underLoadOn(cluster: ProcessCluster, faults: Faults): Prom
     expect(await load.finish(host)).toEqual([]);
     expect(cluster.crashes).toEqual([]);
   } finally {
-    load.close();
+    await load.close();
   }
 }
 
@@ -57,7 +57,7 @@ class Load {
     new ListAppend(this.contexts[1], 3),
     new RecentCounters(this.contexts[2], 2),
   ];
-  private readonly clients: SynodClient[] = [];
+  private readonly clients: Client[] = [];
   private readonly loops: Promise<unknown>[] = [];
   private readonly problems: unknown[] = [];
   private running = true;
@@ -65,9 +65,9 @@ class Load {
   constructor(private readonly endpoints: readonly string[]) {}
 
   async connect(): Promise<ClientHost> {
-    const client = await connect({ endpoints: this.endpoints, timeoutMs: 60_000 });
+    const client = await openClient({ endpoints: this.endpoints }, callWithin(systemClock, 60_000_000));
     this.clients.push(client);
-    const { coordination, timestamps } = client;
+    const [coordination, { timestamps }] = [client.etcd, client.store];
     return { client, coordination, timestamps, random: systemRandom, timers: systemTimers };
   }
 
@@ -81,8 +81,8 @@ class Load {
   }
 
   async progress({ client }: ClientHost): Promise<void> {
-    await eventually('the consensus service', () => succeeds(client.coordination.range(Buffer.from('none'))));
-    await eventually('every shard', () => succeeds(client.kv.scan({ prefix: 'none/' })));
+    await eventually('the consensus service', () => succeeds(client.etcd.range(Buffer.from('none'))));
+    await eventually('every shard', () => succeeds(client.kv.entries('none/')[Symbol.asyncIterator]().next()));
     const goals = this.contexts.map(({ tally }) => ({ tally, goal: tally.acknowledged + PROGRESS }));
     await eventually('every workload', () => {
       expect(this.problems).toEqual([]);
@@ -101,9 +101,9 @@ class Load {
     return [...this.problems, ...failed.flatMap(({ name, verdict }) => [name, ...verdictLines(verdict)])];
   }
 
-  close(): void {
+  async close(): Promise<void> {
     this.running = false;
-    for (const client of this.clients) client.close();
+    await Promise.all(this.clients.map((client) => client.close()));
   }
 
   private async loop(workload: Workload, host: ClientHost, client: number): Promise<void> {

@@ -1,5 +1,5 @@
 import { openGuard } from '@synod/access';
-import { SynodClient } from '@synod/client';
+import { type Client, createClient } from '@synod/client';
 import { EtcdCoordination, type EtcdOptions, StoreAdmin } from '@synod/metadata';
 import { type LogLimits } from '@synod/groups';
 import { stateDigest } from '@synod/groups/testing';
@@ -49,6 +49,8 @@ function prefixOfGroup(group: string): Buffer {
   return shard === undefined ? Buffer.of(1) : prefixOf(shard);
 }
 
+/** Rows that a client fetches at a time. The pages are small, so that most iterations have several. */
+const PAGE_ROWS = 16;
 /** Port on which every simulated service listens. Each simulated machine has a single port. */
 const PORT = 1;
 /** Time between two state digests of a member. */
@@ -304,19 +306,18 @@ export class SimulatedCluster {
     const transport = withRequestFaults(ports, () => this.turbulent);
     this.admin ??= new StoreAdmin(this.coordination(ports, 'service'));
     const { users } = this;
-    const connectAs = (user: string, over = transport): SynodClient =>
-      new SynodClient(coordination, () => this.consensusAddresses, {
-        ...ports,
-        transport: over,
-        tokens: users?.tokens(user, ports),
-      });
+    const connectAs = (user: string, over = transport): Client =>
+      createClient(
+        { ...ports, channels: simulatedChannels(ports), transport: over, tokens: users?.tokens(user, ports) },
+        { endpoints: this.consensusAddresses, etcd: coordination, pageRows: PAGE_ROWS },
+      );
     const client = connectAs('root', users?.tapped(transport));
     const security = users && { users, connectAs };
     return {
       client,
       security,
       coordination,
-      timestamps: client.timestamps,
+      timestamps: client.store.timestamps,
       random: ports.random,
       timers: ports.timers,
     };

@@ -52,7 +52,7 @@ async function save(folder: string, { dataDir, ...options }: SaveOptions): Promi
     throw new UsageError('--allow-missing-shards, --allow-partial-transactions, --shards and --json need a --data-dir');
   const manifest = await withClient(options, async (client) => {
     const disk = await createBackupFolder(folder);
-    return withBar((onProgress) => saveBackup(client, disk, { onProgress }));
+    return withBar((onProgress) => saveBackup(client.store, disk, { onProgress }));
   });
   process.stdout.write(`Saved ${summaryOf(manifest)}.\n`);
 }
@@ -90,7 +90,7 @@ async function verify(folder: string): Promise<void> {
 
 async function restore(folder: string, options: EndpointOptions): Promise<void> {
   const { written, earlier, expired, conflicting } = await withClient(options, (client) =>
-    withBar((onProgress) => restoreBackup(client, openDisk(folder), onProgress)).catch(explainInterruption),
+    withBar((onProgress) => restoreBackup(client.store, openDisk(folder), onProgress)).catch(explainInterruption),
   );
   if (earlier > 0) process.stdout.write(`Continued an interrupted restore after ${countText(earlier, 'key')}.\n`);
   process.stdout.write(`Restored ${countText(written, 'key')}.\n`);

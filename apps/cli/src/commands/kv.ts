@@ -59,11 +59,11 @@ export function kvCommand(): Command {
 
 async function put(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  await withClient(options, ({ kv }) => kv.put(key, bytes, options.ttl));
+  await withClient(options, ({ kv }) => kv.put(key, bytes, lifeOf(options)));
 }
 
 async function get(key: string, options: EndpointOptions & { readonly maxAgeMs?: number }): Promise<void> {
-  const value = await withClient(options, ({ kv }) => kv.get(key, options.maxAgeMs));
+  const value = await withClient(options, ({ kv }) => kv.getBytes(key, { maxAgeMs: options.maxAgeMs ?? 0 }));
   if (value === undefined) throw new SynodError('not-found', `there is no key ${key}`);
   process.stdout.write(value);
   // Without a newline, the prompt of the shell would follow the value. Programs get the exact bytes.
@@ -76,30 +76,31 @@ function remove(key: string, options: EndpointOptions): Promise<void> {
 
 async function insert(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  if (await withClient(options, ({ kv }) => kv.insert(key, bytes, options.ttl))) return;
+  if (await withClient(options, ({ kv }) => kv.insert(key, bytes, lifeOf(options)))) return;
   throw new ConditionError(`the key ${key} already exists; "${SYNOD} kv put" overwrites it`);
 }
 
 async function compareAndSet(key: string, expected: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  if (await withClient(options, ({ kv }) => kv.compareAndSet(key, expected, bytes, options.ttl))) return;
+  if (await withClient(options, ({ kv }) => kv.compareAndSet(key, expected, bytes, lifeOf(options)))) return;
   throw new ConditionError(`the key ${key} does not have the expected value; "${SYNOD} kv get" shows its value`);
 }
 
 async function increment(key: string, amount: number, options: WriteOptions): Promise<void> {
-  process.stdout.write(`${await withClient(options, ({ kv }) => kv.increment(key, amount, options.ttl))}\n`);
+  process.stdout.write(`${await withClient(options, ({ kv }) => kv.increment(key, amount, lifeOf(options)))}\n`);
 }
 
 async function append(key: string, value: string, options: WriteOptions): Promise<void> {
   const bytes = await valueOf(value);
-  process.stdout.write(`${await withClient(options, ({ kv }) => kv.append(key, bytes, options.ttl))}\n`);
+  process.stdout.write(`${await withClient(options, ({ kv }) => kv.append(key, bytes, lifeOf(options)))}\n`);
 }
 
 async function scan(prefix: string, options: ScanOptions): Promise<void> {
   const most = options.limit ?? Infinity;
   await withClient(options, async (client) => {
     let count = 0;
-    for await (const { key, value } of client.kv.rows({ prefix: Buffer.from(prefix) })) {
+    for await (const entry of client.kv.entries(prefix)) {
+      const [key, value] = [Buffer.from(entry.keyBytes), Buffer.from(entry.bytes)];
       if (count++ >= most) return;
       process.stdout.write(
         options.json === true
@@ -108,6 +109,10 @@ async function scan(prefix: string, options: ScanOptions): Promise<void> {
       );
     }
   });
+}
+
+function lifeOf({ ttl }: WriteOptions): { readonly ttlMs?: number } {
+  return ttl === undefined ? {} : { ttlMs: ttl };
 }
 
 function keyOf(text: string): string {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
-import type { SynodClient } from '@synod/client';
+import type { Client } from '@synod/client';
 import { SynodError } from '@synod/runtime';
 import { escapeBytes } from '../format';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
@@ -27,13 +27,13 @@ export function txnCommand(): Command {
     });
 }
 
-function run(client: SynodClient, steps: readonly Step[]): Promise<{ key: Buffer; value: Buffer | undefined }[]> {
+function run(client: Client, steps: readonly Step[]): Promise<{ key: Buffer; value: Uint8Array | undefined }[]> {
   return client.transaction(async (transaction) => {
-    const gets: { key: Buffer; value: Buffer | undefined }[] = [];
+    const gets: { key: Buffer; value: Uint8Array | undefined }[] = [];
     for (const step of steps) {
       switch (step.kind) {
         case 'get':
-          gets.push({ key: step.key, value: await transaction.get(step.key) });
+          gets.push({ key: step.key, value: await transaction.getBytes(step.key) });
           break;
         case 'put':
           transaction.put(step.key, step.value);

@@ -19,7 +19,7 @@ export function watchCommand(): Command {
 }
 
 async function watch(prefix: string, { json = false, ...options }: WatchOptions): Promise<void> {
-  await withClient(options, async ({ coordination }) => {
+  await withClient(options, async ({ etcd: coordination }) => {
     const range = rangeOf(prefix);
     const { revision } = await coordination.range(range.key);
     if (process.stderr.isTTY) process.stderr.write(`Waiting for changes after revision ${revision}. Ctrl-C ends.\n`);

@@ -1,8 +1,7 @@
 import { CertsFolder } from '@synod/certificates';
-import { connect, NodeClient, type SynodClient, tlsMismatch } from '@synod/client';
+import { type Client, NodeClient, openClient, tlsMismatch } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import {
-  type EtcdCoordination,
   nodeCodec,
   nodeKey,
   nodesPrefix,
@@ -21,15 +20,13 @@ import { type LocalCluster, logFileOf, plannedNodes } from './local-cluster';
 const KV = serviceDefinition('etcdserverpb.KV');
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 
-type Client = SynodClient<EtcdCoordination>;
-
 /** Collects the facts of a cluster, as far as the cluster still answers. Changes nothing. */
 export function collect(target: Target, local: LocalCluster | undefined): Promise<Facts> {
   return withChannels(target, async (channels) => {
     const examiner = new Examiner(channels, target.tls);
     const { client, failure, running } = await reach(target, examiner);
     try {
-      const token = client?.coordination.token;
+      const token = client?.etcd.token;
       const [member] = running;
       const view =
         member === undefined
@@ -60,7 +57,7 @@ export function collect(target: Target, local: LocalCluster | undefined): Promis
       );
       return { nowMs: Date.now(), coordination, nodes, certificates: certificates ?? [], gaps: examiner.gaps };
     } finally {
-      client?.close();
+      await client?.close();
     }
   });
 }
@@ -84,7 +81,7 @@ async function reach(
   }
   if (serving.length === 0) return { running: running.map(({ at }) => at), failure: { state: 'no-majority' } };
   try {
-    return { running: serving, client: await connect({ ...target, endpoints: serving }) };
+    return { running: serving, client: await openClient({ ...target, endpoints: serving }) };
   } catch (error) {
     return { running: [], failure: { state: 'failed', reason: (error as Error).message } };
   }
@@ -111,7 +108,7 @@ async function viewOf(member: string, channels: Channels, token: string | undefi
   return [...registered, ...names.map((nodeId) => ({ service: 'consensus', nodeId }) as const)];
 }
 
-async function readState({ coordination }: Client): Promise<Coordination> {
+async function readState({ etcd: coordination }: Client): Promise<Coordination> {
   try {
     const [{ settings, nodes, running, shards }, alarms] = await Promise.all([
       readStoreState(coordination),

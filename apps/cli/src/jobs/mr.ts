@@ -1,8 +1,8 @@
 import { SingleBar } from 'cli-progress';
 import { Command } from 'commander';
-import { lastOf, MapReduceClient } from '@synod/client';
-import { SynodError } from '@synod/runtime';
-import { withChannels, withClient, withEndpoints, type EndpointOptions } from '../session';
+import { lastOf, type Masters } from '@synod/client';
+import { SynodError, UNLIMITED } from '@synod/runtime';
+import { type EndpointOptions, withClient, withEndpoints } from '../session';
 import { colorsOf, SYNOD } from '../terminal';
 import { sizeText } from '../units';
 import { type JobFlags, requestOf, withJobArguments } from './job-arguments';
@@ -12,7 +12,7 @@ interface Options extends EndpointOptions {
   readonly json?: boolean;
 }
 
-type JobAction = (client: MapReduceClient, jobId: string, options: Options) => Promise<void>;
+type JobAction = (client: Masters, jobId: string, options: Options) => Promise<void>;
 
 const JOB_AS_JSON = ['--json', 'print the job as one JSON object'] as const;
 
@@ -86,7 +86,7 @@ async function list(options: Options): Promise<void> {
 }
 
 /** Waits until a job finishes. Draws a progress bar only if stderr is a terminal, because scripts expect only errors on stderr. */
-async function watch(client: MapReduceClient, jobId: string, { json }: Options, signal?: AbortSignal): Promise<void> {
+async function watch(client: Masters, jobId: string, { json }: Options, signal?: AbortSignal): Promise<void> {
   const bar = new SingleBar({
     format: '{bar} {status}',
     stream: process.stderr,
@@ -99,7 +99,7 @@ async function watch(client: MapReduceClient, jobId: string, { json }: Options, 
   bar.start(1, 0, { status: 'starting' });
   let failed = false;
   try {
-    const job = await lastOf(client.watch(jobId, signal), (latest) => {
+    const job = await lastOf(client.watch(jobId, { ...UNLIMITED, signal }), (latest) => {
       failed = latest.state === 'failed';
       bar.update(latest.progress, { status: statusText(latest) });
     }).finally(() => bar.stop());
@@ -110,12 +110,12 @@ async function watch(client: MapReduceClient, jobId: string, { json }: Options, 
   }
 }
 
-async function show(client: MapReduceClient, jobId: string, { json }: Options): Promise<void> {
+async function show(client: Masters, jobId: string, { json }: Options): Promise<void> {
   const job = await client.job(jobId);
   process.stdout.write(json === true ? jsonLine(job) : jobDetails(job));
 }
 
-async function logs(client: MapReduceClient, jobId: string): Promise<void> {
+async function logs(client: Masters, jobId: string): Promise<void> {
   const { bold } = colorsOf(process.stdout);
   let found = false;
   for await (const { attempt, nodeId, text, droppedBytes } of client.logs(jobId)) {
@@ -126,30 +126,24 @@ async function logs(client: MapReduceClient, jobId: string): Promise<void> {
   if (!found) process.stderr.write('No running worker has console output of this job.\n');
 }
 
-async function skipped(client: MapReduceClient, jobId: string, { json }: Options): Promise<void> {
+async function skipped(client: Masters, jobId: string, { json }: Options): Promise<void> {
   for (const record of await client.skipped(jobId))
     process.stdout.write(json === true ? jsonLine(record) : `${record.message}\n`);
 }
 
-async function cancel(client: MapReduceClient, jobId: string): Promise<void> {
+async function cancel(client: Masters, jobId: string): Promise<void> {
   const { state } = await client.cancel(jobId);
   if (state !== 'cancelled')
     throw new SynodError('failed-precondition', `it is too late to cancel job ${jobId}; its state is ${state}`);
 }
 
-async function retry(client: MapReduceClient, jobId: string): Promise<void> {
+async function retry(client: Masters, jobId: string): Promise<void> {
   const next = await client.retry(jobId);
   process.stderr.write(`${next.repeats}\n`);
   process.stdout.write(`${next.jobId}\n`);
 }
 
 /** Calls `work` with a client for the cluster's masters. */
-function withMasters<T>(options: EndpointOptions, work: (client: MapReduceClient) => Promise<T>): Promise<T> {
-  return withClient(options, async ({ routing, coordination }, target) => {
-    await routing.ready();
-    const masters = (): string[] => routing.nodes('mapreduce-master').map(({ address }) => address);
-    // Outside a secure cluster, calls to masters are not encrypted and must not carry the token.
-    const tokens = target.certsDir === undefined ? undefined : coordination;
-    return withChannels(target, (channels) => work(new MapReduceClient(channels, masters, tokens)));
-  });
+function withMasters<T>(options: EndpointOptions, work: (client: Masters) => Promise<T>): Promise<T> {
+  return withClient(options, ({ masters }) => work(masters));
 }

@@ -26,7 +26,7 @@ const EXPLANATIONS = new Map([
  * not secure.
  */
 export function administer<T>(options: EndpointOptions, work: (auth: EtcdCoordination) => Promise<T>): Promise<T> {
-  return withClient(options, async ({ coordination }, { certsDir }) => {
+  return withClient(options, async ({ etcd: coordination }, { certsDir }) => {
     if (certsDir === undefined) {
       process.stderr.write(
         `warning: the store and jobs check users only in a secure cluster; see "${SYNOD} up --help"\n`,

@@ -16,7 +16,7 @@ Other gRPC clients send the token in the header "token". By default, a token is 
 }
 
 async function printToken(options: EndpointOptions): Promise<void> {
-  const token = await withClient(options, ({ coordination }) => coordination.renewToken());
+  const token = await withClient(options, ({ etcd: coordination }) => coordination.renewToken());
   if (token === undefined) {
     throw new UsageError('a token needs a secure cluster and a password; give --user, and set SYNOD_PASSWORD');
   }

@@ -36,7 +36,7 @@ export function viewCommand(name: string, description: string): Command {
 }
 
 export function fetchStore(options: EndpointOptions): Promise<StoreState> {
-  return withClient(options, ({ coordination }) => readStoreState(coordination));
+  return withClient(options, ({ etcd }) => readStoreState(etcd));
 }
 
 /** Prints `data` as JSON if `--json` is set, and prints `text` otherwise. */

@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { disputedRows, readDispute, settleDispute, type SynodClient } from '@synod/client';
+import { type Client, disputedRows, readDispute, settleDispute } from '@synod/client';
 import type { DisputedRow, DisputePage, RowVariant } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { SynodError, systemTimers } from '@synod/runtime';
@@ -55,7 +55,7 @@ async function print(options: ViewOptions & ShardOption & { readonly limit: numb
     const disputes: ShardDispute[] = [];
     for (const [shard, page] of pages) {
       const rows: DisputedRow[] = [];
-      for await (const row of disputedRows(client.router, shard, page)) if (rows.push(row) > options.limit) break;
+      for await (const row of disputedRows(client.store.router, shard, page)) if (rows.push(row) > options.limit) break;
       const { phase, wholeShard } = page;
       disputes.push({
         shard,
@@ -74,8 +74,8 @@ async function print(options: ViewOptions & ShardOption & { readonly limit: numb
 
 function settle(nodeId: string, key: Buffer | undefined, options: EndpointOptions & ShardOption): Promise<void> {
   return withClient(options, async (client) => {
-    await client.routing.ready();
-    const keyShard = key && client.routing.shardOf(key);
+    await client.store.routing.ready();
+    const keyShard = key && client.store.routing.shardOf(key);
     if (keyShard !== undefined && keyShard !== (options.shard ?? keyShard))
       throw new UsageError(`the key belongs to shard ${keyShard}; leave out --shard`);
     const { pages, failures } = await findDisputes(client, keyShard ?? options.shard);
@@ -83,7 +83,10 @@ function settle(nodeId: string, key: Buffer | undefined, options: EndpointOption
       process.stdout.write(`${key === undefined ? PHASES.none : 'the key is not disputed'}\n`);
     for (const shard of pages.keys()) {
       try {
-        const { phase } = await settleDispute({ router: client.router, timers: systemTimers }, shard, { nodeId, key });
+        const { phase } = await settleDispute({ router: client.store.router, timers: systemTimers }, shard, {
+          nodeId,
+          key,
+        });
         if (phase === 'none') process.stdout.write(`shard ${shard} serves all its rows again\n`);
         else if (key !== undefined)
           process.stdout.write(`the key is settled; other rows of shard ${shard} stay disputed\n`);
@@ -99,7 +102,7 @@ function settle(nodeId: string, key: Buffer | undefined, options: EndpointOption
 
 /** Asks the leaders for their disputes, because reports may lag. A shard without a leader does not hide the other shards. */
 async function findDisputes(
-  { routing, router }: SynodClient,
+  { store: { routing, router } }: Client,
   only: number | undefined,
 ): Promise<{ pages: Map<number, DisputePage>; failures: Error[] }> {
   const { shardCount } = await routing.ready();

@@ -20,13 +20,13 @@ export function movesCommand(): Command {
   const pauseMoves = withEndpoints(new Command('pause'))
     .description('Stop copying replicas, also for repairs.')
     .action(async (options: EndpointOptions) => {
-      await withClient(options, ({ coordination }) => order(coordination, ADMIN.ChangeSettings, { paused: true }));
+      await withClient(options, ({ etcd }) => order(etcd, ADMIN.ChangeSettings, { paused: true }));
       process.stdout.write(`moves and repairs are paused until "${SYNOD} moves resume"\n`);
     });
   const resumeMoves = withEndpoints(new Command('resume'))
     .description('Continue after a pause.')
     .action(async (options: EndpointOptions) => {
-      await withClient(options, ({ coordination }) => order(coordination, ADMIN.ChangeSettings, { paused: false }));
+      await withClient(options, ({ etcd }) => order(etcd, ADMIN.ChangeSettings, { paused: false }));
       process.stdout.write(`moves continue; follow them with "${SYNOD} moves --wait"\n`);
     });
   return new Command('moves')
@@ -76,7 +76,7 @@ export async function followMoves(
 }
 
 async function wait(options: EndpointOptions): Promise<void> {
-  process.stdout.write(movesText(await withClient(options, ({ coordination }) => followMoves(coordination))));
+  process.stdout.write(movesText(await withClient(options, ({ etcd }) => followMoves(etcd))));
 }
 
 async function print(options: ViewOptions): Promise<void> {

@@ -62,7 +62,7 @@ async function list(options: ViewOptions): Promise<void> {
 }
 
 function add(options: LocalOptions): Promise<void> {
-  return withClient(options, async ({ coordination }, { endpoints }) => {
+  return withClient(options, async ({ etcd: coordination }, { endpoints }) => {
     const folder = path.resolve(options.data);
     if ((await localPlan(folder, endpoints)) === undefined) {
       throw new SynodError(
@@ -88,7 +88,7 @@ function add(options: LocalOptions): Promise<void> {
 }
 
 function drain(nodeId: string, options: MovingOptions): Promise<void> {
-  return withClient(options, async ({ coordination }) => {
+  return withClient(options, async ({ etcd: coordination }) => {
     await order(coordination, ADMIN.DrainNode, { nodeId });
     if (!options.wait) return say(`${nodeId} is draining; follow the moves with "${SYNOD} moves --wait"`);
     await followEmptying(coordination, nodeId);
@@ -97,7 +97,7 @@ function drain(nodeId: string, options: MovingOptions): Promise<void> {
 }
 
 function undrain(nodeId: string, options: MovingOptions): Promise<void> {
-  return withClient(options, async ({ coordination }) => {
+  return withClient(options, async ({ etcd: coordination }) => {
     await order(coordination, ADMIN.UndrainNode, { nodeId });
     say(`${nodeId} is active`);
     if (options.wait) await followFilling(coordination, nodeId);
@@ -105,7 +105,7 @@ function undrain(nodeId: string, options: MovingOptions): Promise<void> {
 }
 
 function remove(nodeId: string, options: LocalOptions): Promise<void> {
-  return withClient(options, async ({ coordination }, { endpoints }) => {
+  return withClient(options, async ({ etcd: coordination }, { endpoints }) => {
     await order(coordination, ADMIN.RemoveNode, { nodeId });
     const plan = await localPlan(options.data, endpoints);
     const isLocal = plan?.processes.some(({ id }) => id === nodeId) === true;

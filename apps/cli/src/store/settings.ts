@@ -36,7 +36,7 @@ async function settings(options: SettingsOptions): Promise<void> {
     ...(retention !== undefined && { retentionMs: retention }),
     ...(moveRate !== undefined && { moveBytesPerSecond: moveRate }),
   };
-  const store = await withClient(options, async ({ coordination }) => {
+  const store = await withClient(options, async ({ etcd: coordination }) => {
     if (Object.keys(changes).length > 0) await order(coordination, ADMIN.ChangeSettings, changes);
     return readStoreState(coordination);
   });

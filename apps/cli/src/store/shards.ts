@@ -12,7 +12,7 @@ export function shardsCommand(): Command {
   return viewCommand('shards', 'Show the replicas, the leader and the size of each shard.')
     .alias('ring')
     .action(async (options: ViewOptions) => {
-      const status = await withClient(options, (client) => client.status());
+      const status = await withClient(options, (client) => client.store.status());
       show(options, ringOf(status), shardsText(status));
     });
 }

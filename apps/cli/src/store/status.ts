@@ -33,8 +33,8 @@ export function statusCommand(): Command {
 
 async function status(options: ViewOptions & { readonly check?: boolean }): Promise<void> {
   const found = await withClient(options, async (client) => ({
-    ...(await client.status()),
-    alarms: await readAlarms(client.coordination),
+    ...(await client.store.status()),
+    alarms: await readAlarms(client.etcd),
   }));
   const { cluster, nodes, store, alarms } = found;
   const problems = problemsOf(found);

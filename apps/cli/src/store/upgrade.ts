@@ -25,7 +25,7 @@ export function upgradeCommand(): Command {
 }
 
 async function status(options: ViewOptions): Promise<void> {
-  const { settings, registrations } = await withClient(options, ({ coordination }) => readStoreState(coordination));
+  const { settings, registrations } = await withClient(options, ({ etcd }) => readStoreState(etcd));
   const nodes = registrations.map(({ nodeId, storeVersion = 1 }) => ({ node: nodeId, storeVersion }));
   const old = nodes.filter(({ storeVersion }) => storeVersion < STORE_VERSION).map(({ node }) => node);
   const rows = nodes.map(({ node, storeVersion }) => [node, String(storeVersion)]);
@@ -42,9 +42,7 @@ function nextStep(storeVersion: number, oldNodes: readonly string[]): string {
 }
 
 async function finalize(options: EndpointOptions): Promise<void> {
-  const { storeVersion } = await withClient(options, ({ coordination }) =>
-    order(coordination, ADMIN.FinalizeUpgrade, {}),
-  );
+  const { storeVersion } = await withClient(options, ({ etcd }) => order(etcd, ADMIN.FinalizeUpgrade, {}));
   process.stdout.write(`the cluster uses store version ${storeVersion}\n`);
 }
 

@@ -56,7 +56,7 @@ export class Observer {
   }
 
   check(): Promise<unknown> {
-    return this.connection.clients();
+    return this.connection.client();
   }
 
   rest(): void {
@@ -138,7 +138,7 @@ export class Observer {
 
   private async readLayout(): Promise<void> {
     try {
-      const layout = await readLayout((await this.connection.clients()).synod.coordination);
+      const layout = await readLayout((await this.connection.client()).etcd);
       if (this.layout?.clusterId !== undefined && this.layout.clusterId !== layout.clusterId) this.meetNewCluster();
       if (this.isComparable) this.events.shardsChanged(this.layout?.shards ?? [], layout.shards, Date.now());
       this.roster.update(layout, this.planned(), Date.now());

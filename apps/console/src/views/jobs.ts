@@ -1,4 +1,4 @@
-import type { JobProgress, MapReduceClient } from '@synod/client';
+import type { JobProgress, Masters } from '@synod/client';
 import { parseAttemptId } from '@synod/mapreduce';
 import { type Job, type JobDetails, PAGE_ROWS, type RequestOf, type ResultOf } from '../api';
 
@@ -11,7 +11,7 @@ const ENDED: readonly Job['state'][] = ['succeeded', 'failed', 'cancelled'];
  * masters drop old jobs from the list.
  */
 export async function listJobs(
-  client: Pick<MapReduceClient, 'list'>,
+  client: Pick<Masters, 'list'>,
   { filter, skip }: RequestOf<'jobs'>,
 ): Promise<ResultOf<'jobs'>> {
   const jobs = (await client.list())
@@ -21,7 +21,7 @@ export async function listJobs(
   return { count: jobs.length, jobs: jobs.slice(first, first + PAGE_ROWS).map(summaryOf) };
 }
 
-export async function readJob(client: MapReduceClient, id: string): Promise<JobDetails> {
+export async function readJob(client: Masters, id: string): Promise<JobDetails> {
   const { job, skipped, timeline } = await client.details(id);
   const { output, reason, inputBytes, maps, reduces, counters, badRecord } = job;
   return {
@@ -35,7 +35,7 @@ export async function readJob(client: MapReduceClient, id: string): Promise<JobD
   };
 }
 
-export async function readJobLogs(client: MapReduceClient, id: string): Promise<ResultOf<'jobLogs'>> {
+export async function readJobLogs(client: Masters, id: string): Promise<ResultOf<'jobLogs'>> {
   const logs: ResultOf<'jobLogs'>['logs'] = [];
   let room = LOGS.lengthMax;
   for await (const { attempt, nodeId: node, text } of client.logs(id)) {

@@ -1,6 +1,8 @@
-import type { SynodClient } from '@synod/client';
+import type { Client } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
+import { rangeOf } from '@synod/routing';
+import { successor } from '@synod/runtime';
 import { type Listing, PAGE_ROWS, type ResultOf } from '../api';
 import { bytesOf, shownKey, shownValue, textOf } from '../byte-text';
 import type { Observer } from '../cluster/observer';
@@ -12,15 +14,15 @@ const STORAGE = serviceDefinition('synod.storage.v1.Storage');
 const SHOWN_BYTES = { listed: 120, chosen: 16_384 };
 const HOT_KEYS_MAX = 10;
 
-export async function listRows(synod: SynodClient, { prefix, from }: Listing): Promise<ResultOf<'rows'>> {
+export async function listRows(synod: Client, { prefix, from }: Listing): Promise<ResultOf<'rows'>> {
   const range = { prefix: bytesOf(prefix), ...(from !== '' && { after: bytesOf(from) }) };
-  const { rows, more } = await synod.kv.scan({ ...range, limit: PAGE_ROWS });
+  const { rows, more } = await synod.store.firstPage(rangeOf(range), { limit: PAGE_ROWS });
   const last = rows.at(-1);
   return {
     rows: rows.map(({ key, value, version }) => ({
       key: shownKey(key),
       value: shownValue(value, SHOWN_BYTES.listed),
-      shard: synod.routing.shardOf(key),
+      shard: synod.store.routing.shardOf(key),
       writtenMs: Number(version >> LOGICAL_BITS),
     })),
     next: more && last !== undefined ? textOf(last.key) : undefined,
@@ -28,9 +30,9 @@ export async function listRows(synod: SynodClient, { prefix, from }: Listing): P
 }
 
 /** Reads one value. Uses a scan instead of a get, so that the console's page refreshes do not make the key show up as a hot key. */
-export async function readRow(synod: SynodClient, text: string): Promise<ResultOf<'row'>> {
+export async function readRow(synod: Client, text: string): Promise<ResultOf<'row'>> {
   const key = bytesOf(text);
-  const [row] = (await synod.kv.scan({ start: key, end: Buffer.concat([key, Buffer.from([0])]), limit: 1 })).rows;
+  const [row] = (await synod.store.firstPage(rangeOf({ start: key, end: successor(key) }), { limit: 1 })).rows;
   return row === undefined ? {} : { value: shownValue(row.value, SHOWN_BYTES.chosen) };
 }
 

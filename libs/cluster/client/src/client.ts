@@ -36,9 +36,12 @@ export interface Client extends Synod {
 const PAGE_ROWS = 1_000;
 
 /** Connects a client with real ports. Throws the errors of `dialCluster`. */
-export async function openClient(options: DialOptions, call?: Call): Promise<Client> {
+export async function openClient(
+  options: DialOptions & Pick<ClientOptions, 'cacheBytes'>,
+  call?: Call,
+): Promise<Client> {
   const link = await dialCluster(options, call);
-  return createClient(link.ports, link);
+  return createClient(link.ports, { ...link, cacheBytes: options.cacheBytes });
 }
 
 /** Assembles a client. Its functions need no `this`, so an application may destructure it. */

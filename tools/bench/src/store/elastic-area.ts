@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { freePorts, listedPorts, planStorageNode, type ProcessPlan, withProcess } from '@synod/launcher';
 import { readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
 import { closedLoop, figuresOf, ratioTable, type Sample, table, whole } from '../measure';
@@ -24,29 +24,29 @@ type Say = (text: string) => void;
 export async function elasticArea(say: Say, megabytes: number): Promise<string> {
   if (!(megabytes > 0)) throw new Error('npm run bench -- elastic [MEGABYTES], with a number above 0');
   const cluster = await startSynod(say);
-  const client = await connect({ endpoints: cluster.endpoints });
+  const client = await openClient({ endpoints: cluster.endpoints });
   try {
     say(`storing ${whole(megabytes)} MB`);
     const count = Math.ceil((megabytes * 1e6) / LARGE_VALUE_BYTES);
     await fill(count, (index) => client.kv.put(`ballast/${index}`, randomBytes(LARGE_VALUE_BYTES)), INFLIGHT);
     const gaps = [['SIGKILL of', 'shards led', 'gap ms']];
-    for (const { nodeId } of client.routing.nodes('storage-shard')) {
+    for (const { nodeId } of client.store.routing.nodes('storage-shard')) {
       say(`killing ${nodeId}`);
       gaps.push(await measureGap(cluster, client, nodeId));
     }
     return [table(gaps), ...(await measureJoin(cluster, client, say))].join('\n\n');
   } finally {
-    client.close();
+    await client.close();
     await cluster.remove();
   }
 }
 
 /** Kills a node, and measures the time until every shard has acknowledged a new put. Then restarts the node. Returns a table row. */
-async function measureGap({ supervisor }: SynodCluster, client: SynodClient, nodeId: string): Promise<string[]> {
+async function measureGap({ supervisor }: SynodCluster, client: Client, nodeId: string): Promise<string[]> {
   const keys = new Map<number, Buffer>();
-  while (keys.size < client.routing.shardCount) {
+  while (keys.size < client.store.routing.shardCount) {
     const key = Buffer.from(`gap/${Math.random()}`);
-    keys.set(client.routing.shardOf(key), key);
+    keys.set(client.store.routing.shardOf(key), key);
   }
   const putEverywhere = () => Promise.all([...keys.values()].map((key) => client.kv.put(key, 'x')));
   const { shards } = await leadersBalanced(client);
@@ -65,7 +65,7 @@ async function measureGap({ supervisor }: SynodCluster, client: SynodClient, nod
 }
 
 /** Adds a storage node while puts are running. Returns one table about the puts, and one about the moves. */
-async function measureJoin(cluster: SynodCluster, client: SynodClient, say: Say): Promise<string[]> {
+async function measureJoin(cluster: SynodCluster, client: Client, say: Say): Promise<string[]> {
   const { supervisor } = cluster;
   const put = putter(cluster, uniform(KEYS));
   say('warming up');
@@ -102,7 +102,7 @@ async function measureJoin(cluster: SynodCluster, client: SynodClient, say: Say)
   ];
 }
 
-function leadersBalanced(client: SynodClient): Promise<StoreState> {
+function leadersBalanced(client: Client): Promise<StoreState> {
   return until(client, ({ nodes, shards }) => {
     const counts = nodes.map(({ nodeId }) => shards.filter(({ report }) => report.leader === nodeId).length);
     return Math.max(...counts) - Math.min(...counts) <= 1;
@@ -110,9 +110,9 @@ function leadersBalanced(client: SynodClient): Promise<StoreState> {
 }
 
 /** Returns the first state of the store that meets a condition. */
-async function until(client: SynodClient, condition: (store: StoreState) => boolean): Promise<StoreState> {
+async function until(client: Client, condition: (store: StoreState) => boolean): Promise<StoreState> {
   for (;;) {
-    const store = await readStoreState(client.coordination);
+    const store = await readStoreState(client.etcd);
     if (condition(store)) return store;
     await pause(POLL_MS);
   }

@@ -114,11 +114,11 @@ export class ClusterStage implements Stage {
     const touched = [...this.ledgers].filter(([holder]) => changes[holder] !== undefined);
     await this.cluster.clients[client]?.host?.client.transaction(
       async (transaction) => {
-        const balances = await transaction.getMany(touched.map(([, { key }]) => key));
+        const balances = await Promise.all(touched.map(([, { key }]) => transaction.get(key)));
         for (const [index, [holder, { key }]] of touched.entries())
-          transaction.put(key, String(Number(balances[index]?.toString() ?? 0) + (changes[holder] ?? 0)));
+          transaction.put(key, String(Number(balances[index] ?? 0) + (changes[holder] ?? 0)));
       },
-      { maxAttempts: 1 },
+      { attemptsMax: 1 },
     );
   }
 

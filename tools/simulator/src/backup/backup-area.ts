@@ -143,14 +143,16 @@ class BackupArea {
     await this.restartOperator();
     let startedParts = 0;
     const crashPart = this.draws.between(1, 2);
-    restoreBackup(this.host.client, this.folder, ({ phase }) => void (phase === 'restoring' && startedParts++)).catch(
-      (error: unknown) => world.fail(error),
-    );
+    restoreBackup(
+      this.host.client.store,
+      this.folder,
+      ({ phase }) => void (phase === 'restoring' && startedParts++),
+    ).catch((error: unknown) => world.fail(error));
     await run.until('restore-started', () => startedParts >= crashPart);
     await world.run(() => startedParts > crashPart, crashPart === 1 ? this.draws.below(20_000) : 0);
     await this.restartOperator();
     await run.finished('restore-finished', async () => {
-      const { earlier } = await restoreBackup(this.host.client, this.folder);
+      const { earlier } = await restoreBackup(this.host.client.store, this.folder);
       if (earlier > 0) world.probes.sometimes('restore-skipped-parts');
       await this.counters.readRestored(this.host);
     });
@@ -173,7 +175,7 @@ async function saveUntilDone(host: ClientHost, folder: Disk): Promise<Manifest> 
   for (;;) {
     await pause(host, 200_000);
     try {
-      return await saveBackup(host.client, folder, { partBytes: 1 });
+      return await saveBackup(host.client.store, folder, { partBytes: 1 });
     } catch (error) {
       if (!(error instanceof SynodError) || !['unavailable', 'expired'].includes(error.kind)) throw error;
       for (const name of await folder.list('')) await folder.remove(name);

@@ -41,11 +41,11 @@ export class Journals implements Workload {
     const done = isDeposit
       ? client.kv.append(accounts[0] as string, ` ${id}`)
       : client.transaction(async (transaction) => {
-          const [seen, ...journals] = await transaction.getMany([witness, ...accounts]);
-          const last = entriesOf(seen?.toString()).at(-1);
+          const [seen, ...journals] = await Promise.all([witness, ...accounts].map((key) => transaction.get(key)));
+          const last = entriesOf(seen).at(-1);
           const entry = last === undefined ? `${id}` : `${id}<${last.id}`;
           for (const [index, account] of accounts.entries())
-            transaction.put(account, `${journals[index]?.toString() ?? ''} ${entry}`);
+            transaction.put(account, `${journals[index] ?? ''} ${entry}`);
         });
     await counted(
       this.context,

@@ -33,7 +33,7 @@ export class SavedCounters implements Workload {
     const counter = this.counters[index] as Counter;
     try {
       counter.acknowledged.push(
-        await client.direct.mutate({ kind: 'increment', key: Buffer.from(counter.key), by: 1 }),
+        await client.store.direct.mutate({ kind: 'increment', key: Buffer.from(counter.key), by: 1 }),
       );
       this.context.tally.acknowledged++;
     } catch (error) {
@@ -63,7 +63,7 @@ export class SavedCounters implements Workload {
 }
 
 async function valueOf({ client }: ClientHost, { key }: Counter): Promise<number> {
-  return Number((await client.kv.get(key))?.toString() ?? 0);
+  return Number((await client.kv.get(key)) ?? 0);
 }
 
 function anomalyOf({ key, restored, final }: Counter): Anomaly {

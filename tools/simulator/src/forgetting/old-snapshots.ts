@@ -1,4 +1,5 @@
 import { FLOOR_SHARD } from '@synod/messages';
+import { rangeOf } from '@synod/routing';
 import { SynodError } from '@synod/runtime';
 import { spanOf } from '../../../../apps/storage-shard/src/forgetting/timestamps';
 import { Broken } from '../broken';
@@ -60,7 +61,7 @@ export class OldSnapshots implements Workload {
  * expire.
  */
 async function hold({ client }: ClientHost, readTs: bigint): Promise<bigint> {
-  const answer = await client.router.request(FLOOR_SHARD, { kind: 'hold', shard: FLOOR_SHARD, readTs });
+  const answer = await client.store.router.request(FLOOR_SHARD, { kind: 'hold', shard: FLOOR_SHARD, readTs });
   if (answer.kind !== 'held') throw new Error(`a hold was answered as ${answer.kind}`);
   return readTs + spanOf(answer.leaseMs);
 }
@@ -69,7 +70,9 @@ async function hold({ client }: ClientHost, readTs: bigint): Promise<bigint> {
 async function read({ client, random }: ClientHost, readTs: bigint): Promise<string> {
   const values =
     random.below(2) === 0
-      ? (await client.kv.scan({ prefix: PREFIX, readTs })).rows.map(({ value }) => value)
-      : await client.snapshot((snapshot) => snapshot.getMany(KEYS), readTs);
+      ? (await client.store.firstPage(rangeOf({ prefix: PREFIX }), { limit: KEYS.length, readTs })).rows.map(
+          ({ value }) => value,
+        )
+      : await client.snapshot((snapshot) => Promise.all(KEYS.map((key) => snapshot.get(key))), { at: readTs });
   return values.flatMap((value) => value?.toString().trim() ?? []).join();
 }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { SynodClient } from '@synod/client';
+import type { Client } from '@synod/client';
 import { datedTxnId, type ShardId } from '@synod/two-phase-commit';
 import { Broken } from '../broken';
 import { type ClientHost, counted, pause, type Workload, type WorkloadContext } from '../workload/workload';
@@ -31,7 +31,7 @@ export class OldTransactions implements Workload {
     const other = 1 - txn.anchor;
     const key = keyAt(client, other, txn.id);
     const common = { attempt: { txn, attempt: 1, priority: beginTs }, alone: true, reads: [], ranges: [] };
-    const vote = await client.router.request(other, {
+    const vote = await client.store.router.request(other, {
       kind: 'prepare',
       shard: other,
       ...common,
@@ -45,7 +45,7 @@ export class OldTransactions implements Workload {
       ...common,
       writes: [],
     } as const;
-    const first = await client.router.request(txn.anchor, commit);
+    const first = await client.store.router.request(txn.anchor, commit);
     if (first.kind !== 'record' || first.record.state !== 'committed') return;
 
     await pause(host, ABSENCE_US_MAX);
@@ -57,7 +57,7 @@ export class OldTransactions implements Workload {
       );
     const abort = { kind: 'decide', shard: txn.anchor, txn, proposal: { state: 'aborted', attempt: 1 } } as const;
     for (const late of [commit, abort]) {
-      const again = await client.router.request(txn.anchor, late);
+      const again = await client.store.router.request(txn.anchor, late);
       if (!isDeepStrictEqual(again, first) && (again.kind !== 'conflict' || again.final))
         throw new Broken(
           'history',
@@ -68,7 +68,7 @@ export class OldTransactions implements Workload {
   }
 }
 
-function keyAt({ routing }: SynodClient, shard: ShardId, name: string): Buffer {
+function keyAt({ store: { routing } }: Client, shard: ShardId, name: string): Buffer {
   for (let suffix = 0; ; suffix++) {
     const key = Buffer.from(`abandoned/${name}/${suffix}`);
     if (routing.shardOf(key) === shard) return key;

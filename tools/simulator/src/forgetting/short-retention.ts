@@ -68,8 +68,8 @@ async function garbageOf({ rows, limits, highestTs, oldestSessionTs }: ShardStat
  * The shard may reject each request.
  */
 async function abortStrangers({ client }: ClientHost): Promise<void> {
-  for (const id of ['f'.repeat(32), datedTxnId(await client.timestamps.next()), datedTxnId(TIMESTAMP_MAX - 1n)]) {
-    await client.router
+  for (const id of ['f'.repeat(32), datedTxnId(await client.store.timestamps.next()), datedTxnId(TIMESTAMP_MAX - 1n)]) {
+    await client.store.router
       .request(0, { kind: 'decide', shard: 0, txn: { id, anchor: 0 }, proposal: { state: 'aborted', attempt: 1 } })
       .catch((error: unknown) => {
         if (!(error instanceof SynodError)) throw error;

@@ -13,7 +13,7 @@ const LOOK_US_MAX = 6_000_000;
  * @param written returns the value that the application has written to a key; undefined if the operator does not know
  */
 export async function settleDisputes(host: ClientHost, written: (key: string) => string | undefined): Promise<never> {
-  const { router } = host.client;
+  const { router } = host.client.store;
   for (;;) {
     await pause(host, LOOK_US_MAX);
     try {

@@ -66,7 +66,7 @@ export async function upgradedDivergence(scene: Scene): Promise<void> {
   await storm();
   await awaitVerdict(scene, rows);
   await run.until('compared-after-upgrade', () => {
-    const state = cluster.clients[0]?.host?.client.routing.storeState();
+    const state = cluster.clients[0]?.host?.client.store.routing.storeState();
     return state?.settings.comparesAfterUpgrade === true && uncomparedShards(state).length === 0;
   });
 }

@@ -47,7 +47,7 @@ export class WrongRow {
     this.damage = scene.draws.pick(DAMAGES);
     this.host = scene.cluster.clients[0]?.host as ClientHost;
     let number = 0;
-    while (this.host.client.routing.shardOf(Buffer.from(`${name}/${number}`)) !== shard) number++;
+    while (this.host.client.store.routing.shardOf(Buffer.from(`${name}/${number}`)) !== shard) number++;
     this.key = `${name}/${number}`;
   }
 
@@ -108,9 +108,12 @@ export class WrongRow {
     const { world } = this.scene.cluster;
     const operations: Record<string, () => Promise<unknown>> = {
       get: () => client.kv.get(key),
-      'recent get': () => client.kv.get(key, MAX_AGE_MS),
-      'snapshot read': async () => (await client.kv.getMany([key]))[0],
-      scan: async () => (await client.kv.scan({ prefix: key, limit: 1 })).rows[0]?.value,
+      'recent get': () => client.kv.get(key, { maxAgeMs: MAX_AGE_MS }),
+      'snapshot read': () => client.snapshot((snapshot) => snapshot.get(key)),
+      scan: async () => {
+        for await (const { value } of client.kv.entries(key)) return value;
+        return undefined;
+      },
       // A wrong replica writes the key and stores another result than the others, so the damage spreads to further rows.
       'compare-and-set': async () => ((await client.kv.compareAndSet(key, WRONG, WRONG)) ? WRONG : RIGHT),
       transaction: () =>

@@ -1,4 +1,6 @@
+import type { Transaction } from '@synod/sdk';
 import { checkBank, History } from '@synod/simulation';
+import { impatiently } from './impatience';
 import { endOfFailure, Processes, type ClientHost, type Workload, type WorkloadContext } from './workload';
 
 const ACCOUNTS = Array.from({ length: 8 }, (_, index) => `bank/${index}`);
@@ -58,20 +60,22 @@ export class Bank implements Workload {
 }
 
 async function readAll({ client }: ClientHost): Promise<Map<string, number>> {
-  const values = await client.transaction((transaction) => transaction.getMany(ACCOUNTS));
-  return new Map(ACCOUNTS.map((account, index) => [account, Number(values[index]?.toString())]));
+  const values = await client.transaction((transaction) => Promise.all(ACCOUNTS.map((key) => transaction.get(key))));
+  return new Map(ACCOUNTS.map((account, index) => [account, Number(values[index])]));
 }
 
-async function transfer({ client, random }: ClientHost): Promise<void> {
+async function transfer(host: ClientHost): Promise<void> {
+  const { client, random } = host;
   const from = random.below(ACCOUNTS.length);
   const to = (from + 1 + random.below(ACCOUNTS.length - 1)) % ACCOUNTS.length;
   const amount = 1 + random.below(10);
   const [debtor, creditor] = [ACCOUNTS[from] ?? '', ACCOUNTS[to] ?? ''];
-  await client.transaction(async (transaction) => {
-    const [have, had] = await transaction.getMany([debtor, creditor]);
-    const left = Number(have?.toString()) - amount;
+  const work = async (transaction: Transaction): Promise<void> => {
+    const [have, had] = await Promise.all([debtor, creditor].map((key) => transaction.get(key)));
+    const left = Number(have) - amount;
     if (left < 0) return;
     transaction.put(debtor, String(left));
-    transaction.put(creditor, String(Number(had?.toString()) + amount));
-  });
+    transaction.put(creditor, String(Number(had) + amount));
+  };
+  await impatiently(host, (options) => client.transaction(work, options));
 }

@@ -1,8 +1,8 @@
 import { type Anomaly, History, verdictOf } from '@synod/simulation';
+import { impatiently } from './impatience';
 import { type ClientHost, pause, recordFailure, type Workload, type WorkloadContext } from './workload';
 
 const PREFIX = 'set/';
-const PAGE_ROWS = 16;
 /** Maximum pause after each row. The pauses slow down a scan, so that shards can move while the scan runs. */
 const ROW_PAUSE_US = 60_000;
 
@@ -27,7 +27,11 @@ export class GrowingSet implements Workload {
     const key = `${PREFIX}${host.random.below(100)}-${number}`;
     const pending = this.history.invoke(`p${number}`, client === 0 ? { f: 'scan' } : { f: 'insert', key });
     try {
-      pending.ok(await (client === 0 ? scan(host, ROW_PAUSE_US) : host.client.kv.put(key, '').then(() => [])));
+      pending.ok(
+        await (client === 0
+          ? scan(host, ROW_PAUSE_US)
+          : impatiently(host, (options) => host.client.kv.put(key, '', options)).then(() => [])),
+      );
       this.context.tally.acknowledged++;
     } catch (error) {
       recordFailure(this.context, pending, error);
@@ -61,8 +65,8 @@ export class GrowingSet implements Workload {
 
 async function scan(host: ClientHost, rowPauseUs: number): Promise<string[]> {
   const keys: string[] = [];
-  for await (const { key } of host.client.kv.rows({ prefix: PREFIX, pageRows: PAGE_ROWS })) {
-    keys.push(key.toString());
+  for await (const { key } of host.client.kv.entries(PREFIX)) {
+    keys.push(key);
     await pause(host, rowPauseUs);
   }
   return keys;

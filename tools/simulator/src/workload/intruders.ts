@@ -1,5 +1,5 @@
 import { ownedTxnId, RIGHTS_AGE_US_MAX } from '@synod/access';
-import type { SynodClient } from '@synod/client';
+import type { Client } from '@synod/client';
 import { type ErrorKind, type Random, SynodError } from '@synod/runtime';
 import { verdictOf } from '@synod/simulation';
 import { GUEST_PREFIX, type SimulatedUsers } from '../simulated-users';
@@ -20,7 +20,7 @@ const TIMEOUT_US = 1_000_000;
 export class Intruders implements Workload {
   readonly name = 'intruders';
   readonly clients = 2;
-  private readonly connections = new Map<string, SynodClient>();
+  private readonly connections = new Map<string, Client>();
   private readonly breaches: { readonly name: Property; readonly detail: string }[] = [];
   private unverifiableSinceUs: number | undefined;
 
@@ -31,7 +31,7 @@ export class Intruders implements Workload {
     const user = index === 0 ? 'mallory' : 'eve';
     const client = this.connections.get(user) ?? security.connectAs(user);
     this.connections.set(user, client);
-    await client.routing.ready();
+    await client.store.routing.ready();
     if (user === 'eve') return this.linger(client, security.users);
     await Promise.all([
       this.trespass(client),
@@ -46,9 +46,9 @@ export class Intruders implements Workload {
     return PROPERTIES.map((name) => ({ name, verdict: verdictOf(anomalies.filter((each) => each.name === name)) }));
   }
 
-  private trespass(client: SynodClient): Promise<void> {
+  private trespass(client: Client): Promise<void> {
     const writeBoth = (shard: number) =>
-      client.transaction(
+      client.store.transactions.run(
         async (transaction) => {
           transaction.put(keyAt(client, 0, GUEST_PREFIX), '');
           transaction.put(keyAt(client, shard, 'secret/'), '');
@@ -58,7 +58,7 @@ export class Intruders implements Workload {
     return this.forbid('access-needs-a-right', {
       get: client.kv.get('secret/'),
       put: client.kv.put('secret/', ''),
-      scan: client.kv.scan({ start: GUEST_PREFIX, end: 'z' }),
+      scan: client.kv.entries({ start: GUEST_PREFIX, end: 'z' })[Symbol.asyncIterator]().next(),
       'commit at one shard': writeBoth(0),
       'commit at a coordinator': writeBoth(1),
     });
@@ -68,27 +68,32 @@ export class Intruders implements Workload {
    * Sends an attacker's write with a session id and sequence number stolen from the `root` user.
    * Records a security violation if the shard treats the write as part of root's session.
    */
-  private async hijackSession(client: SynodClient, { overheard }: SimulatedUsers): Promise<void> {
+  private async hijackSession(client: Client, { overheard }: SimulatedUsers): Promise<void> {
     const batch = overheard.get('mutate');
     if (batch?.kind !== 'mutate') return;
     const mutations = [{ kind: 'put', key: keyAt(client, batch.shard, GUEST_PREFIX), value: undefined }] as const;
-    if ((await endOf(client.router.request(batch.shard, { ...batch, mutations }))) !== 'invalid-argument') return;
+    if ((await endOf(client.store.router.request(batch.shard, { ...batch, mutations }))) !== 'invalid-argument') return;
     this.breaches.push({ name: 'ids-belong-to-their-owner', detail: `mallory met root's session ${batch.session}` });
   }
 
-  private async hijackTransaction(client: SynodClient, { overheard }: SimulatedUsers): Promise<void> {
+  private async hijackTransaction(client: Client, { overheard }: SimulatedUsers): Promise<void> {
     const commit = overheard.get('commit-one-phase');
     if (commit?.kind !== 'commit-one-phase') return;
     const { shard } = commit;
     const { txn, attempt } = commit.attempt;
     await this.forbid('ids-belong-to-their-owner', {
-      'forged commit': client.router.request(shard, { ...commit, reads: [], ranges: [], writes: [] }),
-      abort: client.router.request(shard, { kind: 'decide', shard, txn, proposal: { state: 'aborted', attempt } }),
-      outcome: client.outcome(txn, attempt, TIMEOUT_US),
+      'forged commit': client.store.router.request(shard, { ...commit, reads: [], ranges: [], writes: [] }),
+      abort: client.store.router.request(shard, {
+        kind: 'decide',
+        shard,
+        txn,
+        proposal: { state: 'aborted', attempt },
+      }),
+      outcome: client.store.transactions.outcome(txn, attempt, TIMEOUT_US),
     });
   }
 
-  private async linger(client: SynodClient, users: SimulatedUsers): Promise<void> {
+  private async linger(client: Client, users: SimulatedUsers): Promise<void> {
     const { world } = this.context;
     const sentUs = world.now;
     if ((await endOf(client.kv.get(GUEST_PREFIX))) !== 'done') return;
@@ -112,12 +117,12 @@ export class Intruders implements Workload {
  * Sends a commit that locks a key range but cannot succeed, and then abandons the transaction. The shard must release the locks by itself,
  * as the check `no-orphan-intents` verifies.
  */
-function abandonLocks(client: SynodClient, random: Random): Promise<unknown> {
+function abandonLocks(client: Client, random: Random): Promise<unknown> {
   const id = ownedTxnId(random.bytes(16).toString('hex'), 'mallory');
   const start = Buffer.from(`${GUEST_PREFIX}{${id}}`);
-  const shard = client.routing.shardOf(start);
+  const shard = client.store.routing.shardOf(start);
   return endOf(
-    client.router.request(shard, {
+    client.store.router.request(shard, {
       kind: 'commit-one-phase',
       shard,
       attempt: { txn: { id, anchor: shard }, attempt: 1, priority: 0n },
@@ -130,7 +135,7 @@ function abandonLocks(client: SynodClient, random: Random): Promise<unknown> {
   );
 }
 
-function keyAt({ routing }: SynodClient, shard: number, prefix: string): Buffer {
+function keyAt({ store: { routing } }: Client, shard: number, prefix: string): Buffer {
   for (let suffix = 0; ; suffix++) {
     const key = Buffer.from(`${prefix}${suffix}`);
     if (routing.shardOf(key) === shard) return key;

@@ -1,4 +1,4 @@
-import type { SynodClient } from '@synod/client';
+import type { Client } from '@synod/client';
 import {
   asAtomic,
   checkRegisters,
@@ -18,7 +18,10 @@ interface Answer {
   readonly ts: bigint;
 }
 
-/** Reads and writes single keys of the sharded store, directly and in transactions. The answers must be linearizable in timestamp order. */
+/**
+ * Reads and writes single keys of the sharded store, directly and in transactions. The answers must be linearizable in timestamp order. The
+ * public calls hide timestamps, so this workload uses the parts below them.
+ */
 export class KeyValueRegisters implements Workload {
   readonly name = 'key-value registers';
   private readonly history: History<RegisterInput, RegisterOutput>;
@@ -67,7 +70,7 @@ export class KeyValueRegisters implements Workload {
     }
   }
 
-  private async directly({ direct }: SynodClient, input: RegisterInput): Promise<Answer> {
+  private async directly({ store: { direct } }: Client, input: RegisterInput): Promise<Answer> {
     const key = Buffer.from(input.key);
     if (input.f === 'write') {
       const { ts } = await direct.mutate({ kind: 'put', key, value: Buffer.from(input.value) });
@@ -80,8 +83,8 @@ export class KeyValueRegisters implements Workload {
   }
 }
 
-function inTransaction(client: SynodClient, input: RegisterInput, otherKey: string | undefined): Promise<Answer> {
-  return client.execute(async (transaction) => {
+function inTransaction(client: Client, input: RegisterInput, otherKey: string | undefined): Promise<Answer> {
+  return client.store.transactions.run(async (transaction) => {
     if (input.f === 'read') return transaction.get(input.key);
     if (otherKey !== undefined) transaction.put(otherKey, '');
     if (input.f === 'write') transaction.put(input.key, input.value);

@@ -1,5 +1,6 @@
-import type { Transaction } from '@synod/client';
+import type { CallOptions, Snapshot, Transaction } from '@synod/sdk';
 import { checkListAppend, History, type ListStep } from '@synod/simulation';
+import { impatiently } from './impatience';
 import { type ClientHost, inBurst, pause, recordFailure, type Workload, type WorkloadContext } from './workload';
 
 /** Number of lists in use. The first list is special: it is only ever overwritten as a whole, by one put at a time. */
@@ -14,8 +15,8 @@ type Append = ListStep & { readonly f: 'append' };
 type DrawnStep = Append | { readonly f: 'read'; readonly key: string };
 
 /**
- * Workload that reads and appends to lists on different shards. It mixes transactions, slow snapshot reads and single-key operations. The
- * combined history must be strictly serializable. The checker follows Elle (Kingsbury & Alvaro, VLDB 2020).
+ * Workload that reads and appends to lists on different shards. It mixes transactions, slow snapshot reads and single-key operations, some
+ * with short time limits and aborts. A definite failure must leave no trace, and the combined history must be strictly serializable. The checker follows Elle (Kingsbury & Alvaro, VLDB 2020).
  */
 export class ListAppend implements Workload {
   readonly name = 'list append';
@@ -63,45 +64,54 @@ export class ListAppend implements Workload {
   private async transact(host: ClientHost): Promise<void> {
     const draw = (): DrawnStep => (host.random.below(2) === 0 ? this.drawRead(host) : this.drawAppend(host));
     const steps = Array.from({ length: 1 + host.random.below(STEPS_MAX) }, draw);
-    await this.record(steps, () => host.client.transaction((transaction) => perform(transaction, steps)));
+    await this.record(host, steps, (options) =>
+      host.client.transaction((transaction) => perform(transaction, steps), options),
+    );
   }
 
   private async readSlowly(host: ClientHost): Promise<void> {
     const steps = Array.from({ length: STEPS_MAX }, () => this.drawRead(host));
     const dawdle = (): Promise<void> => pause(host, SLOW_READ_US);
-    await this.record(steps, () => host.client.transaction((transaction) => perform(transaction, steps, dawdle)));
+    const read = host.random.below(2) === 0 ? 'transaction' : 'snapshot';
+    await this.record(host, steps, (options) =>
+      host.client[read]((snapshot: Snapshot) => perform(snapshot as Transaction, steps, dawdle), options),
+    );
   }
 
   private async get(host: ClientHost): Promise<void> {
     const { key } = this.drawRead(host);
-    await this.record([{ f: 'read', key }], async () => [
-      { f: 'read', key, list: listOf(await host.client.kv.get(key)) },
+    await this.record(host, [{ f: 'read', key }], async (options) => [
+      { f: 'read', key, list: listOf(await host.client.kv.get(key, options)) },
     ]);
   }
 
   /** Appends to a list with a blind put of the whole value. No read is needed, because the list has no other writer. */
-  private async put({ client }: ClientHost): Promise<void> {
+  private async put(host: ClientHost): Promise<void> {
     if (this.putting) return;
     this.putting = true;
     const step = this.nextAppend(0);
     const list = Array.from({ length: step.value }, (_, index) => index + 1);
-    const written = await this.record([step], () => client.kv.put(step.key, textOf(list)).then(() => [step]));
+    const written = await this.record(host, [step], (options) =>
+      host.client.kv.put(step.key, textOf(list), options).then(() => [step]),
+    );
     if (!written) this.live[0] = this.newKey();
     this.putting = false;
   }
 
   private async append(host: ClientHost): Promise<void> {
     const step = this.drawAppend(host);
-    await this.record([step], () => host.client.kv.append(step.key, textOf([step.value])).then(() => [step]));
+    await this.record(host, [step], (options) =>
+      host.client.kv.append(step.key, textOf([step.value]), options).then(() => [step]),
+    );
   }
 
   private async compareAndSet(host: ClientHost): Promise<void> {
     const step = this.drawAppend(host);
     const { key, value } = step;
-    await this.record([step], async () => {
+    await this.record(host, [step], async (options) => {
       const before = await host.client.kv.get(key);
       const list = listOf(before);
-      const written = await host.client.kv.compareAndSet(key, before, textOf([...list, value]));
+      const written = await swap(host, key, before, textOf([...list, value]), options);
       return written ? [{ f: 'read', key, list }, step] : [{ f: 'read', key, list }];
     });
   }
@@ -110,10 +120,14 @@ export class ListAppend implements Workload {
    * Runs an operation and adds it to the history.
    * @returns whether the operation was acknowledged
    */
-  private async record(steps: readonly DrawnStep[], run: () => Promise<readonly ListStep[]>): Promise<boolean> {
+  private async record(
+    host: ClientHost,
+    steps: readonly DrawnStep[],
+    run: (options: CallOptions) => Promise<readonly ListStep[]>,
+  ): Promise<boolean> {
     const pending = this.history.invoke(`p${this.operations++}`, steps);
     try {
-      pending.ok(await run());
+      pending.ok(await impatiently(host, run));
       this.context.tally.acknowledged++;
       return true;
     } catch (error) {
@@ -173,6 +187,19 @@ function textOf(list: readonly number[]): string {
   return list.map((value) => ` ${value}`).join('');
 }
 
-function listOf(bytes: Buffer | undefined): number[] {
+function listOf(bytes: string | undefined): number[] {
   return (bytes ?? '').toString().split(' ').slice(1).map(Number);
+}
+
+/** Replaces a list if it is unchanged, usually with a single-key operation and sometimes with a one-shot transaction. */
+async function swap(
+  { client, random }: ClientHost,
+  key: string,
+  before: string | undefined,
+  value: string,
+  options: CallOptions,
+): Promise<boolean> {
+  if (random.below(3) > 0) return client.kv.compareAndSet(key, before, value, options);
+  const condition = before === undefined ? { key, exists: false } : { key, equals: before };
+  return (await client.execute({ conditions: [condition], then: [{ put: key, value }] }, options)).succeeded;
 }

@@ -1,4 +1,4 @@
-import { oneShot } from '@synod/client';
+import { oneShot } from '@synod/routing';
 import { type Anomaly, History, verdictOf } from '@synod/simulation';
 import { type ClientHost, pause, recordFailure, type Workload, type WorkloadContext } from './workload';
 
@@ -79,7 +79,7 @@ export class Phantoms implements Workload {
 
   private census({ client, random }: ClientHost, prefix: string): Promise<void> {
     return this.record({ f: 'census', prefix }, async () => {
-      const { ts, value: keys } = await client.execute(async (transaction) => {
+      const { ts, value: keys } = await client.store.transactions.run(async (transaction) => {
         const { rows } = await transaction.scan({ prefix });
         // The written key decides whether the scanned shard is the anchor.
         transaction.put(`census/${random.below(8)}`, String(rows.length));
@@ -103,7 +103,9 @@ export class Phantoms implements Workload {
 /** Inserts or deletes a key, either with a single-key mutation or in a transaction. */
 function perform({ client, random }: ClientHost, { f, key }: Change): Promise<Output> {
   const value = f === 'insert' ? Buffer.from('member') : undefined;
-  if (random.below(2) === 0) return client.direct.mutate({ kind: 'put', key: Buffer.from(key), value });
+  if (random.below(2) === 0) return client.store.direct.mutate({ kind: 'put', key: Buffer.from(key), value });
   const change = value === undefined ? { delete: key } : { put: key, value };
-  return client.execute(oneShot({ then: [change, { put: `last-change/${random.below(8)}`, value: key }] }));
+  return client.store.transactions.run(
+    oneShot({ then: [change, { put: `last-change/${random.below(8)}`, value: key }] }),
+  );
 }

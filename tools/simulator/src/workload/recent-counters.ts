@@ -57,7 +57,7 @@ export class RecentCounters implements Workload {
     return this.record({ f: 'increment' }, async () => {
       if (alone !== undefined) return { [alone]: await client.kv.increment(alone, 1) };
       return client.transaction(async (transaction) => {
-        const values = await transaction.getMany(KEYS);
+        const values = await Promise.all(KEYS.map((key) => transaction.get(key)));
         const counts = KEYS.map((key, index) => [key, countOf(values[index]) + 1] as const);
         for (const [key, count] of counts) transaction.put(key, String(count));
         return Object.fromEntries(counts);
@@ -68,7 +68,9 @@ export class RecentCounters implements Workload {
   private get({ client, random }: ClientHost): Promise<void> {
     const key = KEYS[random.below(KEYS.length)] ?? '';
     const maxAgeMs = MAX_AGES_MS[Math.floor(this.operations / OPERATIONS_PER_LIMIT) % MAX_AGES_MS.length] ?? 0;
-    return this.record({ f: 'get', maxAgeMs }, async () => ({ [key]: countOf(await client.kv.get(key, maxAgeMs)) }));
+    return this.record({ f: 'get', maxAgeMs }, async () => ({
+      [key]: countOf(await client.kv.get(key, { maxAgeMs })),
+    }));
   }
 
   private async record(input: Input, run: () => Promise<Counts>): Promise<void> {
@@ -82,6 +84,6 @@ export class RecentCounters implements Workload {
   }
 }
 
-function countOf(value: Buffer | undefined): number {
-  return Number(value?.toString() ?? 0);
+function countOf(value: string | undefined): number {
+  return Number(value ?? 0);
 }

@@ -18,17 +18,19 @@ export class SlowReads implements Workload {
 
   async prepare({ client }: ClientHost): Promise<void> {
     const fill = (value: string): Promise<{ ts: bigint }> =>
-      client.execute(async (transaction) => KEYS.forEach((key) => transaction.put(key, value)));
+      client.store.transactions.run(async (transaction) => KEYS.forEach((key) => transaction.put(key, value)));
     this.readTs = (await fill('old')).ts;
-    client.holds.hold(this.readTs);
+    client.store.holds.hold(this.readTs);
     await fill('new');
   }
 
   async step({ client }: ClientHost): Promise<void> {
     try {
-      const values = await client.snapshot((snapshot) => snapshot.getMany(KEYS), this.readTs);
+      const values = await client.snapshot((snapshot) => Promise.all(KEYS.map((key) => snapshot.get(key))), {
+        at: this.readTs,
+      });
       this.context.tally.acknowledged++;
-      const wrong = KEYS.find((_, index) => values[index]?.toString() !== 'old');
+      const wrong = KEYS.find((_, index) => values[index] !== 'old');
       if (wrong !== undefined)
         this.anomalies.push({ name: 'changed snapshot', detail: `${wrong} lost its old value`, operations: [] });
     } catch (error) {

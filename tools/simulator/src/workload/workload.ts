@@ -1,4 +1,4 @@
-import type { SynodClient } from '@synod/client';
+import type { Client } from '@synod/client';
 import type { Coordination } from '@synod/metadata';
 import { type Random, SynodError, type Timers } from '@synod/runtime';
 import type { Pending, Verdict, World } from '@synod/simulation';
@@ -15,9 +15,9 @@ export interface CoordinationClient {
 /** Environment of a simulated client, with access to all services of the cluster. */
 export interface ClientHost extends CoordinationClient {
   readonly coordination: Coordination;
-  readonly client: SynodClient;
+  readonly client: Client;
   /** Simulated users, if the cluster is secure. In that case, `client` connects as the root user. */
-  readonly security?: { readonly users: SimulatedUsers; connectAs(user: string): SynodClient } | undefined;
+  readonly security?: { readonly users: SimulatedUsers; connectAs(user: string): Client } | undefined;
 }
 
 /** Number of operations by outcome. */

@@ -1,4 +1,4 @@
-import { connect, type SynodClient } from '@synod/client';
+import { type Client, openClient } from '@synod/client';
 import { serviceDefinition } from '@synod/messages';
 import { type EtcdCoordination, readStoreState, remainingMoves, underReplicated } from '@synod/metadata';
 import { clientTlsFiles } from '@synod/rpc';
@@ -10,7 +10,7 @@ const ADMIN = serviceDefinition('synod.consensus.v1.StoreAdmin');
 
 /** Operator of the store, with the calls of `synod node` and `synod status`. Repeats each call until the cluster answers. */
 export class Operator {
-  private client: Promise<SynodClient<EtcdCoordination>> | undefined;
+  private client: Promise<Client> | undefined;
 
   constructor(private readonly certsDir: string) {}
 
@@ -48,8 +48,8 @@ export class Operator {
   }
 
   private async ask<T>(call: (coordination: EtcdCoordination) => Promise<T>): Promise<T> {
-    this.client ??= persist(() => connect({ endpoints: ENDPOINTS, tls: clientTlsFiles(this.certsDir, 'root') }));
-    const { coordination } = await this.client;
-    return persist(() => call(coordination));
+    this.client ??= persist(() => openClient({ endpoints: ENDPOINTS, tls: clientTlsFiles(this.certsDir, 'root') }));
+    const { etcd } = await this.client;
+    return persist(() => call(etcd));
   }
 }

@@ -83,7 +83,7 @@ export class MemoryNetwork {
     this.time.after(LATENCY_US, () => {
       const served = this.served.get(`${server} ${protocol.name}`);
       if (served === undefined || this.dead.has(server)) {
-        link.break(`nothing answers at ${server}`);
+        link.break(`nothing answers at ${server}`, { refused: true });
         return;
       }
       const down = link.end(served.protocol.down, (message) =>
@@ -108,13 +108,13 @@ class Link {
     private readonly gone: () => void,
   ) {}
 
-  break(reason: string): void {
+  break(reason: string, { refused = false } = {}): void {
     if (!this.open) return;
     this.open = false;
     this.gone();
     this.time.after(LATENCY_US, () => {
-      this.handlers.up?.closed(reason);
-      this.handlers.down?.closed(reason);
+      this.handlers.up?.closed(reason, refused);
+      this.handlers.down?.closed(reason, refused);
     });
   }
 
