@@ -76,7 +76,7 @@ export function clientService(parts: ClientServiceParts): ServiceHandlers<typeof
     RetryJob: { admits: ['submitter'], handle: trusted(unary(methods.RetryJob, (to, request) => to.retry(request))) },
     CancelJob: { admits: VIEWERS, handle: trusted(unary(methods.CancelJob, (to, request) => to.cancel(request))) },
     GetJob: { admits: VIEWERS, handle: unary(methods.GetJob, (to, request) => to.get(request)) },
-    ListJobs: { admits: VIEWERS, handle: unary(methods.ListJobs, (to) => to.list()) },
+    ListJobs: { admits: VIEWERS, handle: unary(methods.ListJobs, (to, request) => to.list(request)) },
     GetJobLogs: { admits: VIEWERS, handle: stream(methods.GetJobLogs, (to, jobId) => to.logs(jobId)) },
     WatchJob: {
       admits: VIEWERS,

@@ -79,13 +79,13 @@ export class JobRequests {
     };
   }
 
-  list(): mapreduceV1.ListJobsResponse {
-    return {
-      jobs: this.leader.state
-        .views()
-        .filter((view) => this.sees(view))
-        .map((view) => this.describe(view)),
-    };
+  list({ limit, fromMs }: mapreduceV1.ListJobsRequest__Output): mapreduceV1.ListJobsResponse {
+    const msOf = (view: View): number => Math.round(view.submittedMs);
+    const views = this.leader.state.views().filter((view) => this.sees(view) && msOf(view) >= Number(fromMs));
+    const last = views[limit - 1];
+    const page = last === undefined ? views : views.filter((view) => msOf(view) <= msOf(last));
+    const next = views[page.length];
+    return { jobs: page.map((view) => this.describe(view)), nextMs: next === undefined ? 0 : msOf(next) };
   }
 
   async cancel({ jobId }: mapreduceV1.CancelJobRequest__Output): Promise<mapreduceV1.CancelJobResponse> {

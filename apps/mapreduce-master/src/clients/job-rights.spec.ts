@@ -51,8 +51,20 @@ describe('the master of a secure cluster', () => {
     await submit('ann');
     await submit('bob');
     const owners = async (user: string) =>
-      (await leader.service.ListJobs({}, callerNamed(user))).jobs?.map(({ owner }) => owner);
+      (await leader.service.ListJobs({ limit: 0, fromMs: '0' }, callerNamed(user))).jobs?.map(({ owner }) => owner);
     expect(await Promise.all(['ann', 'bob', 'olga'].map(owners))).toEqual([['ann'], ['bob'], ['ann', 'bob']]);
+  });
+
+  it('lists jobs in pages, and keeps the jobs of one millisecond together', async () => {
+    await submit('ann');
+    await submit('bob');
+    await bench.time.advance(5_000);
+    await submit('olga');
+    const page = (fromMs: unknown) =>
+      leader.service.ListJobs({ limit: 1, fromMs: String(fromMs) }, callerNamed('olga'));
+    const first = await page(0);
+    expect(first.jobs).toMatchObject([{ owner: 'ann' }, { owner: 'bob' }]);
+    expect(await page(first.nextMs)).toMatchObject({ jobs: [{ owner: 'olga' }], nextMs: 0 });
   });
 
   it('treats the job of another user as unknown, except for an operator', async () => {

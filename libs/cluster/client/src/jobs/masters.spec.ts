@@ -199,6 +199,13 @@ describe('running a job', () => {
   );
 });
 
+it('a list of jobs is fetched in pages', async () => {
+  const address = await master({
+    ListJobs: ({ fromMs }) => (fromMs === '0' ? { jobs: [{ jobId: 'a' }], nextMs: 7 } : { jobs: [{ jobId: fromMs }] }),
+  });
+  expect(await client(address).list()).toMatchObject([{ jobId: 'a' }, { jobId: '7' }]);
+});
+
 it('the working folder is not read as a glob', () => {
   const cwd = jest.spyOn(process, 'cwd').mockReturnValue('/app/[id]');
   cleanups.push(() => cwd.mockRestore());

@@ -45,6 +45,8 @@ const CHANGE: Rules = { effect: 'idempotent', tryTimeoutUs: 30_000_000, patience
 const WATCH: Rules = { effect: 'read', tryTimeoutUs: 5_000_000, patienceUs: 15_000_000 };
 /** The master may have to wait for a slow worker. */
 const LOGS: Rules = { ...READ, tryTimeoutUs: 60_000_000 };
+/** Number of jobs in one answer. With their counters, all jobs of a master may not fit into one message. */
+const PAGE_JOBS = 100;
 /** Pause before a stream that has broken is opened again. */
 const REOPEN_US = 100_000;
 
@@ -115,7 +117,14 @@ export class Masters {
 
   /** Returns all running jobs and the most recent finished jobs, oldest first. */
   async list(call = UNLIMITED): Promise<JobProgress[]> {
-    return (await this.ask(this.methods.ListJobs, {}, READ, call)).jobs.map(progressOf);
+    const all: JobProgress[] = [];
+    let fromMs = '0';
+    do {
+      const page = await this.ask(this.methods.ListJobs, { limit: PAGE_JOBS, fromMs }, READ, call);
+      all.push(...page.jobs.map(progressOf));
+      fromMs = page.nextMs;
+    } while (fromMs !== '0');
+    return all;
   }
 
   /**
