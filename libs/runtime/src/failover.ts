@@ -104,7 +104,7 @@ export class Failover {
       if (closed.aborted) throw lost ?? (closed.reason as Error);
       const startUs = clock.monotonicUs();
       if (startUs >= call.deadlineUs || delivery?.isWanted() === false)
-        throw lost ?? gaveUp(target, call, last ?? noNode(target));
+        throw lost ?? gaveUp(target, call, last ?? notSent(target));
       const address = this.choose(target, tried);
       if (address === undefined) {
         await backoff.pause(call);
@@ -183,8 +183,12 @@ export class Failover {
   }
 }
 
-function noNode(target: Target): SynodError | undefined {
-  return target.candidates().length > 0 ? undefined : new SynodError('unavailable', 'no node of it is known');
+function notSent(target: Target): SynodError {
+  const hasNodes = target.candidates().length > 0;
+  return new SynodError(
+    'unavailable',
+    hasNodes ? 'the time was over before the request was sent' : 'no node of it is known',
+  );
 }
 
 function isAborted({ signal }: Call): boolean {
