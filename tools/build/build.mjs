@@ -18,6 +18,9 @@ const UNBUNDLED = ['bcrypt', 'classic-level', 'esbuild', 'fs-native-extensions',
 const TRACING = { source: 'libs/service/tracing/src/opentelemetry.ts', required: './opentelemetry' };
 let tracingBundle;
 
+/** First line of each bundle. Node's global `Buffer` is a getter, which costs a call at each use. A variable of the bundle costs nothing. */
+export const BANNER = '"use strict"; var Buffer = globalThis.Buffer;';
+
 /** Returns the esbuild options of all bundles in this workspace. */
 export function bundleOptions(overrides) {
   return {
@@ -29,8 +32,7 @@ export function bundleOptions(overrides) {
     // The test harness looks up the file of axe-core, and some tools import the harness.
     external: [...UNBUNDLED, TRACING.required, 'axe-core'],
     alias: importNames(),
-    // Node's global `Buffer` is a getter, which costs a call at each use. A variable of the bundle costs nothing.
-    banner: { js: '"use strict"; var Buffer = globalThis.Buffer;' },
+    banner: { js: BANNER },
     sourcemap: true,
     // Stack traces need names and lines, not sources. A small source map loads faster.
     sourcesContent: false,
@@ -56,14 +58,14 @@ export async function buildProject(project) {
   await addTracing(options.outdir);
 }
 
-/** Writes opentelemetry.js into a folder if one of the bundles there may load it. */
-export async function addTracing(folder) {
+/** Writes opentelemetry.js into a folder if one of the bundles there may load it. One process must always pass the same overrides. */
+export async function addTracing(folder, overrides = {}) {
   const loads = (name) => readFileSync(path.join(folder, name)).includes(`require("${TRACING.required}")`);
   if (!readdirSync(folder).some((name) => /\.c?js$/.test(name) && loads(name))) return;
   // The ES modules of OpenTelemetry let esbuild drop unused code.
   const options = { entryPoints: [TRACING.source], mainFields: ['module', 'main'], sourcemap: false, write: false };
   // An application under Jest has no `import()`.
-  tracingBundle ??= build(bundleOptions({ ...options, supported: { 'dynamic-import': false } }));
+  tracingBundle ??= build(bundleOptions({ ...options, ...overrides, supported: { 'dynamic-import': false } }));
   writeFileSync(path.join(folder, `${TRACING.required}.js`), (await tracingBundle).outputFiles[0].contents);
 }
 

@@ -7,10 +7,12 @@ import path from 'node:path';
 import { build } from 'esbuild';
 import { addTracing, bundleOptions, WORKSPACE } from '../build/build.mjs';
 import { declarations } from './declarations.mjs';
+import { EMBEDDABLE } from './embeddable.mjs';
 
 const FOLDER = path.resolve(process.argv[2] ?? WORKSPACE);
 const TARGET = path.join(WORKSPACE, 'dist/package');
-const { version, license, description, engines, dependencies } = json('package.json');
+// npm reads the commands and dependencies of a package from git before the build, so the workspace's manifest must have them.
+const { version, license, description, engines, bin, dependencies, optionalDependencies } = json('package.json');
 
 /**
  * Package entry points. Each lists its source module (`source`), output bundle (`file`), exports (`names`) and type declaration paths
@@ -38,34 +40,28 @@ const ENTRIES = {
   },
 };
 
-const SERVICES = ['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker'];
-/** Maps each executable in the package to the app that it runs. `synod-consensus` is the replacement for the `etcd` binary. */
-const COMMANDS = { synod: 'cli', ...Object.fromEntries(SERVICES.map((service) => [`synod-${service}`, service])) };
-
 rmSync(TARGET, { recursive: true, force: true });
 mkdirSync(TARGET, { recursive: true });
 addPrograms();
 cpSync(path.join(WORKSPACE, 'dist/playground'), path.join(TARGET, 'playground'), { recursive: true });
 for (const [name, entry] of Object.entries(ENTRIES)) await addEntry(name, entry);
-await addTracing(TARGET);
+await addTracing(TARGET, EMBEDDABLE);
+for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE', 'protos']) copy(file);
 writeFileSync(path.join(TARGET, 'package.json'), `${JSON.stringify(manifest(), undefined, 2)}\n`);
-for (const file of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'LICENSE']) copy(file);
 pack();
 
 /** Bundles one entry point as CommonJS. Also writes an ES module that re-exports the same objects. */
 async function addEntry(name, { file, source, names, types }) {
   await build(
     bundleOptions({
+      ...EMBEDDABLE,
       entryPoints: [path.join(WORKSPACE, source)],
       outfile: path.join(TARGET, file),
       sourcemap: false,
       inject: name === 'jobs' ? [] : [path.join(WORKSPACE, 'tools/package/real-timers.mjs')],
     }),
   );
-  writeFileSync(
-    path.join(TARGET, `${name}.mjs`),
-    `import all from './${file}';\nexport const { ${names.join(', ')} } = all;\n`,
-  );
+  writeFileSync(path.join(TARGET, `${name}.mjs`), `export { ${names.join(', ')} } from './${file}';\n`);
   const text = declarations(types.flatMap(sourcesIn), names);
   for (const extension of ['d.cts', 'd.mts']) writeFileSync(path.join(TARGET, `${name}.${extension}`), text);
 }
@@ -76,9 +72,10 @@ function addPrograms() {
   const filter = (source) => !/\.(map|cache)$/.test(source);
   cpSync(apps, path.join(TARGET, 'programs'), { recursive: true, filter });
   mkdirSync(path.join(TARGET, 'bin'));
-  for (const [name, app] of Object.entries(COMMANDS)) {
+  for (const [name, file] of Object.entries(bin)) {
+    const app = name === 'synod' ? 'cli' : name.slice('synod-'.length);
     const command = `#!/usr/bin/env node\nrequire('../programs/${app}/main.js');\n`;
-    writeFileSync(path.join(TARGET, `bin/${name}.cjs`), command, { mode: 0o755 });
+    writeFileSync(path.join(TARGET, file), command, { mode: 0o755 });
   }
 }
 
@@ -94,21 +91,23 @@ function manifest() {
     description,
     license,
     engines,
-    bin: Object.fromEntries(Object.keys(COMMANDS).map((name) => [name, `bin/${name}.cjs`])),
+    bin,
+    files: readdirSync(TARGET),
     exports: {
       ...Object.fromEntries(Object.entries(ENTRIES).map((entry) => [point(entry[0]), exported(entry)])),
+      './protos/*': './protos/*',
       './package.json': './package.json',
     },
     // The bundles contain all other packages. These find their native code next to their own files.
-    dependencies: Object.fromEntries(
-      ['bcrypt', 'esbuild', 'fs-native-extensions', 'lmdb'].map((name) => [name, dependencies[name]]),
-    ),
+    dependencies,
+    // An install script fails where its package has no binary. A program that only uses the SDK needs none of these.
+    optionalDependencies,
   };
 }
 
 function copy(file) {
   try {
-    cpSync(path.join(WORKSPACE, file), path.join(TARGET, file));
+    cpSync(path.join(WORKSPACE, file), path.join(TARGET, file), { recursive: true });
   } catch (error) {
     if (error.code !== 'ENOENT') throw error;
   }

@@ -2,6 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
@@ -51,7 +52,7 @@ const STOP_MS = 5_000;
  * ```
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const { program = path.join(__dirname, 'main.js'), secure = false } = options;
+  const { program = installedProgram(), secure = false } = options;
   for (let attempt = 1; ; attempt++) {
     const folder = await mkdtemp(path.join(tmpdir(), 'synod-test-'));
     const running = new ClusterProcess(program, folder, secure);
@@ -64,6 +65,14 @@ export async function startCluster(options: TestClusterOptions = {}): Promise<Te
       if (attempt === ATTEMPTS_MAX || !PORT_TAKEN.test(String(error))) throw error;
     }
   }
+}
+
+/** Returns the `synod` program of the package. If an application has bundled this module, the program is not beside it. */
+function installedProgram(): string {
+  if (path.basename(__filename) === 'testing.cjs') return path.join(path.dirname(__filename), 'main.js');
+  const paths = [path.dirname(__filename), process.cwd()];
+  const manifest = createRequire(__filename).resolve('synod/package.json', { paths });
+  return path.join(path.dirname(manifest), 'bin/synod.cjs');
 }
 
 /** Process of a test cluster, with its data folder. */

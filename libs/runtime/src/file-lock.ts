@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { loadNative } from './native-module';
 
 /** Part of the package fs-native-extensions. Its version 1.6.0 needs Node-API 10, and crashes Node 20 when it is loaded. */
 interface Addon {
@@ -43,14 +44,16 @@ function tryLockByCommand(descriptor: number, mode: LockMode): boolean {
 
 /** Loads the native addon on first use, so that a program that locks no file runs without it. */
 function loadAddon(): Addon | undefined {
-  try {
-    // oxlint-disable-next-line typescript/no-require-imports
-    return require('fs-native-extensions') as Addon;
-  } catch (error) {
-    // Any other failure is a broken installation. The command would hide it, and would not exclude processes that use the addon.
-    if (process.platform === 'linux' && hasNoBinary(error)) return undefined;
-    throw error;
-  }
+  return loadNative('fs-native-extensions', 'locks data folders', () => {
+    try {
+      // oxlint-disable-next-line typescript/no-require-imports
+      return require('fs-native-extensions') as Addon;
+    } catch (error) {
+      // Any other failure is a broken installation. The command would hide it, and would not exclude processes that use the addon.
+      if (process.platform === 'linux' && hasNoBinary(error)) return undefined;
+      throw error;
+    }
+  });
 }
 
 /** Reports whether the addon has no binary for this processor or this C library. */

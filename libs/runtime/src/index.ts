@@ -44,6 +44,7 @@ export {
 // @synod/service-kit.
 export { systemClock, systemTimers } from './system-time';
 export { systemRandom } from './system-random';
+export { loadNative } from './native-module';
 export { openDisk } from './system-disk';
 export { FolderInUse, lockFolder, lockHolder, type FolderLock, type LockHolder } from './folder-lock';
 

@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
@@ -13,12 +13,14 @@ import {
 } from '@synod/harness';
 import { fixedPorts, planCluster, SINGLE_SHAPE } from '@synod/launcher';
 import { OtlpReceiver, pathsBelow } from '@synod/tracing/testing';
+import { frozen } from '../surface/frozen';
 
 /** Maximum size of the installed package including its dependencies, in MB. */
 const SIZE_MAX_MB = 80;
 
 /** Empty folder for testing a fresh install of the package. */
 const folder = mkdtempSync(path.join(tmpdir(), 'synod-package-'));
+let tarball: string;
 let endpoints: string;
 let consoleUrl: string;
 
@@ -74,7 +76,7 @@ let receiver: OtlpReceiver;
 
 beforeAll(async () => {
   await run(process.execPath, [path.join(WORKSPACE, 'tools/run.mjs'), 'package', folder]);
-  const tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
+  tarball = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
   writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }\n');
   await install(`./${tarball}`);
   const portBase = await freePortBase((base) =>
@@ -182,6 +184,126 @@ it('the variables of OpenTelemetry make a program and the services export one tr
   const { spans } = receiver;
   await eventually('the trace', () => spans.some((span) => pathsBelow(span, spans).includes(synced)));
   expect(spans.filter(({ parentId }) => parentId === '')).toMatchObject([{ service: 'shop', name: 'kv.put' }]);
+});
+
+it('has the protos, and the commands of all releases', async () => {
+  const script = "console.log(require.resolve('synod/protos/synod/storage/v1/storage.proto'))";
+  expect(readFileSync((await run(process.execPath, ['-e', script])).trim(), 'utf8')).toContain('service Storage {');
+  const services = ['consensus', 'storage-shard', 'txn-coordinator', 'mapreduce-master', 'mapreduce-worker'];
+  const commands = ['synod', ...services.map((service) => `synod-${service}`)];
+  expect(readdirSync(path.join(folder, 'node_modules/.bin'))).toEqual(expect.arrayContaining(commands));
+});
+
+it('exports the values and types of 0.2.0 from both kinds of module', async () => {
+  const names = [...new Set(frozen('0.2.0', 'types').flatMap((fact) => /^synod\S* \S+/.exec(fact) ?? []))];
+  const imports = names.map((each, index) => {
+    const [module, name = ''] = each.split(' ');
+    return `export { ${name.replace('type:', 'type ')} as name${index} } from '${module}';\n`;
+  });
+  await typeCheck(program('names.cts', imports.join('')), program('names.ts', imports.join('')));
+  await runProgram('names.ts');
+});
+
+describe('a program that is bundled again', () => {
+  const BODY = `async function main() {
+    const synod = await connect();
+    await synod.kv.put('bundled/in', 'a b');
+    const refusal = await synod.kv.put('', '').catch((error) => error instanceof SynodError && error.kind);
+    await (await synod.jobs.run('bundled-job.js', { input: 'store:bundled/in', output: 'store:bundled/out/' })).done();
+    const stored = await synod.kv.get('bundled/out/length');
+    await synod.kv.delete('bundled/out/length');
+    await synod.close();
+    const { pairs } = await runLocal(defineJob({ map: ({ line, emit }) => emit(line, 1), reduce: 'sum' }), ['x', 'x']);
+    const failing = runLocal(defineJob({ map() { throw new Error('planted'); } }), ['x']);
+    const failure = await failing.catch((error) => /planted/.exec(error.message)?.[0]);
+    if (process.argv.includes('--cluster')) await (await startCluster()).stop();
+    console.log(refusal, stored, pairs.join(), failure);
+  }
+  main();`;
+  const NAMES = { synod: 'connect, SynodError', 'synod/jobs': 'defineJob, runLocal', 'synod/testing': 'startCluster' };
+  const WEBPACK = `const [entry, file, mode] = process.argv.slice(1);
+    const isModule = file.endsWith('.mjs');
+    const output = { path: process.cwd() + '/bundles', filename: file, module: isModule };
+    const config = { mode, entry, output, target: 'node20', devtool: false, experiments: { outputModule: isModule } };
+    require('./bundlers/node_modules/webpack')(config, (error, stats) => {
+      if (error || stats.hasErrors() || stats.hasWarnings()) throw error ?? new Error(stats.toString('errors-warnings'));
+    });`;
+
+  beforeAll(async () => {
+    await install('--prefix', path.join(folder, 'bundlers'), 'webpack@5.114.3');
+    program(
+      'bundled-job.js',
+      "export default { map: ({ line }, emit) => emit('length', line.length), reduce: (key, [one], emit) => emit(key, one) };",
+    );
+    const modules = Object.entries(NAMES);
+    program('app.mjs', modules.map(([from, names]) => `import { ${names} } from '${from}';\n`).join('') + BODY);
+    program('app.cjs', modules.map(([from, names]) => `const { ${names} } = require('${from}');\n`).join('') + BODY);
+  });
+
+  it.each([
+    ['webpack', 'app.mjs', 'cjs', 'development'],
+    ['webpack', 'app.cjs', 'cjs', 'none'],
+    ['webpack', 'app.mjs', 'mjs', IN_CAMPAIGN ? 'production' : 'none'],
+    ['esbuild', 'app.cjs', 'cjs', 'development'],
+    ['esbuild', 'app.mjs', 'cjs', 'production'],
+    ['esbuild', 'app.mjs', 'mjs', 'production'],
+  ])('works: by %s, from %s to %s, in mode %s', async (bundler, entry, extension, mode) => {
+    const file = `${bundler}-${entry}.${extension}`;
+    if (bundler === 'webpack') await run(process.execPath, ['-e', WEBPACK, `./${entry}`, file, mode]);
+    else {
+      const flags = ['--bundle', '--platform=node', `--format=${extension === 'mjs' ? 'esm' : 'cjs'}`];
+      if (mode === 'production') flags.push('--minify');
+      await run(path.join(folder, 'node_modules/.bin/esbuild'), [entry, ...flags, `--outfile=bundles/${file}`]);
+    }
+    // Two of the programs also start a cluster and export a trace, because each of these needs another file of the package.
+    const isFull = extension === 'mjs';
+    const env = { SYNOD_ENDPOINTS: endpoints, ...(isFull && { ...receiver.env, OTEL_SERVICE_NAME: file }) };
+    const output = await run(process.execPath, [`bundles/${file}`, ...(isFull ? ['--cluster'] : [])], { env });
+    expect(output).toBe('invalid-argument 3 x,2 planted\n');
+    if (isFull) await eventually('the trace', () => receiver.spans.some(({ service }) => service === file));
+  });
+});
+
+describe('without its optional native modules', () => {
+  const cwd = path.join(folder, '../', `${path.basename(folder)}-bare`);
+  const bare = (...args: readonly string[]) =>
+    finished(process.execPath, args, { cwd, env: { SYNOD_ENDPOINTS: endpoints } });
+
+  // npm leaves an optional package out if its install script fails, as it does without a binary and without a compiler.
+  beforeAll(() => install('--prefix', cwd, '--omit=optional', path.join(folder, tarball)));
+  afterAll(() => rmSync(cwd, { recursive: true, force: true }));
+
+  it('no package that is left has an install script', () => {
+    const { packages } = JSON.parse(readFileSync(path.join(cwd, 'node_modules/.package-lock.json'), 'utf8')) as {
+      packages: Record<string, { hasInstallScript?: boolean }>;
+    };
+    expect(Object.keys(packages)).toContain('node_modules/synod');
+    expect(Object.keys(packages).filter((name) => packages[name]?.hasInstallScript)).toEqual([]);
+  });
+
+  it('the SDK and the commands of a client work', async () => {
+    rmSync(path.join(cwd, 'node_modules/fs-native-extensions'), { recursive: true });
+    const script = `require('synod/jobs'); require('synod/testing');
+      require('synod').connect().then((synod) => synod.kv.put('bare', 'works').then(() => synod.close()));`;
+    expect(await bare('-e', script)).toMatchObject({ code: 0, output: '' });
+    expect(await bare('node_modules/.bin/synod', 'kv', 'get', 'bare')).toMatchObject({ code: 0, output: 'works' });
+  });
+
+  it.each([
+    ['esbuild', 'synod', ['mr', 'run', path.join(folder, 'bundled-job.js'), '--input', 'store:a', '--output', 'out']],
+    ['fs-native-extensions', 'synod-consensus', []],
+    ['lmdb', 'synod-consensus', []],
+    ['bcrypt', 'synod-consensus', []],
+  ])('a program that lacks %s says so in one line', async (name, command, args) => {
+    const [client, peer] = await freePorts(2);
+    const node = ['--node-id', 'n1', '--data-dir', name, '--listen', `127.0.0.1:${client}`];
+    const flags = command === 'synod' ? args : [...node, '--peer-listen', `127.0.0.1:${peer}`, '--log-level', 'error'];
+    const { code, output } = await bare(`node_modules/.bin/${command}`, ...flags);
+    expect(output).toMatch(new RegExp(`^error: .*the native module ${name}, .* is missing .*\\n$`));
+    expect(code).toBe(1);
+    // With this module, the next case gets one step further.
+    symlinkSync(path.join(folder, 'node_modules', name), path.join(cwd, 'node_modules', name));
+  });
 });
 
 it('every exported name is documented, and the examples in the documentation compile and run', async () => {

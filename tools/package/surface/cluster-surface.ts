@@ -12,8 +12,8 @@ const PAGES = ['/', '/metrics', '/healthz', '/readyz', '/health', '/version'];
 const SKIPPING_JOB = `import { defineJob } from 'synod/jobs';
 export default defineJob({
   onError: 'skip',
-  map({ line }, emit) { if (line === 'bad') throw new Error('a bad line'); emit(line, 1); },
-  reduce(key, values, emit) { emit(key, [...values].length); },
+  map({ line, emit }) { if (line === 'bad') throw new Error('a bad line'); emit(line, 1); },
+  reduce: 'sum',
 });`;
 
 /**

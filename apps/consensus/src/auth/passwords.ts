@@ -1,5 +1,6 @@
 import { scrypt, timingSafeEqual } from 'node:crypto';
-import bcrypt from 'bcrypt';
+import type * as Bcrypt from 'bcrypt';
+import { loadNative } from '@synod/runtime';
 import { FairQueue } from './fair-queue';
 
 /**
@@ -15,6 +16,8 @@ const WAITING_MAX = 64;
  * Synod. Source: Provos and Mazières, "A Future-Adaptable Password Scheme", USENIX 1999.
  */
 export class Passwords {
+  // oxlint-disable-next-line typescript/no-require-imports
+  private readonly bcrypt = loadNative<typeof Bcrypt>('bcrypt', 'checks passwords', () => require('bcrypt'));
   private readonly queue = new FairQueue({ runningMax: HASHING_MAX, waitingMax: WAITING_MAX });
   /** Dummy hash for users without a password. Checking against it takes as long as a real password check, which prevents a timing leak. */
   private readonly noPassword: string;
@@ -30,7 +33,7 @@ export class Passwords {
    * @throws {EtcdError} `too-many-requests`
    */
   hash(password: string, peer = 'unknown'): Promise<string> {
-    return this.queue.run(peer, () => bcrypt.hash(password, this.costLog2));
+    return this.queue.run(peer, () => this.bcrypt.hash(password, this.costLog2));
   }
 
   /**
@@ -42,7 +45,7 @@ export class Passwords {
   matches(password: string, hash: string | undefined, peer = 'unknown'): Promise<boolean> {
     return this.queue.run(peer, async () => {
       if (hash?.startsWith('$scrypt$') === true) return matchesScrypt(password, hash);
-      return (await bcrypt.compare(password, hash ?? this.noPassword)) && hash !== undefined;
+      return (await this.bcrypt.compare(password, hash ?? this.noPassword)) && hash !== undefined;
     });
   }
 }

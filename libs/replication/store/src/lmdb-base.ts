@@ -1,5 +1,5 @@
-import { open, type RootDatabase, type Transaction } from 'lmdb';
-import { type Entry, type KeyRange, STORE_KEY_BYTES_MAX } from '@synod/runtime';
+import type { open as openLmdb, RootDatabase, Transaction } from 'lmdb';
+import { type Entry, type KeyRange, loadNative, STORE_KEY_BYTES_MAX } from '@synod/runtime';
 import { Change } from './change';
 import { commitFailure } from './commit-failure';
 import type { Memtable } from './memtable';
@@ -53,6 +53,8 @@ export class LmdbBase implements StoreBase {
   ) {}
 
   static open(folder: string, mapBytes: number): LmdbBase {
+    // oxlint-disable-next-line typescript/no-require-imports
+    const { open } = loadNative<{ open: typeof openLmdb }>('lmdb', 'stores coordination data', () => require('lmdb'));
     const db = open<Buffer, Uint8Array>({
       path: folder,
       name: null as unknown as string,

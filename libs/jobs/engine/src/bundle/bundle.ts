@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Esbuild from 'esbuild';
-import { SynodError } from '@synod/runtime';
+import { loadNative, SynodError } from '@synod/runtime';
 
 /**
  * Code that replaces the module `synod/jobs` inside a bundle. A program therefore needs no installed package, and its bundle contains no
@@ -29,7 +29,11 @@ const jobsModule: Esbuild.Plugin = {
 export async function bundleProgram(file: string): Promise<Uint8Array> {
   if (!existsSync(file)) throw new SynodError('invalid-argument', `the program ${file} does not exist`);
   // Load esbuild on first use, because only a client that submits a program needs it.
-  const { build } = createRequire(__filename)('esbuild') as typeof Esbuild;
+  const { build } = loadNative<typeof Esbuild>('esbuild', 'compiles jobs', () => {
+    // An application's bundle may lie outside the project that has the packages.
+    const require = createRequire(__filename);
+    return require(require.resolve('esbuild', { paths: [path.dirname(__filename), process.cwd()] }));
+  });
   try {
     const { outputFiles } = await build({
       entryPoints: [path.resolve(file)],
