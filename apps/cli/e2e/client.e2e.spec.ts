@@ -116,6 +116,66 @@ whereInstalled('script', 'synod on a terminal', () => {
     expect((await printed(['kv', 'get', 'terminal'])).toString()).toBe('value');
   });
 
+  /** Text that sets the window's title, changes the colour, moves the cursor and reverses its own direction. */
+  const STORED = '张三 café\u001b]0;title\u0007\u001b[31m\r\u009b\u202e';
+  const SHOWN = String.raw`张三 café\x1b]0;title\x07\x1b[31m\x0d\xc2\x9b\xe2\x80\xae`;
+  const PIPED = SHOWN.replace('张三 café', String.raw`\xe5\xbc\xa0\xe4\xb8\x89 caf\xc3\xa9`);
+
+  it.concurrent('keeps stored text and escapes its control characters, and a pipe gets the same bytes as ever', async () => {
+    const value = Buffer.concat([Buffer.from(`${STORED}\n\\`), Buffer.from([0xff])]);
+    await printed(['kv', 'put', 'text/张', '-'], { input: value });
+    expect((await terminal(['kv', 'get', 'text/张'])).text).toBe(`${SHOWN}\n\\\\xff\n`);
+    expect(await printed(['kv', 'get', 'text/张'])).toEqual(value);
+    const script = path.join(place.folder, 'text-script');
+    writeFileSync(script, 'get "text/张"\n');
+    const tail = '\\x0a\\x5c\\xff\n';
+    for (const args of [
+      ['kv', 'scan', 'text/'],
+      ['txn', script],
+    ]) {
+      expect((await terminal(args)).text).toBe(`text/张\t${SHOWN}${tail}`);
+      expect((await printed(args)).toString()).toBe(`text/\\xe5\\xbc\\xa0\t${PIPED}${tail}`);
+    }
+  });
+
+  it.concurrent('escapes the control characters in an error', async () => {
+    const key = STORED.replace('\r', '');
+    expect((await terminal(['kv', 'get', key])).text).toBe(`error: there is no key ${SHOWN.replace('\\x0d', '')}\n`);
+    expect(await failure(['kv', 'get', key], 1)).toBe(`error: there is no key ${key}\n`);
+  });
+
+  it.concurrent('escapes what a job has printed or thrown, and keeps its own colours', async () => {
+    const job = path.join(place.folder, 'noisy.js');
+    const source = `import { defineJob } from 'synod/jobs';
+      const text = ${JSON.stringify(STORED)};
+      export default defineJob({ onError: 'skip', map() { console.log(text); throw new Error(text); } });`;
+    writeFileSync(job, source);
+    const places = ['--input', path.join(input(), 'skipped.md'), '--output', path.join(place.folder, 'noisy')];
+    const { jobId } = JSON.parse((await printed(['jobs', 'run', job, ...places, '--json'])).toString()) as {
+      jobId: string;
+    };
+    const logs = await terminal(['mr', 'logs', jobId]);
+    expect(logs.text.replace(/==> .* <==/, 'HEAD')).toBe(`\u001b[1mHEAD\u001b[22m\n${SHOWN}\n`);
+    expect((await printed(['mr', 'logs', jobId])).toString()).toContain(STORED);
+    const { text } = await terminal(['mr', 'skipped', jobId]);
+    expect(text).toContain(SHOWN.slice(0, SHOWN.indexOf('\\x0d')));
+    expect(text.trimEnd()).not.toMatch(/\p{C}/u);
+  });
+
+  it.concurrent('keeps the text of a watched key', async () => {
+    const channels = new GrpcChannels();
+    const { Put } = serviceDefinition('etcdserverpb.KV');
+    const change = { key: Buffer.from('shown/张'), value: Buffer.from(STORED) };
+    let watching = true;
+    const watch = onTerminal(['watch', 'shown/'], { env: { SYNOD_ENDPOINTS: place.endpoint }, until: /put.*\n/ });
+    void watch.finally(() => (watching = false));
+    await eventually('the watch to print a change', async () => {
+      await channels.callUnary(place.endpoint, Put, change, { deadlineMs: 10_000 });
+      return !watching;
+    }).finally(() => channels.close());
+    expect((await watch).text).toContain(`\u001b[32mput\u001b[39m\tshown/张\t${SHOWN}\n`);
+  });
+
   it.concurrent('shows the progress of a job as a bar', async () => {
     const output = path.join(place.folder, 'bar');
     const { code, text } = await terminal(['mr', 'run', 'wordcount', '--input', input(), '--output', output]);

@@ -1,7 +1,12 @@
-import { stripVTControlCharacters } from 'node:util';
+import { readableText } from '@synod/service-kit';
+import { isGuarded, plainText } from './terminal';
 
-/** Formats bytes as text for a terminal. Printable ASCII characters stay as they are. The backslash and all other bytes become `\xNN`. */
+/**
+ * Formats bytes as one line of standard output. A terminal gets all readable text as it is, and a pipe only printable ASCII. The backslash
+ * and all other bytes become `\xNN`.
+ */
 export function escapeBytes(bytes: Uint8Array): string {
+  if (isGuarded(process.stdout)) return readableText(Buffer.from(bytes));
   let text = '';
   for (const byte of bytes) {
     const printable = byte >= 0x20 && byte <= 0x7e && byte !== 0x5c;
@@ -22,5 +27,5 @@ export function table(rows: readonly (readonly string[])[]): string {
 }
 
 function widthOf(cell: string): number {
-  return stripVTControlCharacters(cell).length;
+  return plainText(cell).length;
 }

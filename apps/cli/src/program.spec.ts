@@ -14,6 +14,7 @@ describe('synod', () => {
   it.each([
     ['an unknown command', ['frobnicate'], "error: unknown command 'frobnicate'; see --help\n"],
     ['an unknown command of a command', ['kv', 'frob'], "error: unknown command 'frob'; see --help\n"],
+    ['kv set', ['kv', 'set', 'a', 'b'], "error: unknown command 'set' (Did you mean put?); see --help\n"],
     ['an unknown flag', ['kv', 'get', 'a', '--frob'], "error: unknown option '--frob'; see --help\n"],
     ['a missing argument', ['kv', 'put', 'a'], "error: missing required argument 'value'; see --help\n"],
     ['an extra argument', ['kv', 'get', 'a', 'b'], /^error: too many arguments.*; see --help\n$/],
@@ -65,7 +66,11 @@ describe('synod', () => {
   ])('prints help: synod%s --help', async (command) => {
     const { code, out, err } = await run([...command.split(' ').slice(1), '--help']);
     expect({ code, err }).toEqual({ code: 0, err: '' });
-    expect(out).toContain(`Usage: synod${command} `);
+    expect(out).toMatch(new RegExp(`^Usage: synod${command}[ |]`));
+  });
+
+  it('takes jobs for mr', async () => {
+    expect(await run(['jobs', 'run', 'sort'])).toEqual(await run(['mr', 'run', 'sort']));
   });
 
   it.each(['', ' kv', ' mr', ' snapshot'])('prints the same help without a subcommand: synod%s', async (command) => {

@@ -31,6 +31,11 @@ import { upgradeCommand } from './store/upgrade';
 
 const HELP = 'Get help';
 
+/** Words of other stores for the commands of `synod kv`. The parser suggests by spelling alone, and would answer `set` with `get`. */
+const KV_SYNONYMS = new Map(
+  Object.entries({ set: 'put', setnx: 'insert', delete: 'del', rm: 'del', list: 'scan', ls: 'scan', keys: 'scan' }),
+);
+
 /** Commands, grouped and ordered as in the help text. */
 export const COMMANDS = {
   'Run a cluster': () => [upCommand(), serveCommand()],
@@ -85,7 +90,7 @@ export async function runProgram(args: readonly string[], { stdout, stderr }: Ou
     return 0;
   } catch (error) {
     if (error instanceof CommanderError && (error.exitCode === 0 || error.code === 'commander.help')) return 0;
-    const failure = error instanceof CommanderError ? new UsageError(usageText(error)) : error;
+    const failure = error instanceof CommanderError ? new UsageError(usageText(error, args)) : error;
     stderr.write(lineOf(failure));
     return exitCodeOf(failure);
   }
@@ -110,6 +115,8 @@ function everyCommand(command: Command): Command[] {
   return [command, ...command.commands.flatMap(everyCommand)];
 }
 
-function usageText({ message }: CommanderError): string {
+function usageText({ code, message }: CommanderError, [command, word = '']: readonly string[]): string {
+  const meant = code === 'commander.unknownCommand' && command === 'kv' ? KV_SYNONYMS.get(word) : undefined;
+  if (meant !== undefined) return `unknown command '${word}' (Did you mean ${meant}?); see --help`;
   return `${message.replace(/^error: /, '')}; see --help`;
 }

@@ -1,6 +1,11 @@
+import { randomUUID } from 'node:crypto';
+import { stripVTControlCharacters } from 'node:util';
+import { readableText } from '@synod/service-kit';
+import { SingleBar } from 'cli-progress';
 import { createColors } from 'picocolors';
 
-type Colors = ReturnType<typeof createColors>;
+const COLORS = ['bold', 'dim', 'cyan', 'green', 'red', 'yellow'] as const;
+type Colors = Record<(typeof COLORS)[number], (text: string) => string>;
 
 /** Standard output or standard error of a command. */
 export interface TextStream {
@@ -8,12 +13,79 @@ export interface TextStream {
   hasColors?(): boolean;
 }
 
+/** Characters that pass to a terminal, although a key would show them as escapes. */
+const KEPT = '\n\t\\';
+/** Mark before each colour code of this process. Stored text cannot contain the mark, and so cannot pass for a colour. */
+const SEAL = randomUUID();
+const SEALED_CODE = new RegExp(`${SEAL}(\u001b\\[\\d+m)`);
+
+/** Original `write` method of each guarded terminal. */
+const guarded = new WeakMap<TextStream, (text: string) => boolean>();
+
+/**
+ * Makes a terminal show control characters and invalid UTF-8 as `\xNN`, whichever command writes them. Only `colorsOf` and `progressBar`
+ * can then control the terminal. Leaves a pipe or a file alone.
+ */
+export function guardTerminal(stream: NodeJS.WriteStream): void {
+  if (!stream.isTTY) return;
+  const write = stream.write.bind(stream) as (text: string, ...rest: unknown[]) => boolean;
+  guarded.set(stream, write);
+  stream.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
+    const parts = typeof chunk === 'string' ? chunk.split(SEALED_CODE) : [chunk];
+    const text = parts.map((part, index) => (index % 2 === 1 ? part : readableText(Buffer.from(part), KEPT))).join('');
+    return write(text, ...rest.filter((each) => typeof each === 'function'));
+  };
+}
+
+export function isGuarded(stream: TextStream): boolean {
+  return guarded.has(stream);
+}
+
 /**
  * Returns functions that colour text for a stream. They leave the text plain if the stream is not a colour terminal or if `NO_COLOR` is
  * set.
  */
 export function colorsOf(stream: TextStream): Colors {
-  return createColors(stream.isTTY === true && stream.hasColors?.() === true);
+  const colors = createColors(stream.isTTY === true && stream.hasColors?.() === true);
+  if (!colors.isColorSupported || !isGuarded(stream)) return colors;
+  const sealed = COLORS.map((name) => {
+    const [open, close] = colors[name](' ').split(' ');
+    return [name, (text: string) => `${SEAL}${open}${text}${SEAL}${close}`];
+  });
+  return Object.fromEntries(sealed) as Colors;
+}
+
+/** Returns text without its colours. */
+export function plainText(text: string): string {
+  return stripVTControlCharacters(text.replaceAll(SEAL, ''));
+}
+
+export interface ProgressBar {
+  /** @param share finished part of the work, from 0 to 1 */
+  update(share: number, text: string): void;
+  stop(): void;
+}
+
+/** Shows a bar and a line of text until `stop`, if the stream is a terminal. */
+export function progressBar(stream: NodeJS.WriteStream, firstText: string): ProgressBar {
+  const { isTTY } = stream;
+  const write = guarded.get(stream) ?? stream.write.bind(stream);
+  const direct = Object.defineProperty({ isTTY, write }, 'columns', { get: () => stream.columns });
+  const bar = new SingleBar({
+    format: '{bar} {text}',
+    stream: direct as unknown as NodeJS.WriteStream,
+    barCompleteChar: '█',
+    barIncompleteChar: '░',
+    barsize: 20,
+    clearOnComplete: true,
+    // Cuts long lines. The default turns off the terminal's line wrapping, and Ctrl-C would leave the wrapping off.
+    linewrap: true,
+  });
+  bar.start(1, 0, { text: firstText });
+  return {
+    update: (share, text) => bar.update(share, { text: readableText(Buffer.from(text), '\\') }),
+    stop: () => bar.stop(),
+  };
 }
 
 /** Command that runs this CLI. Under npm it is `npx synod`, because `synod` may be missing from the user's PATH. */

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
-import { bytesOf, shownValue, textOf } from './byte-text';
+import { readableText } from '@synod/service-kit';
+import { bytesOf, shownValue } from './byte-text';
 
 describe('the text of a key', () => {
   it('restores any bytes', () => {
@@ -7,13 +8,13 @@ describe('the text of a key', () => {
     fc.assert(
       fc.property(fc.array(piece), (pieces) => {
         const key = Buffer.concat(pieces.map((each) => Buffer.from(each)));
-        expect(bytesOf(textOf(key))).toEqual(key);
+        expect(bytesOf(readableText(key))).toEqual(key);
       }),
     );
   });
 
   it('keeps readable characters, and escapes those that hide or reorder text', () => {
-    expect(textOf(Buffer.from('用户/é\n\u202e'))).toBe('用户/é\\x0a\\xe2\\x80\\xae');
+    expect(readableText(Buffer.from('用户/é\n\u202e'))).toBe('用户/é\\x0a\\xe2\\x80\\xae');
   });
 });
 

@@ -1,6 +1,5 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { SingleBar } from 'cli-progress';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isShardCount } from '@synod/consistent-hashing';
 import { type Manifest, type OnProgress, restoreBackup, saveBackup, totalsOf, verifyBackup } from '@synod/backup';
@@ -10,6 +9,7 @@ import { UsageError } from '@synod/service-kit';
 import type { FolderOptions } from '../backup-of-folders';
 import { repeated } from '../security/repeated';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
+import { progressBar } from '../terminal';
 import { countText, durationText, sizeText } from '../units';
 
 /** Kinds of error that only interrupt a restore. Running the same command again resumes the restore. */
@@ -120,25 +120,15 @@ function summaryOf(manifest: Manifest): string {
 
 /** Shows the progress of `work` and the time left, if stderr is a terminal. */
 async function withBar<T>(work: (onProgress: OnProgress) => Promise<T>): Promise<T> {
-  const bar = new SingleBar({
-    format: '{bar} {phase} {percentage}%{left}',
-    stream: process.stderr,
-    barCompleteChar: '█',
-    barIncompleteChar: '░',
-    barsize: 24,
-    // Ctrl-C would leave line wrapping turned off.
-    linewrap: true,
-    clearOnComplete: true,
-  });
+  const bar = progressBar(process.stderr, 'starting');
   let start = { phase: 'starting', fraction: 0, atMs: 0 };
-  bar.start(1, 0, { phase: start.phase, left: '' });
   try {
     return await work(({ phase, fraction }) => {
       const atMs = performance.now();
       if (phase !== start.phase) start = { phase, fraction, atMs };
       const leftMs = ((atMs - start.atMs) * (1 - fraction)) / (fraction - start.fraction);
       const left = fraction > start.fraction ? `, about ${durationText(Math.ceil(leftMs / 1_000) * 1_000)} left` : '';
-      bar.update(fraction, { phase, left });
+      bar.update(fraction, `${phase} ${Math.floor(fraction * 100)}%${left}`);
     });
   } finally {
     bar.stop();

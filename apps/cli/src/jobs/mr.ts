@@ -1,9 +1,8 @@
-import { SingleBar } from 'cli-progress';
 import { Command } from 'commander';
 import { lastOf, type Masters } from '@synod/client';
 import { SynodError, UNLIMITED } from '@synod/runtime';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
-import { colorsOf, SYNOD } from '../terminal';
+import { colorsOf, progressBar, SYNOD } from '../terminal';
 import { sizeText } from '../units';
 import { type JobFlags, requestOf, withJobArguments } from './job-arguments';
 import { jobDetails, jobTable, jsonLine, resultText, statusText } from './job-text';
@@ -35,7 +34,7 @@ export function mrCommand(): Command {
     jobCommand('cancel', 'Stop a job. No output folder appears; results in the store stay.', cancel),
     jobCommand('retry', 'Start a failed or cancelled job again, and print the new id.', retry),
   ];
-  const mr = new Command('mr').description('Run MapReduce jobs.');
+  const mr = new Command('mr').alias('jobs').description('Run MapReduce jobs.');
   for (const each of commands) mr.addCommand(each);
   return mr;
 }
@@ -87,21 +86,12 @@ async function list(options: Options): Promise<void> {
 
 /** Waits until a job finishes. Draws a progress bar only if stderr is a terminal, because scripts expect only errors on stderr. */
 async function watch(client: Masters, jobId: string, { json }: Options, signal?: AbortSignal): Promise<void> {
-  const bar = new SingleBar({
-    format: '{bar} {status}',
-    stream: process.stderr,
-    barCompleteChar: '█',
-    barIncompleteChar: '░',
-    barsize: 20,
-    clearOnComplete: true,
-    linewrap: true, // Cuts long lines. The default changes a mode of the terminal, and Ctrl-C would leave that mode set.
-  });
-  bar.start(1, 0, { status: 'starting' });
+  const bar = progressBar(process.stderr, 'starting');
   let failed = false;
   try {
     const job = await lastOf(client.watch(jobId, { ...UNLIMITED, signal }), (latest) => {
       failed = latest.state === 'failed';
-      bar.update(latest.progress, { status: statusText(latest) });
+      bar.update(latest.progress, statusText(latest));
     }).finally(() => bar.stop());
     process.stdout.write(json === true ? jsonLine(job) : resultText(job));
   } catch (cause) {

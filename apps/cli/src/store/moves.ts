@@ -1,10 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { SingleBar } from 'cli-progress';
 import { Command, Option } from 'commander';
 import { type Coordination, readStoreState, remainingMoves, type StoreState } from '@synod/metadata';
 import { table } from '../format';
 import { type EndpointOptions, withClient, withEndpoints } from '../session';
-import { SYNOD } from '../terminal';
+import { progressBar, SYNOD } from '../terminal';
 import { sizeText } from '../units';
 import { ADMIN, fetchStore, order, show, viewCommand, type ViewOptions } from './admin-api';
 import { haltOf, MoveProgress, summarizeMoves } from './move-progress';
@@ -45,25 +44,15 @@ export async function followMoves(
   isDone = (store: StoreState): boolean => remainingMoves(store).length === 0,
 ): Promise<StoreState> {
   const progress = new MoveProgress();
-  const bar = new SingleBar({
-    format: '{bar} {text}',
-    stream: process.stdout,
-    barCompleteChar: '█',
-    barIncompleteChar: '░',
-    barsize: 20,
-    clearOnComplete: true,
-    // Otherwise the bar turns off the terminal's line wrapping, and Ctrl-C would leave the wrapping off.
-    linewrap: true,
-  });
+  const bar = progressBar(process.stdout, '');
   let printedAtMs = -Infinity;
-  bar.start(1, 0, { text: '' });
   try {
     for (;;) {
       const store = await readStoreState(coordination);
       if (isDone(store)) return store;
       const nowMs = performance.now();
       const { share, text } = progress.observe(store, nowMs);
-      bar.update(share, { text });
+      bar.update(share, text);
       if (!process.stdout.isTTY && nowMs - printedAtMs >= LINE_MS) {
         process.stdout.write(`${text}\n`);
         printedAtMs = nowMs;

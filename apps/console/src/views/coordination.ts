@@ -2,8 +2,9 @@ import { type etcdserverpb, serviceDefinition } from '@synod/messages';
 import type { EtcdCoordination } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { prefixEnd, successor } from '@synod/runtime';
+import { readableText } from '@synod/service-kit';
 import { type KeyHistory, type Listing, type Lock, PAGE_ROWS, type ResultOf, type WatchedRange } from '../api';
-import { bytesOf, KEY_SHOWN_BYTES, shownKey, shownValue, textOf } from '../byte-text';
+import { bytesOf, KEY_SHOWN_BYTES, shownKey, shownValue } from '../byte-text';
 import type { Observer } from '../cluster/observer';
 import { isKind } from '../failure';
 import { askEachNode } from './each-node';
@@ -30,7 +31,7 @@ export async function listKeys(etcd: EtcdCoordination, listing: Listing): Promis
     rows: kvs.map(({ key, version, modRevision, lease }) => {
       return { key: shownKey(key), version, revision: modRevision, lease: lease === '0' ? '' : hexOf(lease) };
     }),
-    next: more && next !== undefined ? textOf(next) : undefined,
+    next: more && next !== undefined ? readableText(next) : undefined,
   };
 }
 

@@ -3,8 +3,9 @@ import { serviceDefinition } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import { rangeOf } from '@synod/routing';
 import { successor } from '@synod/runtime';
+import { readableText } from '@synod/service-kit';
 import { type Listing, PAGE_ROWS, type ResultOf } from '../api';
-import { bytesOf, shownKey, shownValue, textOf } from '../byte-text';
+import { bytesOf, shownKey, shownValue } from '../byte-text';
 import type { Observer } from '../cluster/observer';
 import { askEachNode } from './each-node';
 
@@ -25,7 +26,7 @@ export async function listRows(synod: Client, { prefix, from }: Listing): Promis
       shard: synod.store.routing.shardOf(key),
       writtenMs: Number(version >> LOGICAL_BITS),
     })),
-    next: more && last !== undefined ? textOf(last.key) : undefined,
+    next: more && last !== undefined ? readableText(last.key) : undefined,
   };
 }
 

@@ -22,6 +22,7 @@ export {
 } from './settings';
 export { checkPlaintext, conflictWithCertsDir, consensusTlsSettings, readSecurity } from './security-settings';
 export { UsageError } from './usage-error';
+export { readableText } from './readable-text';
 // Parts of a running service.
 export { countedRefusals, openTls, type NodeTls } from './node-tls';
 export { nodeTracing } from './node-tracing';
