@@ -121,22 +121,25 @@ whereInstalled('script', 'synod on a terminal', () => {
   const SHOWN = String.raw`张三 café\x1b]0;title\x07\x1b[31m\x0d\xc2\x9b\xe2\x80\xae`;
   const PIPED = SHOWN.replace('张三 café', String.raw`\xe5\xbc\xa0\xe4\xb8\x89 caf\xc3\xa9`);
 
-  it.concurrent('keeps stored text and escapes its control characters, and a pipe gets the same bytes as ever', async () => {
-    const value = Buffer.concat([Buffer.from(`${STORED}\n\\`), Buffer.from([0xff])]);
-    await printed(['kv', 'put', 'text/张', '-'], { input: value });
-    expect((await terminal(['kv', 'get', 'text/张'])).text).toBe(`${SHOWN}\n\\\\xff\n`);
-    expect(await printed(['kv', 'get', 'text/张'])).toEqual(value);
-    const script = path.join(place.folder, 'text-script');
-    writeFileSync(script, 'get "text/张"\n');
-    const tail = '\\x0a\\x5c\\xff\n';
-    for (const args of [
-      ['kv', 'scan', 'text/'],
-      ['txn', script],
-    ]) {
-      expect((await terminal(args)).text).toBe(`text/张\t${SHOWN}${tail}`);
-      expect((await printed(args)).toString()).toBe(`text/\\xe5\\xbc\\xa0\t${PIPED}${tail}`);
-    }
-  });
+  it.concurrent(
+    'keeps stored text and escapes its control characters, and a pipe gets the same bytes as ever',
+    async () => {
+      const value = Buffer.concat([Buffer.from(`${STORED}\n\\`), Buffer.from([0xff])]);
+      await printed(['kv', 'put', 'text/张', '-'], { input: value });
+      expect((await terminal(['kv', 'get', 'text/张'])).text).toBe(`${SHOWN}\n\\\\xff\n`);
+      expect(await printed(['kv', 'get', 'text/张'])).toEqual(value);
+      const script = path.join(place.folder, 'text-script');
+      writeFileSync(script, 'get "text/张"\n');
+      const tail = '\\x0a\\x5c\\xff\n';
+      for (const args of [
+        ['kv', 'scan', 'text/'],
+        ['txn', script],
+      ]) {
+        expect((await terminal(args)).text).toBe(`text/张\t${SHOWN}${tail}`);
+        expect((await printed(args)).toString()).toBe(`text/\\xe5\\xbc\\xa0\t${PIPED}${tail}`);
+      }
+    },
+  );
 
   it.concurrent('escapes the control characters in an error', async () => {
     const key = STORED.replace('\r', '');

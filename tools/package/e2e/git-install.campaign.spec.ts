@@ -75,7 +75,7 @@ it('npx synod up starts a cluster, on which a typed program runs a job', async (
     planCluster(SINGLE_SHAPE, fixedPorts(base)).processes.flatMap(({ ports }) => Object.values({ ...ports })),
   );
   const job = `import { defineJob } from 'synod/jobs';
-    export default defineJob({ map: ({ line, emit }) => emit('letters', line.length), reduce: 'sum' });`;
+    export default defineJob({ map: ({ value, emit }) => emit('letters', value.length), reduce: 'sum' });`;
   const main = `import { connect } from 'synod';
     import { startCluster } from 'synod/testing';
     const synod = await connect({ endpoints: ['127.0.0.1:${portBase}'] });

@@ -213,7 +213,7 @@ describe('a program that is bundled again', () => {
     const stored = await synod.kv.get('bundled/out/length');
     await synod.kv.delete('bundled/out/length');
     await synod.close();
-    const { pairs } = await runLocal(defineJob({ map: ({ line, emit }) => emit(line, 1), reduce: 'sum' }), ['x', 'x']);
+    const { pairs } = await runLocal(defineJob({ map: ({ value, emit }) => emit(value, 1), reduce: 'sum' }), ['x', 'x']);
     const failing = runLocal(defineJob({ map() { throw new Error('planted'); } }), ['x']);
     const failure = await failing.catch((error) => /planted/.exec(error.message)?.[0]);
     if (process.argv.includes('--cluster')) await (await startCluster()).stop();

@@ -12,7 +12,7 @@ const PAGES = ['/', '/metrics', '/healthz', '/readyz', '/health', '/version'];
 const SKIPPING_JOB = `import { defineJob } from 'synod/jobs';
 export default defineJob({
   onError: 'skip',
-  map({ line, emit }) { if (line === 'bad') throw new Error('a bad line'); emit(line, 1); },
+  map({ value, emit }) { if (value === 'bad') throw new Error('a bad line'); emit(value, 1); },
   reduce: 'sum',
 });`;
 
