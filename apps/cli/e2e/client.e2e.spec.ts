@@ -161,7 +161,7 @@ whereInstalled('script', 'synod on a terminal', () => {
     expect(logs.text.replace(/==> .* <==/, 'HEAD')).toBe(`\u001b[1mHEAD\u001b[22m\n${SHOWN}\n`);
     expect((await printed(['mr', 'logs', jobId])).toString()).toContain(STORED);
     const { text } = await terminal(['mr', 'skipped', jobId]);
-    expect(text).toContain(SHOWN.slice(0, SHOWN.indexOf('\\x0d')));
+    expect(text).toMatch(/张三 café.*\\xe2\\x80\\xae/);
     expect(text.trimEnd()).not.toMatch(/\p{C}/u);
   });
 
@@ -170,7 +170,7 @@ whereInstalled('script', 'synod on a terminal', () => {
     const { Put } = serviceDefinition('etcdserverpb.KV');
     const change = { key: Buffer.from('shown/张'), value: Buffer.from(STORED) };
     let watching = true;
-    const watch = onTerminal(['watch', 'shown/'], { env: { SYNOD_ENDPOINTS: place.endpoint }, until: /put.*\n/ });
+    const watch = onTerminal(['watch', 'shown/'], { env: { SYNOD_ENDPOINTS: place.endpoint }, until: /put.*\r\n/ });
     void watch.finally(() => (watching = false));
     await eventually('the watch to print a change', async () => {
       await channels.callUnary(place.endpoint, Put, change, { deadlineMs: 10_000 });
