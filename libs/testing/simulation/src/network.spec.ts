@@ -219,6 +219,22 @@ describe.each(SEEDS)('a crash (seed %i)', (seed) => {
   });
 });
 
+it('a resumed process can still cancel a timer that became due while it was suspended', async () => {
+  const world = new World({ seed: 1 });
+  const fired: string[] = [];
+  const node = world.addNode('a', ({ timers }) => {
+    timers.after(SECOND, () => (fired.push('first'), cancel()));
+    const cancel = timers.after(2 * SECOND, () => fired.push('second'));
+  });
+  node.start();
+  await world.run(1);
+  node.pause();
+  await world.run(3 * SECOND);
+  node.resume();
+  await world.run(4 * SECOND);
+  expect(fired).toEqual(['first']);
+});
+
 it('a connection accepts no more messages than its queue holds', async () => {
   const { world, up, down } = await pair(1, { queueMax: 5 });
   world.network.clog(both);

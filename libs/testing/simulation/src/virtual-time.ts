@@ -135,7 +135,8 @@ export class VirtualTime {
       if (run === undefined || owner.state === 'dead') continue;
       this.nowUs = next.at;
       if (owner.state === 'suspended') {
-        owner.defer?.(run);
+        // An earlier deferred event may still cancel this one.
+        owner.defer?.(() => next.run?.());
         continue;
       }
       this.eventCount++;
