@@ -8,6 +8,7 @@
  * | `unauthenticated` | no | sign in again, or present valid credentials |
  * | `permission-denied` | no | use another identity or another listener |
  * | `conflict` | no | run the whole transaction again |
+ * | `busy` | no | wait for the lock again, or leave the work to its holder |
  * | `expired` | no | read a newer snapshot; the store has forgotten the requested snapshot or outcome |
  * | `not-leader`, `wrong-shard` | no | look for the responsible node again, or send the request to `hint` |
  * | `unavailable` | no; only an idempotent request may have taken effect | wait briefly and send the request again |
@@ -26,6 +27,7 @@ export type ErrorKind =
   | 'unauthenticated'
   | 'permission-denied'
   | 'conflict'
+  | 'busy'
   | 'expired'
   | 'not-leader'
   | 'wrong-shard'

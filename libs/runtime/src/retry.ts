@@ -26,6 +26,7 @@ export function mayResend({ kind }: SynodError, request: { readonly idempotent: 
     case 'no-space':
     case 'disputed':
     case 'conflict':
+    case 'busy':
     case 'expired':
     case 'wrong-shard':
     case 'corrupt':

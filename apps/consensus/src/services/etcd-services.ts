@@ -73,7 +73,7 @@ export function addEtcdServices(
   // This service does not exist in etcd. It carries many requests for keys on one stream. Each request follows the rules of the same
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
-  server.addService(stream, checked(stream, kvStreamService(kv, member)));
+  server.addService(stream, checked(stream, kvStreamService(kv, member, node.ports.timers)));
   add('synod.consensus.v1.StoreAdmin', storeAdminService(member), SMALL);
   add('synod.consensus.v1.Watchers', watchersService(member), SMALL);
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside), SMALL);

@@ -12,6 +12,8 @@ import { Transactions } from './store/transactions';
 /** Ports of a client. `connect` passes real ones, and the simulator its own. */
 export interface Ports extends ClientPorts {
   readonly channels: Channels;
+  /** Process that the client names as the holder of its locks; by default the one that runs it. */
+  readonly process?: { readonly host: string; readonly pid: number };
 }
 
 export interface ClientOptions {

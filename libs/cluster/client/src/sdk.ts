@@ -14,7 +14,8 @@ export type {
   Transaction,
   TransactionOptions,
 } from './api/transactions';
-export type { Lock, LockOptions, Locks } from './api/locks';
+export { LockBusyError } from './coordination/lock-busy-error';
+export type { Lock, LockHolder, LockOptions, Locks } from './api/locks';
 export type {
   Coordination,
   CoordinationChange,

@@ -117,9 +117,14 @@ it.each([
   [status.NOT_FOUND, 'etcdserver: requested lease not found', 'not-found'],
   [status.INVALID_ARGUMENT, 'etcdserver: key is not provided', 'invalid-argument'],
   [status.PERMISSION_DENIED, 'etcdserver: permission denied', 'permission-denied'],
-  [status.RESOURCE_EXHAUSTED, 'etcdserver: too many requests', 'overloaded'],
+  [status.RESOURCE_EXHAUSTED, 'etcdserver: mvcc: database space exceeded', 'no-space'],
 ])('tells status %d (%s) as %s', async (code, details, kind) => {
   expect(await kindOf(client(await member(fails(code, details))).transaction(putOnce))).toBe(kind);
+});
+
+it('a write that an overloaded member has refused is sent again', async () => {
+  const overloaded = await member(fails(status.RESOURCE_EXHAUSTED, 'etcdserver: too many requests'));
+  expect(await kindOf(client(overloaded, await member(answers)).transaction(putOnce))).toBe('done');
 });
 
 it('says who it is, and that it wants a member with a leader', async () => {
@@ -151,6 +156,21 @@ it('renews a lease, and takes a time to live of 0 for its end', async () => {
   const coordination = client(address);
   expect(await coordination.keepLeaseAlive(5n)).toBe(10);
   expect(await coordination.keepLeaseAlive(6n)).toBe(0);
+});
+
+it('concurrent renewals share a stream, and a refusal fails only its own lease', async () => {
+  let streams = 0;
+  const address = await member({}, undefined, async (requests, responses) => {
+    streams++;
+    for await (const { ID } of requests) {
+      if (ID === '2') throw new StatusError(status.PERMISSION_DENIED, 'etcdserver: permission denied');
+      responses.send({ ID, TTL: '10' });
+    }
+  });
+  const coordination = client(address);
+  const renew = (...leases: bigint[]) => Promise.all(leases.map((lease) => kindOf(coordination.keepLeaseAlive(lease))));
+  expect([await renew(1n, 3n, 5n), streams]).toEqual([['done', 'done', 'done'], 1]);
+  expect(await renew(1n, 2n, 3n)).toEqual(['done', 'permission-denied', 'done']);
 });
 
 describe('a watch', () => {
@@ -221,6 +241,36 @@ describe('a watch', () => {
       clientWith({ user: 'ann', password }, address).watch({ key, startRevision: 2n }, handler);
     });
     expect([error.kind, dials]).toEqual([kind, expectedDials]);
+  });
+
+  it('shares its stream, survives the refusal of a neighbour, and joins fragments', async () => {
+    let streams = 0;
+    const address = await member({}, async (requests, responses) => {
+      streams++;
+      for await (const { createRequest } of requests) {
+        if (createRequest?.key.toString() === 'secret') {
+          responses.send({
+            watchId: '-1',
+            created: true,
+            canceled: true,
+            cancelReason: 'etcdserver: permission denied',
+          });
+          responses.send({ watchId: '4', fragment: true, events: [put(2)] });
+          responses.send({ watchId: '4', events: [put(2), put(2)] });
+        } else responses.send({ watchId: '4', created: true });
+      }
+    });
+    const coordination = client(address);
+    const outcomes = ['k', 'secret'].map(
+      (name) =>
+        new Promise((resolve) =>
+          coordination.watch(
+            { key: Buffer.from(name), startRevision: 2n },
+            { events: ({ length }) => resolve(length), compacted: resolve, refused: ({ kind }) => resolve(kind) },
+          ),
+        ),
+    );
+    expect([await Promise.all(outcomes), streams]).toEqual([[3, 'permission-denied'], 1]);
   });
 
   it('counts progress, so that compaction does not overtake it', async () => {

@@ -2,12 +2,13 @@ import { type etcdserverpb, type MessageShape, type MethodDefinition, serviceDef
 import { statusOf } from '@synod/rpc';
 import {
   type Call,
+  type CallOptions,
   type Channels,
   type Clock,
   type Effect,
   Failover,
   failureOfRead,
-  onAbort,
+  waitFor,
   orWithin,
   type Random,
   SynodError,
@@ -17,9 +18,21 @@ import {
 } from '@synod/runtime';
 import { entryFromWire, rangeEndToWire, toCompare, toOperation } from './etcd-messages';
 import { EtcdSession, type EtcdCredentials } from './etcd-session';
-import { EtcdWatch } from './etcd-watch';
+import { type KvRequest, type KvResponse, KvStream } from './etcd-kv-stream';
+import type { Member } from './etcd-member';
+import { RenewalStream } from './etcd-renewals';
+import { EtcdWatches } from './etcd-watch';
+import { RESERVED_PREFIX } from './metadata';
 import { SilenceDetector } from './silence-detector';
-import type { Compare, Coordination, CoordinationEntry, Operation, TransactionResult, WatchHandler } from './port';
+import type {
+  Compare,
+  Coordination,
+  CoordinationEntry,
+  Operation,
+  TransactionResult,
+  WatchHandler,
+  WatchRange,
+} from './port';
 
 export interface EtcdPorts {
   readonly channels: Channels;
@@ -42,6 +55,9 @@ const CALL_US = 8_000_000;
 /** Time limit for a read at one member. After this time, the client asks the next member. */
 const READ_TRY_US = 2_500_000;
 
+/** Size above which a request is not sent. No member accepts more, whatever its `--max-request-bytes`. */
+const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
+
 const KV = serviceDefinition('etcdserverpb.KV');
 const LEASE = serviceDefinition('etcdserverpb.Lease');
 
@@ -54,6 +70,8 @@ interface CallRules {
 }
 const READ: CallRules = { effect: 'read', tryTimeoutUs: READ_TRY_US, defaultUs: CALL_US };
 const ONCE: CallRules = { effect: 'once', tryTimeoutUs: Infinity, defaultUs: CALL_US };
+const IDEMPOTENT: CallRules = { effect: 'idempotent', tryTimeoutUs: CALL_US, defaultUs: CALL_US };
+const RULES = { read: READ, idempotent: IDEMPOTENT, once: ONCE };
 const BLOCKING: CallRules = { effect: 'read', tryTimeoutUs: Infinity, defaultUs: Infinity };
 
 /** Client of the coordination store over the etcd v3 API. Works with Synod's consensus members and with etcd. */
@@ -61,13 +79,20 @@ export class EtcdCoordination implements Coordination {
   private readonly failover: Failover;
   private readonly members: Target;
   private readonly session: EtcdSession;
-  private readonly watches = new Set<EtcdWatch>();
+  private readonly watches = new Set<EtcdWatches>();
+  /** Stream of all watches of the clients' keys. */
+  private readonly sharedWatches: EtcdWatches;
+  /** Open streams, by the member's address and the token. */
+  private readonly kvStreams = new Map<string, KvStream>();
+  private readonly renewalStreams = new Map<string, RenewalStream>();
+  /** Login that a rejected call has started. All rejected calls share it. */
+  private relogin: Promise<void> | undefined;
   private login: Promise<void> | undefined;
   private readonly silence: SilenceDetector;
 
   constructor(
     private readonly ports: EtcdPorts,
-    private readonly options: EtcdOptions,
+    options: EtcdOptions,
   ) {
     const { clock, timers, random } = ports;
     // The session logs in at the member that has rejected its token, so the loop gets no tokens.
@@ -78,6 +103,7 @@ export class EtcdCoordination implements Coordination {
     this.silence = new SilenceDetector(ports);
     const identity: Record<string, string> = options.identity === 'service' ? { 'synod-identity': 'service' } : {};
     this.session = new EtcdSession(ports.channels, { hasleader: 'true', ...identity }, options.credentials);
+    this.sharedWatches = this.openWatches();
   }
 
   /** Current access token, which the other services of a secure cluster accept too. Undefined before the first login. */
@@ -93,7 +119,7 @@ export class EtcdCoordination implements Coordination {
   async renewToken(rejected?: string): Promise<string | undefined> {
     if (this.session.renewable && this.token === rejected) {
       this.login ??= this.attempts(READ, UNLIMITED, (address, deadlineMs) =>
-        this.session.renew(address, deadlineMs),
+        this.unlessSilent(address, this.session.renew(address, deadlineMs)),
       ).finally(() => (this.login = undefined));
       await this.login;
     }
@@ -134,16 +160,44 @@ export class EtcdCoordination implements Coordination {
     return { revision: revisionOf(header), succeeded, ranges };
   }
 
+  /**
+   * Sends a read or a write on the stream that all such requests share, which is much cheaper than a call. Only Synod's members serve this
+   * stream, and only to users.
+   */
+  send(request: KvRequest, effect: Effect, call = UNLIMITED): Promise<KvResponse> {
+    if (request.bytes > REQUEST_BYTES_MAX) {
+      return Promise.reject(new SynodError('invalid-argument', `a request of ${request.bytes} bytes is too large`));
+    }
+    return this.attempts(RULES[effect], call, (address, deadlineMs) => {
+      const stream = this.streamTo(address, this.kvStreams, (member, closed) => {
+        for (const older of this.kvStreams.values()) older.retire();
+        return new KvStream(member, closed);
+      });
+      return stream.request(request, Math.ceil(deadlineMs * 1_000), call.signal);
+    });
+  }
+
+  /** Grants a lease. A lost answer is no reason to fail: the lease that nobody knows has no keys, and expires. */
   async grantLease(ttlSeconds: number, call = UNLIMITED): Promise<bigint> {
-    return BigInt((await this.call(LEASE.LeaseGrant, { TTL: ttlSeconds }, ONCE, call)).ID);
+    return BigInt((await this.call(LEASE.LeaseGrant, { TTL: ttlSeconds }, READ, call)).ID);
   }
 
-  async keepLeaseAlive(lease: bigint, call = UNLIMITED): Promise<number> {
-    return this.attempts(READ, call, (address, deadlineMs) => this.keepAliveAt(address, lease, deadlineMs, call));
+  keepLeaseAlive(lease: bigint, call = UNLIMITED): Promise<number> {
+    return this.attempts(READ, call, (address, deadlineMs) => {
+      const stream = this.streamTo(address, this.renewalStreams, (member, closed) => new RenewalStream(member, closed));
+      return stream.renew(lease, Math.ceil(deadlineMs * 1_000), call.signal);
+    });
   }
 
+  /** Revokes a lease. Succeeds also if the lease is already gone, as it is after a try whose answer was lost. */
   async revokeLease(lease: bigint, call = UNLIMITED): Promise<void> {
-    await this.call(LEASE.LeaseRevoke, { ID: lease.toString() }, ONCE, call);
+    await this.attempts(IDEMPOTENT, call, (address, deadlineMs) =>
+      this.callAt(address, LEASE.LeaseRevoke, { ID: lease.toString() }, { deadlineMs, signal: call.signal }).catch(
+        (error: unknown) => {
+          if (!(error instanceof SynodError) || error.kind !== 'not-found') throw error;
+        },
+      ),
+    );
   }
 
   /** Calls a unary gRPC method that changes nothing, such as `Access/Resolve`. Tries the next member if a member does not answer. */
@@ -177,27 +231,55 @@ export class EtcdCoordination implements Coordination {
     return this.call(method, request, BLOCKING, call);
   }
 
-  watch(range: { key: Buffer; rangeEnd?: Buffer; startRevision: bigint }, handler: WatchHandler): () => void {
-    const watch = new EtcdWatch(
-      { ...this.ports, silence: this.silence },
-      this.options.endpoints,
-      this.session,
-      range,
-      handler,
-    );
-    this.watches.add(watch);
-    watch.dial();
+  watch(range: WatchRange, handler: WatchHandler): () => void {
+    if (this.failover.closed.aborted) return () => undefined;
+    if (!range.key.subarray(0, RESERVED_PREFIX.length).equals(RESERVED_PREFIX))
+      return this.sharedWatches.add(range, handler);
+    // A secure member refuses a watch of Synod's own keys on a stream that has many watches.
+    const own = this.openWatches();
+    own.add(range, handler);
     return () => {
-      this.watches.delete(watch);
-      watch.cancel();
+      this.watches.delete(own);
+      own.close();
     };
   }
 
-  /** Ends all watches and retries. The connections stay open, because they belong to the caller. */
+  /** Ends all watches, streams and retries. The connections stay open, because they belong to the caller. */
   close(): void {
     this.failover.close();
-    for (const watch of this.watches) watch.cancel();
-    this.watches.clear();
+    for (const each of [...this.watches, ...this.kvStreams.values(), ...this.renewalStreams.values()]) each.close();
+  }
+
+  private openWatches(): EtcdWatches {
+    const watches = new EtcdWatches({
+      timers: this.ports.timers,
+      session: this.session,
+      failover: (signal, serve) =>
+        this.attempts(BLOCKING, { ...UNLIMITED, signal }, (address) => serve(this.memberAt(address))),
+    });
+    this.watches.add(watches);
+    return watches;
+  }
+
+  /** Returns the open stream to a member for the present token, or opens one. */
+  private streamTo<Stream>(
+    address: string,
+    streams: Map<string, Stream>,
+    open: (member: Member, closed: () => void) => Stream,
+  ): Stream {
+    this.failover.closed.throwIfAborted();
+    const key = `${address} ${this.token}`;
+    const stream = streams.get(key) ?? open(this.memberAt(address), () => streams.delete(key));
+    streams.set(key, stream);
+    return stream;
+  }
+
+  private memberAt(address: string): Member {
+    const observe: Member['observe'] = (silent) =>
+      this.silence.observe(address, () =>
+        silent(new SynodError('outcome-unknown', `${address} fell silent; the process may be suspended`)),
+      );
+    return { ports: this.ports, address, metadata: this.session.metadata, observe };
   }
 
   private call<Request extends MessageShape, Response extends MessageShape>(
@@ -206,10 +288,23 @@ export class EtcdCoordination implements Coordination {
     rules: CallRules,
     call: Call,
   ): Promise<Response['output']> {
-    return this.attempts(rules, call, (address, deadlineMs) => {
-      const options = { idempotent: rules.effect !== 'once', signal: call.signal, metadata: this.session.metadata };
-      return this.ports.channels.callUnary(address, method, request, { ...options, deadlineMs });
-    });
+    const idempotent = rules.effect === 'read';
+    return this.attempts(rules, call, (address, deadlineMs) =>
+      this.callAt(address, method, request, { idempotent, deadlineMs, signal: call.signal }),
+    );
+  }
+
+  private callAt<Request extends MessageShape, Response extends MessageShape>(
+    address: string,
+    method: MethodDefinition<Request, Response>,
+    request: Request['input'],
+    options: CallOptions & { readonly deadlineMs: number },
+  ): Promise<Response['output']> {
+    const { metadata } = this.session;
+    return this.unlessSilent(
+      address,
+      this.ports.channels.callUnary(address, method, request, { ...options, metadata }),
+    );
   }
 
   /** Tries a call on each member in turn until one answers. Fails over only if the call is safe to retry. */
@@ -222,7 +317,7 @@ export class EtcdCoordination implements Coordination {
     const call = orWithin(given, ports.clock, rules.defaultUs);
     return failover.run(this.members, call, rules, async (address, timeoutUs) => {
       try {
-        const answer = await this.unlessSilent(address, this.admitted(address, call, timeoutUs, ask));
+        const answer = await this.admitted(address, call, timeoutUs, ask);
         failover.markUp(address);
         return answer;
       } catch (error) {
@@ -239,9 +334,7 @@ export class EtcdCoordination implements Coordination {
   /** Waits for a member's response. Fails with `outcome-unknown` if the member becomes unresponsive first. */
   private unlessSilent<T>(address: string, answer: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const stop = this.silence.observe(address, () =>
-        reject(new SynodError('outcome-unknown', `${address} fell silent; the process may be suspended`)),
-      );
+      const stop = this.memberAt(address).observe(reject);
       answer.finally(stop).then(resolve, reject);
     });
   }
@@ -253,44 +346,22 @@ export class EtcdCoordination implements Coordination {
     timeoutUs: number,
     ask: (address: string, deadlineMs: number) => Promise<T>,
   ): Promise<T> {
-    const leftMs = (maxUs: number): number => Math.min(maxUs, call.deadlineUs - this.ports.clock.monotonicUs()) / 1_000;
+    const { token } = this;
     try {
       return await ask(address, timeoutUs / 1_000);
     } catch (error) {
       if (!this.session.mayRenewAfter(error)) throw error;
     }
-    await this.session.renew(address, leftMs(READ_TRY_US), call.signal).catch((error: unknown) => {
-      throw failureOfRead(error);
-    });
-    return ask(address, leftMs(timeoutUs));
-  }
-
-  /** Renews a lease once, on a new stream. The etcd API has no unary call for renewals. */
-  private keepAliveAt(address: string, lease: bigint, deadlineMs: number, { signal }: Call): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const settle = (act: () => void): void => {
-        cancel();
-        stream.close();
-        act();
-      };
-      const giveUp = (): void =>
-        settle(() => reject(new SynodError('unavailable', `${address} did not renew a lease in time`)));
-      const cancels = [this.ports.timers.after(Math.ceil(deadlineMs * 1_000), giveUp), onAbort(signal, giveUp)];
-      const cancel = (): void => cancels.forEach((each) => each());
-      const stream = this.ports.channels.openStream(
-        address,
-        LEASE.LeaseKeepAlive,
-        {
-          receive: ({ TTL }) => settle(() => resolve(Number(TTL))),
-          closed: (error) => {
-            cancel();
-            reject(error ?? new SynodError('unavailable', `${address} ended the renewal of a lease`));
-          },
-        },
-        { idempotent: true, metadata: this.session.metadata },
-      );
-      stream.send({ ID: lease.toString() });
-    });
+    if (this.token === token) {
+      this.relogin ??= this.session.renew(address, READ_TRY_US / 1_000).finally(() => (this.relogin = undefined));
+      await waitFor(this.ports, call, this.relogin, 'a login').catch((error: unknown) => {
+        throw failureOfRead(error);
+      });
+    }
+    const leftUs = Math.min(timeoutUs, call.deadlineUs - this.ports.clock.monotonicUs());
+    if (leftUs <= 0 || call.signal?.aborted === true)
+      throw new SynodError('unavailable', 'the call ended during a login');
+    return ask(address, leftUs / 1_000);
   }
 }
 

@@ -1,148 +1,236 @@
-import { type etcdserverpb, serviceDefinition } from '@synod/messages';
-import { type Cancel, type Channels, type ClientStream, type Random, SynodError, type Timers } from '@synod/runtime';
+import { type etcdserverpb, type mvccpb, serviceDefinition } from '@synod/messages';
+import { type Cancel, type ClientStream, onAbort, SynodError, type Timers } from '@synod/runtime';
+import type { Member } from './etcd-member';
 import { byRevision, rangeEndToWire } from './etcd-messages';
 import type { EtcdSession } from './etcd-session';
-import type { WatchHandler } from './port';
-import type { SilenceDetector } from './silence-detector';
+import type { WatchHandler, WatchRange } from './port';
 
-const REDIAL_MIN_US = 50_000;
-const REDIAL_SPREAD_US = 200_000;
+const WATCH = serviceDefinition('etcdserverpb.Watch').Watch;
+/** Pause before the next try, if the connection's queue is full or the cluster has refused the stream. */
+const PAUSE_US = 200_000;
 /** Time limit for requesting a new access token. */
-const RENEW_MS = 2_500;
+const LOGIN_MS = 2_500;
 
-const WATCH = serviceDefinition('etcdserverpb.Watch');
+type Response = etcdserverpb.WatchResponse__Output;
 
-/** Watches a key range over the etcd API. If the connection breaks, the watch resumes on another member. */
-export class EtcdWatch {
-  private stream: ClientStream<etcdserverpb.WatchRequest> | undefined;
-  private cancelRedial: Cancel = () => undefined;
-  private stopObserving: Cancel = () => undefined;
-  private ended = false;
-  /** Whether the watch has obtained a new access token since its last successful response. */
-  private hasFreshToken = false;
-  private member: number;
-  private nextRevision: bigint;
+interface Watch {
+  readonly range: WatchRange;
+  readonly handler: WatchHandler;
+  /** First revision that was not delivered. */
+  next: bigint;
+  /** Whether the client has logged in again since a member last accepted the watch. */
+  hasFreshToken: boolean;
+  /** Id on the present stream; undefined until the member has confirmed the watch. */
+  id: string | undefined;
+}
 
-  constructor(
-    private readonly ports: {
-      readonly channels: Channels;
-      readonly timers: Timers;
-      readonly random: Random;
-      readonly silence: SilenceDetector;
-    },
-    private readonly endpoints: readonly string[],
-    private readonly session: EtcdSession,
-    private readonly range: { readonly key: Buffer; readonly rangeEnd?: Buffer; readonly startRevision: bigint },
-    private readonly handler: WatchHandler,
-  ) {
-    this.member = ports.random.below(endpoints.length);
-    this.nextRevision = range.startRevision;
+export interface WatchesPorts {
+  readonly timers: Timers;
+  readonly session: EtcdSession;
+  /** Calls `serve` for one member after another, until the signal aborts or an error is final. */
+  failover(signal: AbortSignal, serve: (member: Member) => Promise<never>): Promise<never>;
+}
+
+/** Watches that share one stream. If the stream breaks, each watch resumes at another member, after its last delivered revision. */
+export class EtcdWatches {
+  private readonly watches = new Set<Watch>();
+  /** Controller that ends the streams; undefined while there is no watch. */
+  private running: AbortController | undefined;
+  private stream: WatchStream | undefined;
+
+  constructor(private readonly ports: WatchesPorts) {}
+
+  add(range: WatchRange, handler: WatchHandler): Cancel {
+    const watch: Watch = { range, handler, next: range.startRevision, hasFreshToken: false, id: undefined };
+    this.watches.add(watch);
+    this.stream?.create(watch);
+    if (this.running === undefined) this.run((this.running = new AbortController()).signal);
+    return () => this.remove(watch);
   }
 
-  dial(): void {
-    if (this.ended) return;
-    const stream = this.ports.channels.openStream(
-      this.address,
-      WATCH.Watch,
-      {
-        receive: (response) => {
-          if (this.stream === stream && !this.ended) this.receive(response);
-        },
-        closed: (error) => {
-          if (this.stream !== stream) return;
-          if (this.session.mayRenewAfter(error)) void this.identify();
-          else this.failed(error);
-        },
-      },
-      { idempotent: true, metadata: this.session.metadata },
-    );
-    this.stream = stream;
-    this.stopObserving = this.ports.silence.observe(this.address, () => {
-      if (this.stream !== stream) return;
-      stream.close();
-      this.redial();
+  close(): void {
+    for (const watch of this.watches) this.remove(watch);
+  }
+
+  private remove(watch: Watch): void {
+    if (!this.watches.delete(watch)) return;
+    if (this.watches.size > 0) return this.stream?.cancel(watch);
+    this.running?.abort();
+    this.running = undefined;
+  }
+
+  private run(signal: AbortSignal): void {
+    const serve = (member: Member): Promise<never> => this.serve(member, signal);
+    this.ports.failover(signal, serve).catch((error: unknown) => {
+      if (signal.aborted) return;
+      if (!(error instanceof SynodError)) throw error;
+      if (error.kind === 'unauthenticated' || error.kind === 'permission-denied') {
+        for (const watch of [...this.watches]) this.refuse(watch, error);
+      }
+      if (this.running?.signal !== signal) return;
+      const stopListening = onAbort(
+        signal,
+        this.ports.timers.after(PAUSE_US, () => (stopListening(), this.run(signal))),
+      );
     });
-    const { key, rangeEnd } = this.range;
-    const startRevision = this.nextRevision.toString();
-    stream.send({ createRequest: { key, ...rangeEndToWire(rangeEnd), startRevision, progressNotify: true } });
   }
 
-  private get address(): string {
-    return this.endpoints[this.member] ?? '';
+  /** Serves all watches from one member. Rejects when the stream has ended. */
+  private async serve(member: Member, signal: AbortSignal): Promise<never> {
+    const { session } = this.ports;
+    const error = await new Promise<SynodError>((resolve) => {
+      signal.throwIfAborted();
+      const end = (reason: SynodError): void => {
+        if (this.stream !== stream) return;
+        this.stream = undefined;
+        for (const stop of stops) stop();
+        resolve(reason);
+      };
+      const stream = new WatchStream(member, (watch, response) => this.receive(watch, response, member, end), end);
+      const stops = [
+        () => stream.close(),
+        member.observe(end),
+        onAbort(signal, () => end(new SynodError('unavailable', 'no watch is left'))),
+      ];
+      this.stream = stream;
+      for (const watch of this.watches) stream.create(watch);
+    });
+    signal.throwIfAborted();
+    for (const { handler } of this.watches) handler.interrupted?.();
+    if (session.mayRenewAfter(error)) {
+      await session.renew(member.address, LOGIN_MS, signal);
+      for (const watch of this.watches) watch.hasFreshToken = true;
+    } else if (error.kind === 'unauthenticated' || error.kind === 'permission-denied') throw error;
+    throw new SynodError('unavailable', error.message);
   }
 
-  cancel(): void {
-    this.ended = true;
-    this.cancelRedial();
-    this.stopObserving();
-    this.stream?.close();
-  }
-
-  private receive(response: etcdserverpb.WatchResponse__Output): void {
-    if (response.canceled) return this.cancelled(response);
-    this.hasFreshToken = false;
-    for (const [revision, events] of byRevision(response.events)) {
-      if (this.ended) return;
-      // Skip revisions that were already delivered. After a reconnect, a member may send them again.
-      if (revision < this.nextRevision) continue;
-      this.nextRevision = revision + 1n;
-      this.handler.events(events, revision);
+  private receive(watch: Watch, response: Response, { address }: Member, end: (error: SynodError) => void): void {
+    if (!this.watches.has(watch)) return this.stream?.cancel(watch);
+    const { header, created, events, canceled, cancelReason } = response;
+    const [revision, compactRevision] = [BigInt(header?.revision ?? 0), BigInt(response.compactRevision)];
+    if (canceled && compactRevision > 0n) {
+      this.remove(watch);
+      return watch.handler.compacted(compactRevision);
     }
-    const told = BigInt(response.header?.revision ?? 0);
+    if (canceled) {
+      const error = this.errorOf(watch, `${address} refused the watch`, cancelReason);
+      const isFinal = error.kind !== 'unavailable' && !this.ports.session.mayRenewAfter(error);
+      if (!isFinal || !this.refuse(watch, error)) end(isFinal ? new SynodError('unavailable', error.message) : error);
+      return;
+    }
+    watch.hasFreshToken = false;
+    for (const [changed, group] of byRevision(events)) {
+      // After a reconnect, a member may send a revision again.
+      if (changed < watch.next || !this.watches.has(watch)) continue;
+      watch.next = changed + 1n;
+      watch.handler.events(group, changed);
+    }
     // A progress report has no events. It means that all events up to its revision were delivered. If no start revision was given, the
-    // first response contains the revision after which the watch begins.
-    const informs = response.created ? this.nextRevision === 0n : response.events.length === 0;
-    if (informs && told >= this.nextRevision) this.nextRevision = told + 1n;
+    // confirmation contains the revision after which the watch begins.
+    const informs = created ? watch.next === 0n : events.length === 0;
+    if (informs && revision >= watch.next) watch.next = revision + 1n;
+    if (created) watch.handler.started?.({ clusterId: header?.clusterId ?? '', revision });
   }
 
-  private cancelled({ compactRevision: compacted, cancelReason }: etcdserverpb.WatchResponse__Output): void {
-    this.stream?.close();
-    const compactRevision = BigInt(compacted);
-    if (compactRevision === 0n) return this.rejected(cancelReason);
-    this.cancel();
-    this.handler.compacted(compactRevision);
-  }
-
-  /** Handles a watch that the server has cancelled for a reason other than compaction. */
-  private rejected(reason: string): void {
+  /** Returns the error for a watch that a member has cancelled. The kind is `unauthenticated` if a new token may help. */
+  private errorOf(watch: Watch, what: string, reason: string): SynodError {
+    const { session } = this.ports;
+    const message = `${what}: ${reason.replace(/^.* desc = /, '')}`;
     const denied = reason.endsWith('etcdserver: permission denied');
     // etcd 3.4 reports an expired token as a denied permission, so a denial is final only after a new login.
-    const mayBeExpired = denied && this.session.renewable && !this.hasFreshToken;
-    if (mayBeExpired || this.session.mayRenewOver(reason)) return void this.identify();
-    if (!denied && !reason.includes('code = Unauthenticated')) return this.redial();
-    const message = `${this.address} refused the watch: ${reason.replace(/^.* desc = /, '')}`;
-    this.failed(new SynodError(denied ? 'permission-denied' : 'unauthenticated', message));
-  }
-
-  /**
-   * Handles a watch failure. Passes an access error to the handler's `refused` callback, if there is one. Otherwise reconnects to the next
-   * member.
-   */
-  private failed(error: unknown): void {
-    if (this.ended) return;
-    const isRefusal = error instanceof SynodError && ['unauthenticated', 'permission-denied'].includes(error.kind);
-    if (!isRefusal || this.handler.refused === undefined) return this.redial();
-    this.cancel();
-    this.handler.refused(error);
-  }
-
-  /** Requests a new access token, then opens the watch again. */
-  private async identify(): Promise<void> {
-    this.stream = undefined;
-    try {
-      await this.session.renew(this.address, RENEW_MS);
-    } catch (error) {
-      return this.failed(error);
+    if ((denied && session.renewable && !watch.hasFreshToken) || session.mayRenewOver(reason)) {
+      return new SynodError('unauthenticated', message);
     }
-    this.hasFreshToken = true;
-    this.redial();
+    if (denied) return new SynodError('permission-denied', message);
+    if (reason.includes('code = Unauthenticated')) return new SynodError('unauthenticated', message);
+    return new SynodError(reason.includes('code = InvalidArgument') ? 'invalid-argument' : 'unavailable', message);
   }
 
-  private redial(): void {
-    this.stream = undefined;
-    this.stopObserving();
-    this.member = this.ports.silence.next(this.endpoints, this.member);
-    const pauseUs = REDIAL_MIN_US + this.ports.random.below(REDIAL_SPREAD_US);
-    this.cancelRedial = this.ports.timers.after(pauseUs, () => this.dial());
+  /** Ends a watch with an error. Returns false if the watch has no handler for that, and therefore keeps trying. */
+  private refuse(watch: Watch, error: SynodError): boolean {
+    if (watch.handler.refused === undefined || !this.watches.has(watch)) return false;
+    this.remove(watch);
+    watch.handler.refused(error);
+    return true;
   }
+}
+
+/** One call of `Watch`. It matches the responses to the watches, and joins fragments. */
+class WatchStream {
+  private readonly stream: ClientStream<etcdserverpb.WatchRequest>;
+  /** Watches to create, and ids of watches to cancel. */
+  private readonly unsent = new Set<Watch | string>();
+  /** Watches in the order of their requests, which is also the order of the confirmations. */
+  private readonly unconfirmed = new Set<Watch>();
+  private readonly confirmed = new Map<string, Watch>();
+  /** Events of a response that continues in the next message. */
+  private fragments: mvccpb.Event__Output[] = [];
+  private cancelFlush: Cancel | undefined;
+
+  constructor(
+    private readonly member: Member,
+    private readonly deliver: (watch: Watch, response: Response) => void,
+    ended: (error: SynodError) => void,
+  ) {
+    const { ports, address, metadata } = member;
+    const handler = {
+      receive: (response: Response) => this.receive(response),
+      closed: (error: SynodError | undefined) =>
+        ended(error ?? new SynodError('unavailable', `${address} ended the watches`)),
+    };
+    this.stream = ports.channels.openStream(address, WATCH, handler, { idempotent: true, metadata });
+  }
+
+  create(watch: Watch): void {
+    watch.id = undefined;
+    this.unsent.add(watch);
+    this.flush();
+  }
+
+  /** Cancels a watch. A watch that waits for its confirmation must be cancelled again when that has arrived. */
+  cancel(watch: Watch): void {
+    this.unsent.delete(watch);
+    if (watch.id === undefined || !this.confirmed.delete(watch.id)) return;
+    this.unsent.add(watch.id);
+    this.flush();
+  }
+
+  close(): void {
+    this.cancelFlush?.();
+    this.stream.close();
+  }
+
+  private flush(): void {
+    if (this.cancelFlush !== undefined) return;
+    for (const each of this.unsent) {
+      if (!this.stream.send(typeof each === 'string' ? { cancelRequest: { watchId: each } } : creationOf(each))) {
+        this.cancelFlush = this.member.ports.timers.after(
+          PAUSE_US,
+          () => ((this.cancelFlush = undefined), this.flush()),
+        );
+        return;
+      }
+      this.unsent.delete(each);
+      if (typeof each !== 'string') this.unconfirmed.add(each);
+    }
+  }
+
+  private receive(response: Response): void {
+    const { created, canceled, watchId, fragment } = response;
+    for (const event of response.events) this.fragments.push(event);
+    if (fragment) return;
+    const events = this.fragments;
+    this.fragments = [];
+    const [watch] = created ? this.unconfirmed : [this.confirmed.get(watchId)];
+    if (watch === undefined) return;
+    this.unconfirmed.delete(watch);
+    if (canceled) this.confirmed.delete(watchId);
+    else if (created) this.confirmed.set((watch.id = watchId), watch);
+    this.deliver(watch, { ...response, events });
+  }
+}
+
+function creationOf({ range: { key, rangeEnd }, next }: Watch): etcdserverpb.WatchRequest {
+  const startRevision = next.toString();
+  return { createRequest: { key, ...rangeEndToWire(rangeEnd), startRevision, progressNotify: true, fragment: true } };
 }

@@ -39,6 +39,12 @@ export interface CoordinationEvent {
   readonly entry: CoordinationEntry;
 }
 
+export interface WatchRange {
+  readonly key: Buffer;
+  readonly rangeEnd?: Buffer;
+  readonly startRevision: bigint;
+}
+
 export interface WatchHandler {
   /** Called once per revision with all of its events, in order from `startRevision`. No events are skipped. */
   events(events: readonly CoordinationEvent[], revision: bigint): void;
@@ -52,6 +58,10 @@ export interface WatchHandler {
    * retrying.
    */
   refused?(error: SynodError): void;
+  /** Called each time that a member has accepted the watch, with that member's cluster and revision. */
+  started?(member: { readonly clusterId: string; readonly revision: bigint }): void;
+  /** Called when the connection is lost. The watch then looks for another member. */
+  interrupted?(): void;
 }
 
 /**
@@ -87,5 +97,5 @@ export interface Coordination {
    * Watches a key range for changes. A lost connection does not end the watch.
    * @returns function that ends the watch
    */
-  watch(range: { key: Buffer; rangeEnd?: Buffer; startRevision: bigint }, handler: WatchHandler): () => void;
+  watch(range: WatchRange, handler: WatchHandler): () => void;
 }

@@ -11,6 +11,7 @@ const STATUS_OF = {
   unauthenticated: status.UNAUTHENTICATED,
   'permission-denied': status.PERMISSION_DENIED,
   conflict: status.ABORTED,
+  busy: status.ABORTED,
   'not-leader': status.FAILED_PRECONDITION,
   expired: status.OUT_OF_RANGE,
   'wrong-shard': status.FAILED_PRECONDITION,

@@ -1,7 +1,7 @@
 import type { consensusV1 } from '@synod/messages';
 import { invariant } from '@synod/invariant';
 import { type CallContext, failureOf, type ResponseWriter, type ServiceHandlers } from '@synod/rpc';
-import { SynodError } from '@synod/runtime';
+import { SynodError, systemTimers, type Timers } from '@synod/runtime';
 import { EtcdError } from '../../state/errors';
 import { DirectPuts } from './direct-puts';
 import { bytesOf } from './kv-answer-bytes';
@@ -30,10 +30,15 @@ interface Load {
  * @param kv `KV` service handlers, including their access checks
  * @param member local member, for a fast path that lets puts skip `kv`; if absent, all puts go through `kv`
  */
-export function kvStreamService(kv: KvHandlers, member?: ServedMember): ServiceHandlers<'synod.consensus.v1.KvStream'> {
+export function kvStreamService(
+  kv: KvHandlers,
+  member?: ServedMember,
+  timers: Timers = systemTimers,
+): ServiceHandlers<'synod.consensus.v1.KvStream'> {
   const load: Load = { inProgress: 0 };
   return {
-    Exchange: (batches, responses, context) => new KvExchange(kv, load, responses, context, member).serve(batches),
+    Exchange: (batches, responses, context) =>
+      new KvExchange(kv, load, responses, context, member, timers).serve(batches),
   };
 }
 
@@ -61,6 +66,7 @@ class KvExchange {
     private readonly responses: Writer,
     private readonly context: CallContext,
     member: ServedMember | undefined,
+    private readonly timers: Timers,
   ) {
     this.faulted = new Promise((_, reject) => (this.fault = reject));
     this.directPuts =
@@ -141,7 +147,7 @@ class KvExchange {
     this.answered.push(response);
     if (this.sending) return;
     this.sending = true;
-    setImmediate(() => void this.send());
+    this.timers.after(0, () => void this.send());
   }
 
   private async send(): Promise<void> {

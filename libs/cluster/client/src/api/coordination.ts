@@ -58,7 +58,10 @@ export interface PutOptions extends CallOptions {
 
 /** Options of `Coordination.watch`. */
 export interface WatchOptions {
+  /** Signal that ends the watch and its loops. */
   readonly signal?: AbortSignal;
+  /** Time limit for beginning the watch, in milliseconds. */
+  readonly timeoutMs?: number;
   /** First revision to report. By default, the watch starts with the next change. */
   readonly fromRevision?: bigint;
 }
@@ -76,7 +79,7 @@ export interface WatchOptions {
 export interface Coordination {
   /** Returns a key's value and metadata; undefined if the key does not exist. */
   get(key: Bytes, options?: CallOptions): Promise<CoordinationKey | undefined>;
-  /** Returns all keys with a prefix, in byte order. */
+  /** Returns all keys with a prefix, in byte order and as of one revision. */
   list(prefix: Bytes, options?: CallOptions): Promise<readonly CoordinationKey[]>;
   /**
    * Writes a value.
@@ -87,7 +90,9 @@ export interface Coordination {
   delete(key: Bytes, options?: CallOptions): Promise<boolean>;
   /**
    * Begins to watch all keys with a prefix. Later changes arrive in order and without gaps, also after a lost connection.
-   * The iteration throws `permission-denied` or `unauthenticated` if the user loses access to the keys.
+   * A loop that is entered again goes on where the last one was left. The iteration throws `failed-precondition` if changes were compacted
+   * or the cluster was replaced, and `permission-denied` or `unauthenticated` if the user loses access to the keys. It ends without an
+   * error when the signal aborts or the client is closed.
    * @example
    * ```ts
    * const changes = await synod.coordination.watch("config/");
@@ -101,6 +106,9 @@ export interface Coordination {
   watch(prefix: Bytes, options?: WatchOptions): Promise<AsyncIterable<CoordinationChange>>;
   /** Creates a lease and renews it until it is revoked. */
   lease(options?: LeaseOptions): Promise<Lease>;
-  /** Campaigns in an election and waits to become the leader. Waits indefinitely unless `timeoutMs` is set. */
+  /**
+   * Campaigns in an election and waits to become the leader. Waits indefinitely unless `timeoutMs` is set.
+   * @throws {LockBusyError} if somebody else leads when the time is over
+   */
   elect(election: string, value?: Bytes, options?: LeaseOptions): Promise<Leadership>;
 }

@@ -1,85 +1,115 @@
-import { SynodError } from '@synod/runtime';
-import type { Coordination as Store, CoordinationEvent } from '@synod/metadata';
-import type { CoordinationChange } from '../api/coordination';
-import { keyOf } from './coordination-key';
+import type { CoordinationEntry, CoordinationEvent, EtcdCoordination } from '@synod/metadata';
+import { type Cancel, onAbort, SynodError } from '@synod/runtime';
+import type { CoordinationChange, CoordinationKey } from '../api/coordination';
+import { ENTRY_BYTES, follow, type Position, type Range } from './ranges';
 
-/** Maximum size of the buffer for unread changes, in bytes. When the buffer is full, the watch pauses until the consumer catches up. */
-const WAITING_BYTES_MAX = 8 * 1024 * 1024;
+/** Maximum size of the unread changes, in bytes. Above this size, the watch pauses until the reader has caught up. */
+const UNREAD_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Async iterable of the changes in a key range. Watches the coordination store, and pauses the watch when the consumer falls behind. */
+/** Converts an entry of the coordination store to the form that the SDK returns. */
+export function keyOf({ key, value, createRevision, modRevision, lease }: CoordinationEntry): CoordinationKey {
+  // A copy, because the value is a view of a message that also holds the answers to other calls.
+  const bytes = Buffer.from(value);
+  return {
+    key: key.toString(),
+    value: value.toString(),
+    bytes,
+    createRevision,
+    modRevision,
+    lease: lease === 0n ? undefined : lease,
+  };
+}
+
+/**
+ * Changes of a key range. Invariant `no-change-is-lost`: a change leaves `unread` only when an iterator returns it. A loop that is entered
+ * again therefore goes on where the last one was left.
+ */
 export class Changes implements AsyncIterable<CoordinationChange> {
-  private waiting: CoordinationChange[] = [];
-  private waitingBytes = 0;
+  private readonly unread = new Set<CoordinationChange>();
+  /** Size of the changes that have arrived since `unread` was last empty. */
+  private unreadBytes = 0;
   private failure: Error | undefined;
-  private stop: (() => void) | undefined;
-  private wake: () => void = () => undefined;
+  /** Function that stops the watch; undefined while the watch is paused. */
+  private stop: Cancel | undefined;
+  private readonly sleepers: (() => void)[] = [];
 
+  /** @param signals signals that each end the iteration */
   constructor(
-    private readonly store: Store,
-    private readonly range: { readonly key: Buffer; readonly rangeEnd?: Buffer },
+    private readonly etcd: EtcdCoordination,
+    private readonly range: Range,
+    private known: Position,
     private nextRevision: bigint,
-    private readonly signal: AbortSignal | undefined,
+    private readonly signals: readonly (AbortSignal | undefined)[],
   ) {
-    this.start();
+    if (!this.isAborted) this.resume();
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<CoordinationChange> {
-    const wake = (): void => this.wake();
-    this.signal?.addEventListener('abort', wake);
-    try {
-      while (!this.isAborted) {
-        const changes = this.waiting;
-        this.waiting = [];
-        this.waitingBytes = 0;
-        yield* changes;
-        if (this.waiting.length > 0) continue;
-        if (this.failure !== undefined) throw this.failure;
-        this.start();
-        if (!this.isAborted) await new Promise<void>((resolve) => (this.wake = resolve));
-      }
-    } finally {
-      this.signal?.removeEventListener('abort', wake);
-      this.stop?.();
-      this.stop = undefined;
-    }
+  [Symbol.asyncIterator](): AsyncIterableIterator<CoordinationChange> {
+    let left = false;
+    const iterator: AsyncIterableIterator<CoordinationChange> = {
+      next: async () => {
+        while (!left && !this.isAborted) {
+          const [value] = this.unread;
+          if (value !== undefined && this.unread.delete(value)) return { done: false, value };
+          if (this.failure !== undefined) throw this.failure;
+          this.unreadBytes = 0;
+          this.resume();
+          await new Promise<void>((resolve) => this.sleepers.push(resolve));
+        }
+        return { done: true, value: undefined };
+      },
+      return: () => {
+        left = true;
+        this.pause();
+        return Promise.resolve({ done: true, value: undefined });
+      },
+      [Symbol.asyncIterator]: () => iterator,
+    };
+    return iterator;
   }
 
-  /**
-   * Whether the caller has aborted the watch. A getter avoids TypeScript's type narrowing, which wrongly assumes that `signal.aborted`
-   * cannot change during an `await`.
-   */
   private get isAborted(): boolean {
-    return this.signal?.aborted === true;
+    return this.signals.some((signal) => signal?.aborted === true);
   }
 
-  private start(): void {
-    this.stop ??= this.store.watch(
-      { ...this.range, startRevision: this.nextRevision },
-      {
+  private resume(): void {
+    if (this.stop !== undefined) return;
+    const fail = (error: SynodError): void => {
+      this.failure = error;
+      this.pause();
+    };
+    const stops = [
+      follow(this.etcd, { ...this.range, startRevision: this.nextRevision }, this.known, {
         events: (events, revision) => this.add(events, revision),
-        refused: (error) => {
-          this.failure = error;
-          this.wake();
-        },
+        refused: fail,
         compacted: (revision) => {
           const message = `the changes before revision ${revision} were compacted; read the keys again, then watch again`;
-          this.failure = new SynodError('failed-precondition', message);
-          this.wake();
+          fail(new SynodError('failed-precondition', message));
         },
-      },
-    );
+      }),
+      ...this.signals.map((signal) => onAbort(signal, () => this.pause())),
+    ];
+    this.stop = () => stops.forEach((stop) => stop());
+  }
+
+  private pause(): void {
+    this.stop?.();
+    this.stop = undefined;
+    this.wake();
   }
 
   private add(events: readonly CoordinationEvent[], revision: bigint): void {
     for (const { type, entry } of events) {
-      this.waiting.push({ type, entry: keyOf(entry), revision });
-      this.waitingBytes += entry.key.length + entry.value.length;
+      this.unread.add({ type, entry: keyOf(entry), revision });
+      this.unreadBytes += entry.key.length + entry.value.length + ENTRY_BYTES;
     }
     this.nextRevision = revision + 1n;
-    if (this.waitingBytes > WAITING_BYTES_MAX) {
-      this.stop?.();
-      this.stop = undefined;
-    }
-    this.wake();
+    if (revision > this.known.revision) this.known = { clusterId: this.known.clusterId, revision };
+    if (this.unreadBytes > UNREAD_BYTES_MAX) this.pause();
+    else this.wake();
+  }
+
+  private wake(): void {
+    for (const wake of this.sleepers.splice(0)) wake();
   }
 }

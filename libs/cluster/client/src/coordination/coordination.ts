@@ -1,6 +1,4 @@
-import type { Compare, EtcdCoordination, Operation } from '@synod/metadata';
-import { serviceDefinition } from '@synod/messages';
-import { callWithin, prefixEnd, SynodError, systemClock } from '@synod/runtime';
+import { prefixEnd, SynodError } from '@synod/runtime';
 import type {
   Coordination,
   CoordinationChange,
@@ -12,96 +10,105 @@ import type {
   WatchOptions,
 } from '../api/coordination';
 import type { Bytes, CallOptions } from '../api/options';
-import { bounded } from './bounded';
-import { Changes } from './changes';
-import { keyOf } from './coordination-key';
-import { HeldLease } from './held-lease';
+import { bytesOf, invalid } from '../arguments';
+import type { Bidder, LockPorts } from './bidder';
+import { Changes, keyOf } from './changes';
+import { leaveToExpire, ttlSecondsOf } from './leases';
+import { type Range, readAll, readFirst } from './ranges';
 
-const ELECTION = serviceDefinition('v3electionpb.Election');
+/** Size above which a value is refused unread. No member accepts more, whatever its `--max-request-bytes`. */
+const VALUE_BYTES_MAX = 4 * 1024 * 1024;
+const INT64_MAX = 2n ** 63n - 1n;
 
 /** Implements `Synod.coordination`. */
 export class CoordinationKeys implements Coordination {
-  constructor(private readonly store: EtcdCoordination) {}
+  constructor(
+    private readonly ports: LockPorts,
+    private readonly bidder: Bidder,
+  ) {}
 
   async get(key: Bytes, options: CallOptions = {}): Promise<CoordinationKey | undefined> {
-    const { entries } = await bounded(options, 'unavailable', () => this.store.range(Buffer.from(key)));
-    const [entry] = entries;
+    const call = this.ports.calls.begin(options);
+    const [entry] = (await readFirst(this.ports.etcd, { key: bytesOf(key, 'key') }, call)).entries;
     return entry && keyOf(entry);
   }
 
   async list(prefix: Bytes, options: CallOptions = {}): Promise<readonly CoordinationKey[]> {
-    const { key, rangeEnd } = rangeOf(prefix);
-    const { entries } = await bounded(options, 'unavailable', () => this.store.range(key, rangeEnd));
-    return entries.map(keyOf);
+    const call = this.ports.calls.begin(options);
+    return (await readAll(this.ports.etcd, rangeOf(prefix), call)).entries.map(keyOf);
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint | undefined> {
-    const { lease, ifRevision } = options;
-    const name = Buffer.from(key);
-    const compare: Compare[] =
-      ifRevision === undefined ? [] : [{ key: name, target: 'mod-revision', equals: ifRevision }];
-    const put: Operation = {
-      kind: 'put',
-      key: name,
-      value: Buffer.from(value),
-      ...(lease === undefined ? {} : { lease: lease.id }),
+    const call = this.ports.calls.begin(options, ['ttlMs']);
+    const put = {
+      key: bytesOf(key, 'key'),
+      value: bytesOf(value, 'value', VALUE_BYTES_MAX),
+      lease: String(leaseIdOf(options)),
     };
-    const result = await bounded(options, 'outcome-unknown', () =>
-      this.store.transaction({ compare, success: [put], failure: [] }),
-    );
-    return result.succeeded ? result.revision : undefined;
+    const ifRevision = revisionOf(options.ifRevision, 'ifRevision');
+    const compare = [{ key: put.key, result: 'EQUAL', target: 'MOD', modRevision: String(ifRevision) } as const];
+    const body = ifRevision === undefined ? { put } : { txn: { compare, success: [{ requestPut: put }] } };
+    const answer = await this.ports.etcd.send({ body, bytes: 2 * put.key.length + put.value.length }, 'once', call);
+    return answer.txn?.succeeded === false ? undefined : BigInt((answer.put ?? answer.txn)?.header?.revision ?? 0);
   }
 
   async delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
-    const name = Buffer.from(key);
-    const result = await bounded(options, 'outcome-unknown', () =>
-      this.store.transaction({
-        compare: [{ key: name, target: 'version', equals: 0n }],
-        success: [],
-        failure: [{ kind: 'delete', key: name }],
-      }),
-    );
-    return !result.succeeded;
+    const call = this.ports.calls.begin(options, ['ifRevision']);
+    const deleteRange = { key: bytesOf(key, 'key') };
+    const answer = await this.ports.etcd.send({ body: { deleteRange }, bytes: deleteRange.key.length }, 'once', call);
+    return Number(answer.deleteRange?.deleted) > 0;
   }
 
-  async watch(prefix: Bytes, { signal, fromRevision }: WatchOptions = {}): Promise<AsyncIterable<CoordinationChange>> {
+  async watch(prefix: Bytes, options: WatchOptions = {}): Promise<AsyncIterable<CoordinationChange>> {
+    const { etcd, calls } = this.ports;
+    const call = calls.begin(options);
     const range = rangeOf(prefix);
-    const next = fromRevision ?? (await this.store.range(range.key)).revision + 1n;
-    return new Changes(this.store, range, next, signal);
+    const from = revisionOf(options.fromRevision, 'fromRevision') ?? 0n;
+    const { clusterId, revision } = await readFirst(etcd, { key: range.key }, call);
+    return new Changes(etcd, range, { clusterId, revision }, from === 0n ? revision + 1n : from, [
+      call.signal,
+      calls.closed,
+    ]);
   }
 
-  lease(options: LeaseOptions = {}): Promise<Lease> {
-    return HeldLease.grant(this.store, options);
+  async lease(options: LeaseOptions = {}): Promise<Lease> {
+    const call = this.ports.calls.begin(options);
+    const lease = await this.ports.leases.grant(ttlSecondsOf(options), call);
+    const revoke = (): Promise<void> => lease.revoke();
+    return { id: lease.id, signal: lease.signal, revoke, [Symbol.asyncDispose]: () => revoke().catch(leaveToExpire) };
   }
 
   async elect(election: string, value: Bytes = '', options: LeaseOptions = {}): Promise<Leadership> {
-    const { signal, timeoutMs } = options;
-    const lease = await HeldLease.grant(this.store, options);
-    try {
-      const request = { name: Buffer.from(election), lease: lease.id.toString(), value: Buffer.from(value) };
-      const waiting = AbortSignal.any([lease.signal, ...(signal === undefined ? [] : [signal])]);
-      const { leader } = await this.store.wait(
-        ELECTION.Campaign,
-        request,
-        callWithin(systemClock, (timeoutMs ?? Infinity) * 1_000, waiting),
-      );
-      return {
-        fencingToken: BigInt(leader?.rev ?? 0),
-        signal: lease.signal,
-        resign: () => lease.revoke(),
-        [Symbol.asyncDispose]: () => lease[Symbol.asyncDispose](),
-      };
-    } catch (error) {
-      await lease[Symbol.asyncDispose]();
-      throw error;
-    }
+    const bid = this.bidder.bid(bytesOf(election, 'election'), bytesOf(value, 'value', VALUE_BYTES_MAX), options);
+    const lock = await this.bidder.win(bid);
+    const { fencingToken, signal } = lock;
+    return {
+      fencingToken,
+      signal,
+      resign: () => lock.release(),
+      [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
+    };
   }
 }
 
-function rangeOf(prefix: Bytes): { readonly key: Buffer; readonly rangeEnd: Buffer } {
-  const key = Buffer.from(prefix);
+function rangeOf(prefix: Bytes): Range {
+  const key = bytesOf(prefix, 'prefix');
   const rangeEnd = prefixEnd(key);
   if (rangeEnd === undefined)
     throw new SynodError('invalid-argument', 'the prefix is empty, or contains only 0xff bytes');
   return { key, rangeEnd };
+}
+
+/** Checks a revision. Accepts a whole number too, which plain JavaScript is likely to pass. */
+function revisionOf(given: unknown, name: string): bigint | undefined {
+  const revision = Number.isSafeInteger(given) ? BigInt(given as number) : given;
+  if (revision === undefined || (typeof revision === 'bigint' && revision >= 0n && revision <= INT64_MAX))
+    return revision;
+  throw invalid(`${name} must be a revision: a bigint of 0n or more`);
+}
+
+function leaseIdOf({ lease }: PutOptions): bigint {
+  if (lease === undefined) return 0n;
+  if (typeof (lease as Lease | null)?.id === 'bigint') return lease.id;
+  throw invalid('lease must be the object that coordination.lease() returns, not its id or its promise');
 }

@@ -1,16 +1,27 @@
+import { hostname } from 'node:os';
 import type { EtcdCoordination } from '@synod/metadata';
 import type { Coordination } from '../api/coordination';
 import type { Locks } from '../api/locks';
 import type { Calls } from '../calls';
 import type { Ports } from '../client';
+import { Bidder } from './bidder';
 import { CoordinationKeys } from './coordination';
+import { Leases } from './leases';
 import { QueuedLocks } from './locks';
 
 /** Assembles the coordination side of a client. */
 export function openCoordination(
-  _ports: Ports,
+  { clock, timers, process: holder = { host: hostname(), pid: process.pid } }: Ports,
   etcd: EtcdCoordination,
-  _calls: Calls,
+  calls: Calls,
 ): { readonly coordination: Coordination; readonly locks: Locks; close(): Promise<void> } {
-  return { coordination: new CoordinationKeys(etcd), locks: new QueuedLocks(etcd), close: () => Promise.resolve() };
+  const leasePorts = { clock, timers, etcd, closed: calls.closed };
+  const leases = new Leases(leasePorts);
+  const ports = { ...leasePorts, leases, calls, process: holder };
+  const bidder = new Bidder(ports);
+  return {
+    coordination: new CoordinationKeys(ports, bidder),
+    locks: new QueuedLocks(bidder),
+    close: () => leases.close(),
+  };
 }

@@ -281,6 +281,7 @@ export function describeEngine(engine: GrpcEngine): void {
       unauthenticated: status.UNAUTHENTICATED,
       'permission-denied': status.PERMISSION_DENIED,
       conflict: status.ABORTED,
+      busy: status.ABORTED,
       'not-leader': status.FAILED_PRECONDITION,
       expired: status.OUT_OF_RANGE,
       'wrong-shard': status.FAILED_PRECONDITION,

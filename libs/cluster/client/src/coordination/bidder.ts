@@ -1,0 +1,150 @@
+import { type CoordinationEntry, decodeHolder, encodeHolder } from '@synod/metadata';
+import { type Call, callWithin, onAbort, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
+import type { LeaseOptions } from '../api/coordination';
+import type { Lock } from '../api/locks';
+import type { Calls } from '../calls';
+import { type LeasePorts, type Leases, leaveToExpire, ttlSecondsOf } from './leases';
+import { LockBusyError } from './lock-busy-error';
+import { LockQueue, type Place, PlaceLost } from './lock-queue';
+
+/** Time limit for a release, and for an attempt that does not wait in the queue. */
+const DEFAULT_US = 8_000_000;
+/** Number of bytes of a leader's value that an error message shows. */
+const SHOWN_BYTES = 100;
+
+export interface LockPorts extends LeasePorts {
+  readonly leases: Leases;
+  readonly calls: Calls;
+  /** Process that this client names as the holder of its locks. */
+  readonly process: { readonly host: string; readonly pid: number };
+}
+
+/** Request for a lock or a leadership. */
+interface Bid {
+  readonly name: Buffer;
+  /** Value of a candidate in an election; undefined for a lock. */
+  readonly value: Buffer | undefined;
+  readonly ttlSeconds: number;
+  /** Whether the caller waits if somebody else is the holder. */
+  readonly waits: boolean;
+  readonly call: Call;
+}
+
+/** Wins locks and leaderships for one client. Both wait in a `LockQueue`. */
+export class Bidder {
+  private readonly queues = new Map<string, LockQueue>();
+
+  constructor(private readonly ports: LockPorts) {}
+
+  /** Begins a call of the application. */
+  bid(name: Buffer, value: Buffer | undefined, options: LeaseOptions): Bid {
+    const call = this.ports.calls.begin(options, ['lease']);
+    const bid = { name, value, ttlSeconds: ttlSecondsOf(options), waits: true, call };
+    // A time limit of 0 applies to the wait in the queue. Asking the cluster takes time even for a free lock.
+    return call.timeoutUs > 0 ? bid : { ...bid, waits: false, call: { ...UNLIMITED, signal: call.signal } };
+  }
+
+  /** Waits for the turn. If the place is lost before that, for example during a freeze, takes a new place at the end of the queue. */
+  async win(given: Bid): Promise<Lock> {
+    const bid = given.waits ? given : { ...given, call: orWithin(given.call, this.ports.clock, DEFAULT_US) };
+    for (;;) {
+      const { place, turn } = await this.enter(bid);
+      try {
+        return this.lockOf(place, await turn);
+      } catch (error) {
+        if (error instanceof PlaceLost && error !== bid.call.signal?.reason) continue;
+        // The caller's next attempt must not find its own key ahead.
+        if (error instanceof LockBusyError && !bid.waits)
+          await waitFor(this.ports, bid.call, place.gone, 'a release').catch(() => undefined);
+        throw error;
+      }
+    }
+  }
+
+  /** Takes a place. The promise `turn` gives the fencing token, or rejects with the reason why the place has ended. */
+  private async enter(bid: Bid): Promise<{ readonly place: Place; readonly turn: Promise<bigint> }> {
+    const { clock, timers, leases } = this.ports;
+    const { name, value, waits, call } = bid;
+    const lease = await leases.join(bid.ttlSeconds, call);
+    const id = name.toString('latin1');
+    const queue = this.queues.get(id) ?? new LockQueue(this.ports, name, () => this.queues.delete(id));
+    this.queues.set(id, queue);
+    const place = queue.enter(lease, value ?? this.holderValue(), whatOf(bid));
+    const turn = new Promise<bigint>((resolve, reject) => {
+      let hasWaited = false;
+      const late = (): void => {
+        const { holder } = queue;
+        if (holder !== undefined && !holder.key.equals(place.key)) return place.end(busy(bid, holder));
+        place.end(
+          new SynodError(
+            'unavailable',
+            `the cluster did not answer in ${call.timeoutUs / 1_000} ms about ${whatOf(bid)}`,
+          ),
+        );
+      };
+      const stops = [
+        onAbort(call.signal, () => place.end(call.signal?.reason)),
+        onAbort(place.signal, () => ended()),
+        ...(call.deadlineUs === Infinity
+          ? []
+          : [timers.after(Math.max(0, call.deadlineUs - clock.monotonicUs()), late)]),
+      ];
+      const stop = (): void => {
+        place.moved = undefined;
+        for (const each of stops) each();
+      };
+      const ended = (): void => {
+        stop();
+        reject(place.signal.reason as Error);
+      };
+      place.moved = (holder, revision) => {
+        if (holder !== undefined) return waits ? void (hasWaited = true) : place.end(busy(bid, holder));
+        stop();
+        // The tokens are those of the services `Lock` and `Election`, so that they also grow between different kinds of client.
+        resolve(value === undefined ? revision : (place.created as bigint));
+        if (value === undefined && hasWaited) queue.rewrite(place, this.holderValue()).catch(() => undefined);
+      };
+      if (call.signal?.aborted === true) place.end(call.signal.reason);
+      else if (place.signal.aborted) ended();
+    });
+    // The caller attaches its handler a moment later.
+    turn.catch(() => undefined);
+    return { place, turn };
+  }
+
+  private lockOf(place: Place, fencingToken: bigint): Lock {
+    const { clock, timers } = this.ports;
+    const release = async (): Promise<void> => {
+      if (place.signal.aborted && !(place.signal.reason instanceof Released)) return;
+      place.end(new Released('failed-precondition', `${place.what} was released`));
+      const call = callWithin(clock, DEFAULT_US);
+      if (await waitFor({ clock, timers }, call, place.gone, 'a release').catch(() => false)) return;
+      throw new SynodError(
+        'outcome-unknown',
+        `the cluster has not confirmed the release of ${place.what}; it ends with its lease at the latest`,
+      );
+    };
+    return { fencingToken, signal: place.signal, release, [Symbol.asyncDispose]: () => release().catch(leaveToExpire) };
+  }
+
+  private holderValue(): Buffer {
+    return encodeHolder({ ...this.ports.process, since: new Date(this.ports.clock.wallMs()) });
+  }
+}
+
+/** Reason for the end of a lock that its holder has released. */
+export class Released extends SynodError {}
+
+function whatOf({ name, value }: Bid): string {
+  return `the ${value === undefined ? 'lock' : 'leadership'} ${JSON.stringify(name.toString())}`;
+}
+
+function busy(bid: Bid, { value, lease }: CoordinationEntry): LockBusyError {
+  const holder = decodeHolder(value);
+  const who =
+    holder !== undefined
+      ? `process ${holder.pid} on ${JSON.stringify(holder.host)} since ${holder.since.toISOString()}`
+      : `${value.length === 0 ? 'a client' : JSON.stringify(value.toString('utf8', 0, SHOWN_BYTES))} with the lease ${lease.toString(16)}`;
+  const waited = bid.waits ? `; waited ${bid.call.timeoutUs / 1_000} ms` : '';
+  return new LockBusyError(`${whatOf(bid)} is held by ${who}${waited}`, bid.name.toString(), holder);
+}

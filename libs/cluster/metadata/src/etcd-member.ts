@@ -1,0 +1,11 @@
+import type { Cancel, Channels, Clock, SynodError, Timers } from '@synod/runtime';
+
+/** Consensus member to which a stream is opened. */
+export interface Member {
+  readonly ports: { readonly channels: Channels; readonly clock: Clock; readonly timers: Timers };
+  readonly address: string;
+  /** Metadata of the stream, with the access token if there is one. */
+  readonly metadata: Readonly<Record<string, string>>;
+  /** Calls `silent` if the member stops answering although its connection stays open. */
+  observe(silent: (error: SynodError) => void): Cancel;
+}
