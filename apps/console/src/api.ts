@@ -177,6 +177,8 @@ export interface Lock {
   /** Lease ids of the holder, and then of the first waiters. */
   queue: string[];
   waiterCount: number;
+  /** Process that holds the lock; absent for an election, for etcdctl and for older clients. */
+  holder?: { host: Shown; pid: number; sinceMs: number } | undefined;
 }
 
 export interface WatchedRange {

@@ -1,6 +1,6 @@
 import type { WatchedRange } from '../../src/api';
 import { type PageProps, useWords } from '../context';
-import { bytesText, durationText } from '../format';
+import { bytesText, durationText, timeText } from '../format';
 import { Pager, PrefixField } from '../parts/browse';
 import { Loaded, Missing, Panel } from '../parts/panel';
 import { Bytes, Table, Value } from '../parts/table';
@@ -91,13 +91,16 @@ function Locks({ prefix }: { prefix: string }) {
               [words.lock, ({ name }) => <Bytes of={name} />, 'fill'],
               [
                 words.queue,
-                ({ queue: [holder, ...waiters], waiterCount }) => (
+                ({ queue: [first, ...waiters], waiterCount, holder }) => (
                   <ol class="queue">
                     <li>
-                      <code>{holder}</code> <b class="tag leads">{words.holds}</b>
+                      <code>{first}</code> <b class="tag leads">{words.holds}</b>
+                      {holder && (
+                        <div class="faint">{words.holder(holder.host.text, holder.pid, timeText(holder.sinceMs))}</div>
+                      )}
                     </li>
-                    {waiters.map((lease) => (
-                      <li key={lease}>
+                    {waiters.map((lease, index) => (
+                      <li key={index}>
                         <code>{lease}</code> <b class="tag not-ready">{words.waits}</b>
                       </li>
                     ))}

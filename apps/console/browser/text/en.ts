@@ -112,6 +112,7 @@ export const EN = {
     lock: 'Name',
     queue: 'Queue, by lease',
     holds: 'holds',
+    holder: (host: string, pid: number, since: string) => `process ${pid} on ${host}, since ${since}`,
     waits: 'waits',
     noLocks: 'No lock was found.',
     watches: 'Watches',

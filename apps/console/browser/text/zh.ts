@@ -106,6 +106,7 @@ export const ZH: Words = {
     lock: '名称',
     queue: '队列（按租约）',
     holds: '持有',
+    holder: (host, pid, since) => `${host} 上的进程 ${pid}，自 ${since} 起`,
     waits: '等待',
     noLocks: '没有发现锁。',
     watches: '监听',

@@ -1,5 +1,5 @@
 import { type etcdserverpb, serviceDefinition } from '@synod/messages';
-import type { EtcdCoordination } from '@synod/metadata';
+import { decodeHolder, type EtcdCoordination, lockNameOf, queueRange } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { prefixEnd, successor } from '@synod/runtime';
 import { readableText } from '@synod/service-kit';
@@ -20,7 +20,7 @@ const HISTORY = { versionsMax: 20, readBytesMax: 2 << 20, shownBytes: 4_096 };
 const LEASES_MAX = 50;
 const LEASE_KEYS_SHOWN = 3;
 /** Limits on the lock listing: the number of keys scanned, locks shown, and queue entries shown per lock. */
-const LOCKS = { keysMax: 200, locksMax: 20, queueMax: 10 };
+const LOCKS = { keysMax: 200, queueKeysMax: 2_000, locksMax: 20, queueMax: 10 };
 
 export async function listKeys(etcd: EtcdCoordination, listing: Listing): Promise<ResultOf<'keys'>> {
   const { kvs, more } = await etcd.read(KV.Range, { ...rangeOf(listing), keysOnly: true, limit: PAGE_ROWS });
@@ -81,13 +81,15 @@ export async function listLocks(etcd: EtcdCoordination, prefix: string): Promise
   });
   const leased = leases.flatMap(({ ID, keys }) => keys.map((key) => ({ key, lease: ID })));
   const start = bytesOf(prefix).toString('latin1');
-  const names = [...kvs, ...leased].flatMap((entry) => lockNameOf(entry) ?? []);
+  const names = [...kvs, ...leased].flatMap(
+    ({ key, lease }) => lockNameOf({ key, lease: BigInt(lease) })?.toString('latin1') ?? [],
+  );
   const below = new Set(names.filter((name) => `${name}/`.startsWith(start)));
   return Promise.all(
     [...below]
       .sort()
       .slice(0, LOCKS.locksMax)
-      .map((name) => readLock(etcd, name)),
+      .map((name) => readLock(etcd, Buffer.from(name, 'latin1'))),
   ).then((locks) => locks.filter(({ queue }) => queue.length > 0));
 }
 
@@ -115,22 +117,20 @@ async function readLeases(etcd: EtcdCoordination) {
   return { count: all.length, leases: leases.filter(({ TTL }) => Number(TTL) >= 0) };
 }
 
-async function readLock(etcd: EtcdCoordination, name: string): Promise<Lock> {
-  const key = Buffer.from(`${name}/`, 'latin1');
+async function readLock(etcd: EtcdCoordination, name: Buffer): Promise<Lock> {
   const order = { sortTarget: 'CREATE', sortOrder: 'ASCEND' } as const;
-  const request = { key, rangeEnd: prefixEnd(key) ?? ZERO, keysOnly: true, limit: LOCKS.queueMax, ...order };
+  const request = { ...queueRange(name), keysOnly: true, limit: LOCKS.queueKeysMax, ...order };
   const { kvs, count } = await etcd.read(KV.Range, request);
+  const places = kvs.filter(({ key, lease }) => lockNameOf({ key, lease: BigInt(lease) })?.equals(name) === true);
+  const [first] = places[0] === undefined ? [] : (await etcd.read(KV.Range, { key: places[0].key })).kvs;
+  const holder = first && decodeHolder(first.value);
   return {
-    name: shownKey(key.subarray(0, -1)),
-    queue: kvs.map(({ lease }) => hexOf(lease)),
-    waiterCount: Number(count) - 1,
+    name: shownKey(name),
+    queue: places.slice(0, LOCKS.queueMax).map(({ lease }) => hexOf(lease)),
+    // The keys that were not read count as waiters.
+    waiterCount: Number(count) - (kvs.length - places.length) - 1,
+    holder: holder && { host: shownKey(Buffer.from(holder.host)), pid: holder.pid, sinceMs: holder.since.getTime() },
   };
-}
-
-/** Returns the lock name, decoded as Latin-1, from a key of the form `NAME/LEASE`. Returns undefined for any other key. */
-function lockNameOf({ key, lease }: { key: Buffer; lease: string }): string | undefined {
-  const [text, suffix] = [key.toString('latin1'), `/${hexOf(lease)}`];
-  return lease !== '0' && text.endsWith(suffix) ? text.slice(0, -suffix.length) : undefined;
 }
 
 function rangeOf({ prefix, from }: Listing): etcdserverpb.RangeRequest {
