@@ -9,13 +9,14 @@ import { clusterScenario, storeScenario } from './scenarios';
 import type { SeedResult } from './seed-result';
 import type { SeedOptions } from './seed-run';
 import { sometimesUpgraded, UPGRADE_STATES } from './upgrade';
+import { runSdkSeed, SDK_STATES } from './sdk/sdk-area';
 import { runUsersSeed } from './users/users-area';
 import { runHealingSeed } from './healing/healing-area';
 import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
 
 /** Part of the system that a simulation tests. The simulator's README describes each area. */
 export type AreaName =
-  'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup' | 'jobs';
+  'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup' | 'jobs' | 'sdk';
 
 /** Size of a run over all areas: `few` for `npm test`, `many` for `npm test -- all`, and `campaign`. */
 export const SIZES = ['few', 'many', 'campaign'] as const;
@@ -31,6 +32,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   backup: { few: 3, many: 120, campaign: 1_000 },
   consensus: { few: 20, many: 800, campaign: 1_000 },
   users: { few: 20, many: 800, campaign: 1_000 },
+  sdk: { few: 8, many: 400, campaign: 1_000 },
   jobs: { few: 1_000, many: 40_000, campaign: 100_000 },
 };
 
@@ -84,5 +86,6 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     rareStatesFromSeeds: 50,
   },
   jobs: { runSeed: runJobsSeed, rareStates: JOBS_STATES, rareStatesFromSeeds: 1000 },
+  sdk: { runSeed: runSdkSeed, rareStates: SDK_STATES, rareStatesFromSeeds: 200 },
   users: { runSeed: runUsersSeed, rareStates: ['paxos.snapshot-installed'], rareStatesFromSeeds: 200 },
 };

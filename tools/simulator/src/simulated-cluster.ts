@@ -230,7 +230,8 @@ export class SimulatedCluster {
     const shape = {
       clusterId: node.cluster.clusterId,
       shards: this.shape.shards,
-      foundingStorageNodes: this.shape.storage,
+      // Without storage machines, the planner waits for ever.
+      foundingStorageNodes: Math.max(1, this.shape.storage),
       initialStoreVersion: this.shape.initialStoreVersion,
     };
     node.tasks.add(new ClusterPlanner({ ...ports, coordination }, shape));

@@ -7,6 +7,7 @@ import { HEALING_MUTANTS } from './healing';
 import { JOBS_MUTANTS } from './jobs';
 import { JOINT_MUTANTS } from './joint';
 import type { Mutant } from './mutant';
+import { SDK_MUTANTS } from './sdk';
 import { STORE_MUTANTS } from './store';
 import { USERS_MUTANTS } from './users';
 
@@ -24,6 +25,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKUP_MUTANTS,
   ...FORGETTING_MUTANTS,
   ...JOBS_MUTANTS,
+  ...SDK_MUTANTS,
 ];
 
 const SAMPLED_PER_AREA = 3;
