@@ -3,11 +3,8 @@ import { commandsInHelp, commandsOf, presentProgram, presentServiceFlags } from 
 import { CHECKOUT_TO_FREEZE, freeze, frozen, RELEASES } from './frozen';
 import { TypeSurface } from './type-surface';
 
-/** Calls of 0.1.0 that are not restored yet. */
-const MISSING = /MapReduceClient \.(cancel \(1|job \(1|job \(\) \.(job|tasks)\b|submit \(\) \.)/;
-
 const brokenTypes = (surface: TypeSurface, release: string): string[] =>
-  frozen(release, 'types').filter((fact) => !surface.holds(fact) && !MISSING.test(fact));
+  frozen(release, 'types').filter((fact) => !surface.holds(fact));
 
 function brokenCommands(release: string, program = presentProgram()): string[] {
   const present = new Set([...commandsOf(program), ...presentServiceFlags()]);

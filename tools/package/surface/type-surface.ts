@@ -141,7 +141,10 @@ export class TypeSurface {
   private alternativesOf(type: ts.Type): readonly ts.Type[] {
     const bound = type.flags & ts.TypeFlags.Instantiable ? this.checker.getBaseConstraintOfType(type) : type;
     if (bound === undefined) return [];
-    return bound.isUnion() ? bound.types : [bound];
+    if (bound.isUnion()) return bound.types.flatMap((each) => this.alternativesOf(each));
+    // A primitive with further members, such as `string & { id: string }`, can stand for both.
+    const primitives = bound.isIntersection() ? bound.types.filter((each) => !(each.flags & ts.TypeFlags.Object)) : [];
+    return [bound, ...primitives];
   }
 
   /** Returns the name of a type at which a path ends: a primitive, a literal, or a class of the language or of Node. */

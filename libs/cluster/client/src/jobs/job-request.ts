@@ -19,7 +19,7 @@ type BuiltInProgram = keyof typeof BUILT_INS;
  * working directory.
  */
 export interface JobRequest {
-  readonly program: BuiltInProgram | PreparedProgram;
+  readonly program: BuiltInProgram | (Partial<PreparedProgram> & Pick<PreparedProgram, 'name' | 'bundle'>);
   /** Glob pattern for files, a folder, or `store:PREFIX`. */
   readonly input?: string | undefined;
   /** Output location: a folder that does not exist yet, or `store:PREFIX`. */

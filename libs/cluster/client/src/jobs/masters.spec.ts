@@ -100,14 +100,14 @@ describe('running a job', () => {
         return { jobId: 'j' };
       },
     };
-    expect(await client(await master(handlers), await master(handlers)).submit(request)).toBe('j');
+    expect(await client(await master(handlers), await master(handlers)).submit(request)).toMatchObject({ jobId: 'j' });
     expect(asked).toEqual([asked[0], asked[0]]);
   });
 
   it('bypasses a forwarding standby only if the leader has a known address', async () => {
     const leader = await master({ SubmitJob: () => ({ jobId: 'direct' }) });
     const standby = await master({ SubmitJob: () => ({ jobId: 'forwarded', leader }) });
-    const twice = async (jobs: MapReduceClient) => [await jobs.submit(request), await jobs.submit(request)];
+    const twice = async (jobs: MapReduceClient) => [await jobs.submit(request), await jobs.submit(request)].map(String);
     expect(await twice(client(standby, leader))).toEqual(['forwarded', 'direct']);
     expect(await twice(client(standby))).toEqual(['forwarded', 'forwarded']);
   });
@@ -116,7 +116,7 @@ describe('running a job', () => {
     const hint = await master({ SubmitJob: () => ({ jobId: 'j' }) });
     const SubmitJob = jest.fn(() => Promise.reject(new SynodError('not-leader', 'standby', { hint })));
     const jobs = client(await master({ SubmitJob }));
-    expect([await jobs.submit(request), await jobs.submit(request)]).toEqual(['j', 'j']);
+    expect([await jobs.submit(request), await jobs.submit(request)].map(String)).toEqual(['j', 'j']);
     expect(SubmitJob).toHaveBeenCalledTimes(1);
   });
 

@@ -1,7 +1,9 @@
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { bundleProgram, lastOf, loadProgram, MapReduceClient, runJob } from '@synod/client';
 import { eventually, finished, WORKSPACE } from '@synod/harness';
+import { GrpcChannels } from '@synod/rpc';
 import { Place, type Up } from './test-cluster';
 
 let place: Place;
@@ -67,5 +69,60 @@ it('the SDK of 0.1.0 runs a job, and sees its counters', async () => {
   expect(await withFirstSdk(`return (await sdk.runJob(${request})).counters;`)).toMatchObject({
     spills: 0,
     'output-lines': 2,
+  });
+});
+
+describe('the deprecated calls for jobs', () => {
+  const at = (name: string): string => path.join(place.folder, name);
+  const channels = new GrpcChannels();
+  let masters: readonly string[];
+  let client: MapReduceClient;
+
+  beforeAll(async () => {
+    ({ masters } = await up.ready());
+    client = new MapReduceClient(channels, () => masters);
+    writeFileSync(at('in.txt'), 'four\nsix...\n');
+    const job = (map: string): string => `import type { MapReduceJob } from '@synod/mapreduce';
+      const job: MapReduceJob = { map: ${map}, reduce: (key, values, emit) => emit(key, [...values].join()) };
+      export default job;`;
+    writeFileSync(at('lengths.ts'), job('({ document, line }, emit) => emit(document, line.length)'));
+    writeFileSync(at('endless.ts'), job('() => { for (;;); }'));
+  });
+  afterAll(() => channels.close());
+
+  it('runJob runs the result of bundleProgram, and a bundle that was kept as bytes', async () => {
+    const program = await bundleProgram(at('lengths.ts'));
+    for (const [name, each] of Object.entries({ fresh: program, kept: { name: 'kept', bundle: program.bundle } })) {
+      const job = await runJob({ program: each, input: at('in.txt'), output: at(name), masters });
+      expect(job.state).toBe('succeeded');
+      expect(readFileSync(at(`${name}/part-00000`), 'utf8')).toBe('in.txt\t4,6\n');
+    }
+  });
+
+  it('the signal of a run cancels its job', async () => {
+    const stop = new AbortController();
+    const request = { program: await bundleProgram(at('endless.ts')), input: at('in.txt'), output: at('aborted') };
+    await expect(client.run(request, { signal: stop.signal, onProgress: () => stop.abort() })).rejects.toMatchObject({
+      kind: 'failed-precondition',
+    });
+    expect((await client.list()).at(-1)).toMatchObject({ output: at('aborted'), state: 'cancelled' });
+  });
+
+  it('submit, job and cancel take and return a master, as in 0.1.0', async () => {
+    const program = await bundleProgram(at('endless.ts'));
+    const { master, jobId } = await client.submit({ program, input: at('in.txt'), output: at('cancelled') });
+    expect(masters).toContain(master);
+    await eventually('a task', async () => (await client.job(master, jobId)).tasks.length > 0);
+    expect(await client.cancel(master, jobId)).toMatchObject({ jobId, state: 'cancelled' });
+    expect((await client.job(master, jobId)).job.state).toBe('cancelled');
+  });
+
+  it('the result of submit is the id of the job, as in 0.2.0', async () => {
+    const places = (output: string) => ({ input: at('in.txt'), output: at(output) });
+    const loaded = await client.submit({ program: await loadProgram(at('lengths.ts')), ...places('loaded') });
+    expect((await lastOf(client.watch(loaded))).jobId).toBe(loaded);
+    const builtIn = await client.submit({ program: 'wordcount', ...places('built-in') });
+    expect(await lastOf(client.watch(builtIn))).toMatchObject({ jobId: `${builtIn}`, state: 'succeeded' });
+    expect(await client.job(builtIn)).toMatchObject({ state: 'succeeded' });
   });
 });
