@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { builtProgram } from '@synod/harness';
+import { builtProgram, finished } from '@synod/harness';
 import { connect, type CoordinationChange, type Synod } from '@synod/sdk';
 import { startCluster, type TestCluster } from '../src/start-cluster';
 
@@ -18,6 +18,16 @@ afterAll(async () => {
   await synod.close();
   await cluster.stop();
   rmSync(folder, { recursive: true });
+});
+
+it('an endpoint may be a URL, for the SDK and for the command line', async () => {
+  const url = `http://${cluster.endpoints[0]}/`;
+  await using other = await connect({ endpoints: [url] });
+  await other.kv.put('by-url', 'yes');
+  const get = (endpoint: string) =>
+    finished(process.execPath, [builtProgram('cli'), 'kv', 'get', 'by-url', '--endpoints', endpoint]);
+  expect(await get(url)).toMatchObject({ code: 0, output: 'yes' });
+  expect((await get(url.replace('http', 'https'))).output).toContain('needs TLS');
 });
 
 describe('kv', () => {
@@ -198,10 +208,13 @@ describe('without a cluster', () => {
     const lost = new Promise((resolve) => lock.signal.addEventListener('abort', resolve));
     await other.stop();
     await expect(client.kv.get('key', { timeoutMs: 100 })).rejects.toMatchObject({ kind: 'unavailable' });
-    await expect(client.kv.put('key', '', { timeoutMs: 100 })).rejects.toMatchObject({ kind: 'outcome-unknown' });
+    // The put has reached no node.
+    await expect(client.kv.put('key', '', { timeoutMs: 100 })).rejects.toMatchObject({ kind: 'unavailable' });
     const signal = AbortSignal.abort(new Error('no longer needed'));
     await expect(client.kv.get('key', { signal })).rejects.toThrow('no longer needed');
     await lost;
-    await expect(connect({ endpoints: other.endpoints })).rejects.toMatchObject({ kind: 'unavailable' });
+    await expect(connect({ endpoints: other.endpoints, timeoutMs: 300 })).rejects.toMatchObject({
+      kind: 'unavailable',
+    });
   });
 });

@@ -176,6 +176,46 @@ it('a CommonJS program can use the package', async () => {
   expect(await run(process.execPath, ['-e', script], { env: { SYNOD_ENDPOINTS: endpoints } })).toBe('ok\n');
 });
 
+it.each(['before', 'after'])('the SDK works under fake timers that are installed %s it is loaded', async (moment) => {
+  const script = `const { stdout } = process;
+    const fake = () => {
+      for (const name of ['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask']) globalThis[name] = () => 0;
+      // As in Jest, Node's own code keeps the real process.
+      globalThis.process = Object.create(process, { nextTick: { value: Object.assign(() => 0, { clock: {} }) } });
+    };
+    ${moment === 'before' ? 'fake();' : ''}
+    const { connect } = require('synod');
+    fake();
+    connect().then(async (synod) => {
+      await synod.transaction(async (tx) => tx.put('faked', 'ok'));
+      await synod.jobs.list();
+      stdout.write(await synod.kv.get('faked'));
+      await synod.close();
+    });`;
+  expect(await run(process.execPath, [program('faked.cjs', script)], { env: { SYNOD_ENDPOINTS: endpoints } })).toBe(
+    'ok',
+  );
+});
+
+it('a program ends after close, also if it has left calls and iterations half-way', async () => {
+  const [silentPort] = await freePorts(1);
+  const script = `import { connect } from 'synod';
+    const ignore = () => undefined;
+    await connect({ signal: AbortSignal.timeout(1) }).then((late) => late.close(), ignore);
+    await connect({ endpoints: ['127.0.0.1:${silentPort}'], timeoutMs: 1e9, signal: AbortSignal.timeout(50) }).catch(ignore);
+    const synod = await connect();
+    await Promise.all([1, 2].map((n) => synod.kv.put('left/' + n, 'a b')));
+    await synod.kv.entries('left/')[Symbol.asyncIterator]().next();
+    const job = await synod.jobs.run('wordcount', { input: 'store:left/', output: 'store:left-counts/' });
+    await job.progress()[Symbol.asyncIterator]().next();
+    const options = { timeoutMs: 1e9 };
+    const calls = [synod.transaction(() => new Promise(ignore), options), synod.kv.put('left/3', '', options), job.done(options)];
+    await Promise.allSettled([...calls, synod.status(options), synod.close()]);
+    await synod.kv.get('left/1').catch(({ kind }) => console.log(kind));`;
+  const env = { SYNOD_ENDPOINTS: endpoints };
+  expect(await run(process.execPath, [program('left.mjs', script)], { env })).toBe('failed-precondition\n');
+});
+
 it('the variables of OpenTelemetry make a program and the services export one trace', async () => {
   const script = "require('synod').connect().then((synod) => synod.kv.put('a', 'b').then(() => synod.close()));";
   const env = { SYNOD_ENDPOINTS: endpoints, ...receiver.env, OTEL_SERVICE_NAME: 'shop' };

@@ -53,8 +53,7 @@ export class Transactions {
 
   async execute(transaction: OneShot, options: TransactionOptions | undefined): Promise<OneShotResult> {
     const { succeeded, gets } = await this.commit(options, oneShot(copyOneShot(transaction)));
-    // Two gets of one key have the same buffer.
-    return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), Buffer.from(value))) };
+    return { succeeded, entries: gets.map(({ key, value }) => value && entryOf(Buffer.from(key), value)) };
   }
 
   private async commit<T>(
@@ -140,7 +139,7 @@ class OpenTransaction implements Transaction {
     for (;;) {
       this.reading++;
       const page = await this.buffered.scan({ ...next, limit: this.pageRows }, own).finally(() => this.reading--);
-      for (const { key, value } of page.rows) yield entryOf(Buffer.from(key), Buffer.from(value));
+      for (const { key, value } of page.rows) yield entryOf(key, value);
       if (page.after === undefined) return;
       next = { ...next, after: page.after };
     }

@@ -56,16 +56,19 @@ export function asJson<T>(key: Buffer, value: Buffer): T {
   }
 }
 
-/** Copies a stored value into memory of its own. The original is a part of a network message, or belongs to a transaction. */
 export function asBytes(_key: Buffer, value: Buffer): Buffer {
-  const copy = Buffer.allocUnsafeSlow(value.length);
-  copy.set(value);
-  return copy;
+  return ownCopy(value);
 }
 
-/** Returns an entry for the caller. The client must not use the buffers afterwards. */
 export function entryOf(key: Buffer, value: Buffer): KeyValue {
-  return { key: key.toString(), keyBytes: key, value: value.toString(), bytes: value };
+  return { key: key.toString(), keyBytes: ownCopy(key), value: value.toString(), bytes: ownCopy(value) };
+}
+
+/** Copies bytes into memory of their own. The original is a part of a network message with other values, or belongs to a transaction. */
+function ownCopy(bytes: Buffer): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
 }
 
 function unreadable(key: Buffer, wanted: string): SynodError {
