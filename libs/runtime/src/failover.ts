@@ -1,5 +1,5 @@
 import { Backoff } from './backoff';
-import { abortError, type Call, waitFor } from './call';
+import { abortError, type Call, pause, waitFor } from './call';
 import type { TokenSource } from './caller';
 import type { Clock, Timers } from './clock';
 import { SynodError } from './errors';
@@ -57,6 +57,8 @@ const AVOID_US = 10_000_000;
 const DOUBT_US = 2_000_000;
 /** Margin within which a failure counts as caused by the deadline. Timers of gRPC may fire a little early. */
 const CUT_SHORT_US = 2_000;
+/** Longest time before the deadline in which a refused write is not tried again. */
+const NEEDED_US_MAX = 50_000;
 /** Maximum number of token renewals for one request. */
 const LOGINS_MAX = 3;
 
@@ -99,12 +101,19 @@ export class Failover {
     let last: SynodError | undefined;
     let logins = 0;
     let wasSlow = false;
+    /** Time that the next try is expected to need. */
+    let neededUs = 0;
     for (;;) {
       if (call.signal?.aborted === true) throw abortError(call.signal, { inDoubt: lost !== undefined });
       if (closed.aborted) throw lost ?? (closed.reason as Error);
       const startUs = clock.monotonicUs();
       if (startUs >= call.deadlineUs || delivery?.isWanted() === false)
         throw lost ?? gaveUp(target, call, last ?? notSent(target));
+      // A write that the deadline cuts short would turn a definite no into an unknown outcome.
+      if (effect !== 'read' && lost === undefined && call.deadlineUs - startUs < neededUs) {
+        await pause(this.ports, call, neededUs);
+        continue;
+      }
       const address = this.choose(target, tried);
       if (address === undefined) {
         await backoff.pause(call);
@@ -127,6 +136,7 @@ export class Failover {
         if (isAborted(call)) continue;
         // A try that the deadline has cut short says less about the cause than the try before.
         if (last === undefined || clock.monotonicUs() < call.deadlineUs - CUT_SHORT_US) last = error;
+        neededUs = Math.min(NEEDED_US_MAX, CUT_SHORT_US + 2 * (clock.monotonicUs() - startUs));
         wasSlow ||= clock.monotonicUs() - startUs >= tryTimeoutUs / 2;
         learnLeader(target, address, error);
         if (error.kind === 'unauthenticated' && logins++ < LOGINS_MAX && (await this.logIn(token, call, lost)))

@@ -38,10 +38,10 @@ it('a newer attempt resumes after the last batch, and an older attempt can neith
 it('a batch does not commit if the job ends after the attempt has read the fence', async () => {
   const { client, other, open, write, stored } = await bench();
   const sink = await open('1.1');
-  const run = client.transaction.bind(client);
+  const run = client.transactions.run.bind(client.transactions);
   const end = () => other.transaction(async (transaction) => transaction.delete(jobRowKey('job')));
   jest
-    .spyOn(client, 'transaction')
+    .spyOn(client.transactions, 'run')
     .mockImplementationOnce((work) => run((transaction) => work(transaction).finally(end)));
   await expect(write(sink, 'a')).rejects.toThrow('the job has ended');
   await expect(open('1.2')).rejects.toThrow('the job has ended');
@@ -51,8 +51,8 @@ it('a batch does not commit if the job ends after the attempt has read the fence
 it('a batch that committed with an unknown outcome does not undo a later change', async () => {
   const { client, other, open, write, stored } = await bench();
   const sink = await open('1.1');
-  const run = client.transaction.bind(client);
-  jest.spyOn(client, 'transaction').mockImplementationOnce(async (work) => {
+  const run = client.transactions.run.bind(client.transactions);
+  jest.spyOn(client.transactions, 'run').mockImplementationOnce(async (work) => {
     await run(work);
     await other.kv.delete('out/a');
     throw new SynodError('outcome-unknown', 'the coordinator died');
@@ -64,7 +64,7 @@ it('a batch that committed with an unknown outcome does not undo a later change'
 
 it('an expired transaction is a fault of the machine, not of the job', async () => {
   const { client, open } = await bench();
-  jest.spyOn(client, 'transaction').mockRejectedValue(new SynodError('expired', 'too old'));
+  jest.spyOn(client.transactions, 'run').mockRejectedValue(new SynodError('expired', 'too old'));
   await expect(open('1.1')).rejects.toMatchObject({ kind: 'unavailable' });
 });
 

@@ -93,6 +93,7 @@ it('one object of options serves several calls, and may have fields of the appli
   const range = { prefix: 'k', timeoutMs: 500 };
   const use = async (): Promise<unknown[]> => {
     await synod.kv.put('k', 'v', shared);
+    await synod.kv.put('k', 'v', new AbortController());
     await synod.transaction(async (tx) => tx.put('k', 'w'), shared);
     const value = await synod.kv.get('k', any({ ...shared, ttlMs: 5 }));
     return [value, await collect(synod.kv.entries('k', shared)), await collect(synod.kv.entries(range, range))];
