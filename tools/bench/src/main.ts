@@ -14,16 +14,24 @@ import { tracingArea } from './tracing/area';
 const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: string) => Promise<string>>> = {
   rpc: rpcArea,
   consensus: (say, rows) => consensusArea(say, new RegExp(rows)),
-  store: (say, rows) => storeArea(say, new RegExp(rows)),
+  store: (say, rows) => storeArea(say, new RegExp(rows), keyCount()),
   engine: (say, keys) => engineArea(say, keys === '' ? 3_000_000 : Number(keys)),
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
-  txn: (say, rows) => txnArea(say, new RegExp(rows)),
+  txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),
   elastic: (say, megabytes) => elasticArea(say, megabytes === '' ? 1_000 : Number(megabytes)),
   jobs: (say) => jobsArea(say, process.argv.slice(3)),
   planner: (say, shapes) => plannerArea(say, new RegExp(shapes)),
   playground: playgroundArea,
   tracing: tracingArea,
 };
+
+/** Returns the number of keys that follows the pattern of rows on the command line; undefined for the benchmark's default. */
+function keyCount(): number | undefined {
+  const text = process.argv[4];
+  if (text === undefined) return undefined;
+  if (!/^[1-9]\d*000$/.test(text)) throw new Error(`the number of keys is ${text}: give a multiple of 1000`);
+  return Number(text);
+}
 
 async function main(): Promise<void> {
   const [name = '', argument = ''] = process.argv.slice(2);

@@ -4,12 +4,13 @@ import { type System, usageOf } from './system';
 
 const TURNS = { rounds: 3, seconds: 3 };
 
-/** System under test, with the operation to benchmark. */
-export interface Side {
-  readonly name: string;
-  readonly system: Pick<System, 'processes'>;
-  readonly operation: () => Promise<unknown>;
-}
+/** Work to benchmark: an operation that this process repeats, or a load that other processes generate. */
+type Work =
+  | { readonly operation: () => Promise<unknown> }
+  | { readonly load: (inflight: number, seconds: number) => Promise<Sample> };
+
+/** System under test, with the work to benchmark. */
+export type Side = Work & { readonly name: string; readonly system: Pick<System, 'processes'> };
 
 /** Benchmarks several systems in turn. Collects their throughput and resource use in a table. */
 export class Comparison {
@@ -41,7 +42,7 @@ export class Comparison {
   async runOverTime(
     name: string,
     inflight: number,
-    side: Omit<Side, 'name'>,
+    side: Work & Pick<Side, 'system'>,
     endsSeconds: readonly number[],
   ): Promise<void> {
     const meters: Meter[] = [];
@@ -90,9 +91,11 @@ class Meter implements Contender {
   }
 
   async run(seconds: number): Promise<Sample> {
-    const { side, cpuUs, total } = this;
+    const { side, inflight, cpuUs, total } = this;
     const before = usageOf(side.system);
-    const sample = await closedLoop(this.inflight, seconds, side.operation);
+    const sample = await ('load' in side
+      ? side.load(inflight, seconds)
+      : closedLoop(inflight, seconds, side.operation));
     const after = usageOf(side.system);
     if (this.runs++ < this.warmUpRuns) return sample;
     for (const [role, us] of after.cpuUs) cpuUs.set(role, (cpuUs.get(role) ?? 0) + us - (before.cpuUs.get(role) ?? 0));

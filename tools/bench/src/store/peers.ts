@@ -16,18 +16,22 @@ const DEBIAN_POSTGRES = '/usr/lib/postgresql';
 const NOBODY = { uid: 65_534, gid: 65_534 };
 const CONNECTIONS_MAX = 128;
 
+interface Peer extends System {
+  readonly port: number;
+}
+
 /** Starts one Redis server that syncs every write before it answers. Returns undefined if Redis is not installed. */
-export async function startRedis(): Promise<(System & { readonly redis: Redis }) | undefined> {
+export async function startRedis(): Promise<(Peer & { readonly redis: Redis }) | undefined> {
   if (!isInstalled('redis-server')) return undefined;
   const { folder, port } = await place();
   const flags = ['--bind', HOST, '--port', `${port}`, '--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
   const server = await startServer('redis-server', flags, { cwd: folder });
-  const redis = new Redis(port, HOST);
-  return { ...server, redis, remove: () => redis.quit().then(() => server.remove()) };
+  const redis = redisClient(port);
+  return { ...server, port, redis, remove: () => redis.quit().then(() => server.remove()) };
 }
 
 /** Starts one PostgreSQL server with its default durability. Returns undefined if PostgreSQL is not installed. */
-export async function startPostgres(): Promise<(System & { readonly pool: Pool }) | undefined> {
+export async function startPostgres(): Promise<(Peer & { readonly pool: Pool }) | undefined> {
   const release = existsSync(DEBIAN_POSTGRES) ? readdirSync(DEBIAN_POSTGRES).at(-1) : undefined;
   const program = (name: string): string =>
     release === undefined ? name : path.join(DEBIAN_POSTGRES, release, 'bin', name);
@@ -43,8 +47,17 @@ export async function startPostgres(): Promise<(System & { readonly pool: Pool }
     ['-D', folder, '-k', folder, '-p', `${port}`, ...limits],
     options,
   );
-  const pool = new Pool({ host: HOST, port, user: 'postgres', max: CONNECTIONS_MAX, idleTimeoutMillis: 0 });
-  return { ...server, pool, remove: () => pool.end().then(() => server.remove()) };
+  const pool = postgresClient(port);
+  return { ...server, port, pool, remove: () => pool.end().then(() => server.remove()) };
+}
+
+/** Returns a client that sends the calls of one event-loop turn together, as Synod's SDK does. */
+export function redisClient(port: number): Redis {
+  return new Redis(port, HOST, { enableAutoPipelining: true });
+}
+
+export function postgresClient(port: number): Pool {
+  return new Pool({ host: HOST, port, user: 'postgres', max: CONNECTIONS_MAX, idleTimeoutMillis: 0 });
 }
 
 function isInstalled(program: string): boolean {

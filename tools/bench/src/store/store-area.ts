@@ -1,78 +1,137 @@
-import { randomBytes } from 'node:crypto';
 import { connect } from '@synod/sdk';
 import { closedLoop, whole } from '../measure';
-import { Comparison } from './comparison';
+import { ClientProcesses, type Target } from './client-processes';
+import { Comparison, type Side } from './comparison';
 import { type Draw, fill, uniform, zipf } from './keys';
-import { startRedis } from './peers';
+import { startPostgres, startRedis } from './peers';
 import { startSynod, type SynodCluster } from './synod-cluster';
+import type { System } from './system';
+import {
+  type Clients,
+  fillTable,
+  keyOf,
+  operationOf,
+  VALUE_BYTES,
+  valueOf,
+  type WorkloadName,
+  WORKLOADS,
+} from './workloads';
 
 export const KEYS = 100_000;
 const MANY_KEYS = 3_000_000;
-const INFLIGHT = [1, 64, 256, 1_024];
-const VALUE_BYTES = 100;
+const INFLIGHT = [1, 16, 256];
+const CLIENT_PROCESSES = 8;
 export const LARGE_VALUE_BYTES = 10 << 10;
 /** Duration of the warm-up. V8 needs this long to optimize eight processes on two cores. */
 export const WARM_UP_SECONDS = 30;
 const STARTING = 'put after a start, 256 in flight';
 const GROWN = 'put, 256 in flight, 3 million keys';
 
-/** Random bytes for benchmark values, so that no storage engine benefits from compression. */
-const NOISE = randomBytes(8 << 20);
+/** Running system, with its addresses and this process's client. */
+interface Running {
+  readonly system: System;
+  readonly target: Target;
+  readonly client: Clients[keyof Clients];
+}
 
-/** Compares single-key operations on three replicas of Synod with one durable Redis server. */
-export async function storeArea(say: (text: string) => void, only: RegExp): Promise<string> {
+/**
+ * Compares three replicas of Synod with one durable Redis server, and for lists with one PostgreSQL server.
+ * @param keys number of keys in each system; a multiple of 1,000
+ */
+export async function storeArea(say: (text: string) => void, only: RegExp, keys = KEYS): Promise<string> {
   const comparison = new Comparison(say, only);
-  const peer = await startRedis();
-  if (peer === undefined) say('without Redis: needs redis-server');
+  const [redis, postgres] = [await startRedis(), await startPostgres()];
+  if (redis === undefined) say('without Redis: needs redis-server');
+  if (postgres === undefined) say('without PostgreSQL: needs postgres (Debian: postgresql)');
   const cluster = await startSynod(say);
-  const { kv } = cluster.synod;
-  const sides = (onRedis: () => Promise<unknown> | undefined, operation: () => Promise<unknown>) => [
-    peer && { name: 'redis', system: peer, operation: () => onRedis() as Promise<unknown> },
+  const { synod, endpoints } = cluster;
+  const running: Running[] = [{ system: cluster, target: { system: 'synod', endpoints }, client: synod }];
+  if (redis) running.unshift({ system: redis, target: { system: 'redis', port: redis.port }, client: redis.redis });
+  if (postgres)
+    running.unshift({ system: postgres, target: { system: 'postgres', port: postgres.port }, client: postgres.pool });
+  const sides = (onRedis: (client: Clients['redis']) => Promise<unknown>, operation: () => Promise<unknown>) => [
+    redis && { name: 'redis', system: redis, operation: () => onRedis(redis.redis) },
     { name: 'synod', system: cluster, operation },
   ];
-  const puts = (draw: Draw, size = VALUE_BYTES) =>
-    sides(() => peer?.redis.set(keyOf(draw()), valueOf(size)), putter(cluster, draw, size));
-  const gets = (draw: Draw) =>
-    sides(
-      () => peer?.redis.getBuffer(keyOf(draw())),
-      () => kv.getBytes(keyOf(draw())),
-    );
+  const largePuts = (draw: Draw, size: number) =>
+    sides((client) => client.set(keyOf(draw()), valueOf(size)), putter(cluster, draw, size));
   try {
     if (only.test(STARTING)) {
-      const side = { system: cluster, operation: putter(cluster, uniform(KEYS)) };
+      const side = { system: cluster, operation: putter(cluster, uniform(keys)) };
       await comparison.runOverTime(STARTING, 256, side, [2, 5, 10, 20, 30]);
     }
     say('filling and warming up');
-    await fill(KEYS, (index) =>
-      Promise.all([kv.put(keyOf(index), valueOf()), peer?.redis.set(keyOf(index), valueOf())]),
+    if (postgres) await fillTable(postgres.pool, keys);
+    await fill(keys, (index) =>
+      Promise.all([synod.kv.put(keyOf(index), valueOf()), redis?.redis.set(keyOf(index), valueOf())]),
     );
-    await closedLoop(64, WARM_UP_SECONDS, putter(cluster, uniform(KEYS)));
-    for (const count of INFLIGHT) await comparison.run(`put, ${whole(count)} in flight`, count, puts(uniform(KEYS)));
-    await comparison.run('put, 256 in flight, Zipf', 256, puts(zipf(KEYS)));
-    for (const count of INFLIGHT) await comparison.run(`get, ${whole(count)} in flight`, count, gets(uniform(KEYS)));
-    await comparison.run('get, 256 in flight, Zipf', 256, gets(zipf(KEYS)));
-    await compareHotKey(comparison, cluster);
-    await comparison.run(
-      'increment of one key, 64 in flight',
-      64,
-      sides(
-        () => peer?.redis.incr('counter'),
-        () => kv.increment('counter'),
-      ),
-    );
-    for (const count of INFLIGHT) {
-      await comparison.run(
-        `put of 10 KiB, ${whole(count)} in flight`,
-        count,
-        puts(uniform(KEYS / 10), LARGE_VALUE_BYTES),
-      );
+    await closedLoop(64, WARM_UP_SECONDS, putter(cluster, uniform(keys)));
+    for (const workload of ['put', 'get'] as const) {
+      for (const count of INFLIGHT)
+        await comparison.run(`${workload}, ${count} in flight`, count, fromHere(running, workload, uniform(keys)));
+      await comparison.run(`${workload}, 256 in flight, Zipf`, 256, fromHere(running, workload, zipf(keys)));
     }
-    await comparison.run('put of 1 MiB, 64 in flight', 64, puts(uniform(256), 1 << 20));
+    for (const workload of ['coordination.put', 'first 20 rows of a prefix'] as const)
+      await comparison.run(`${workload}, 16 in flight`, 16, fromHere(running, workload, uniform(keys)));
+    await compareFromProcesses(comparison, running, keys, only);
+    await compareHotKey(comparison, cluster);
+    const increments = sides(
+      (client) => client.incr('counter'),
+      () => synod.kv.increment('counter'),
+    );
+    await comparison.run('increment of one key, 64 in flight', 64, increments);
+    for (const count of INFLIGHT)
+      await comparison.run(
+        `put of 10 KiB, ${count} in flight`,
+        count,
+        largePuts(uniform(keys / 10), LARGE_VALUE_BYTES),
+      );
+    await comparison.run('put of 1 MiB, 64 in flight', 64, largePuts(uniform(256), 1 << 20));
   } finally {
-    await Promise.all([cluster.remove(), peer?.remove()]);
+    await Promise.all(running.map(({ system }) => system.remove()));
   }
   if (only.test(GROWN)) await compareGrown(comparison, say);
   return comparison.toString();
+}
+
+/** Returns a side for each system that offers a workload. This process is the client. */
+function fromHere(running: readonly Running[], workload: WorkloadName, draw: Draw): Side[] {
+  return offering(running, workload).map(({ system, target, client }) => ({
+    name: target.system,
+    system,
+    operation: operationOf(workload, target.system, client, draw),
+  }));
+}
+
+/** Compares each workload with 16 calls in flight, which come from eight processes. */
+async function compareFromProcesses(
+  comparison: Comparison,
+  running: readonly Running[],
+  keys: number,
+  only: RegExp,
+): Promise<void> {
+  const rowOf = (workload: WorkloadName): string => `${workload}, 16 in flight, ${CLIENT_PROCESSES} processes`;
+  const workloads = (Object.keys(WORKLOADS) as WorkloadName[]).filter((workload) => only.test(rowOf(workload)));
+  if (workloads.length === 0) return;
+  const clients = new ClientProcesses(CLIENT_PROCESSES);
+  try {
+    for (const workload of workloads) {
+      const sides = offering(running, workload).map(({ system, target }) => ({
+        name: target.system,
+        system: { processes: () => [...clients.processes(), ...system.processes()] },
+        load: (inflight: number, seconds: number) => clients.run({ target, workload, keys, inflight, seconds }),
+      }));
+      // The new processes must compile their code first.
+      for (const { load } of sides) await load(16, WARM_UP_SECONDS / 3);
+      await comparison.run(rowOf(workload), 16, sides);
+    }
+  } finally {
+    await clients.remove();
+  }
+}
+
+function offering(running: readonly Running[], workload: WorkloadName): Running[] {
+  return running.filter(({ target }) => target.system in WORKLOADS[workload]);
 }
 
 /**
@@ -111,13 +170,4 @@ async function compareGrown(comparison: Comparison, say: (text: string) => void)
 
 export function putter({ synod }: SynodCluster, draw: Draw, size = VALUE_BYTES): () => Promise<void> {
   return () => synod.kv.put(keyOf(draw()), valueOf(size));
-}
-
-function keyOf(index: number): string {
-  return `key/${index}`;
-}
-
-function valueOf(size = VALUE_BYTES): Buffer {
-  const start = Math.floor(Math.random() * (NOISE.length - size));
-  return NOISE.subarray(start, start + size);
 }

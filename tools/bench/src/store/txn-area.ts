@@ -8,7 +8,8 @@ import { startPostgres } from './peers';
 import { startSynod } from './synod-cluster';
 
 const ACCOUNTS = 100_000;
-const CLIENTS = [1, 32, 128];
+const CLIENTS = [1, 32];
+const POPULAR_ACCOUNTS = 10;
 /** Duration of the warm-up. V8 needs this long to optimize eight processes on two cores. */
 const WARM_UP_SECONDS = 30;
 
@@ -16,7 +17,7 @@ const WARM_UP_SECONDS = 30;
  * Benchmarks Synod (three replicas) against unreplicated PostgreSQL. Each transaction reads and updates two accounts. PostgreSQL runs on
  * one server, or on two with PREPARE TRANSACTION.
  */
-export async function txnArea(say: (text: string) => void, only: RegExp): Promise<string> {
+export async function txnArea(say: (text: string) => void, only: RegExp, accounts = ACCOUNTS): Promise<string> {
   const comparison = new Comparison(say, only);
   const servers = [await startPostgres(), await startPostgres()].filter((server) => server !== undefined);
   if (servers.length === 0) say('without PostgreSQL: needs postgres (Debian: postgresql)');
@@ -28,6 +29,10 @@ export async function txnArea(say: (text: string) => void, only: RegExp): Promis
     first && { name: 'postgres', system, operation: () => onOneServer(first, neighbours(draw)) },
     { name: 'synod', system: cluster, operation: () => onSynod(synod, neighbours(draw)) },
   ];
+  const transfers = (draw: Draw) => [
+    first && { name: 'postgres', system, operation: () => transferOnPostgres(first, pair(draw)) },
+    { name: 'synod', system: cluster, operation: () => transferOnSynod(synod, pair(draw)) },
+  ];
   try {
     const { shards } = await synod.status();
     const twoShards = (draw: Draw) => [
@@ -38,16 +43,19 @@ export async function txnArea(say: (text: string) => void, only: RegExp): Promis
     say('filling and warming up');
     for (const { pool } of servers) {
       await pool.query(`CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL);
-        INSERT INTO accounts SELECT generate_series(0, ${ACCOUNTS - 1}), 0; ANALYZE`);
+        INSERT INTO accounts SELECT generate_series(0, ${accounts - 1}), 0; ANALYZE`);
     }
-    await fill(ACCOUNTS, (id) => synod.kv.put(keyOf(id), '0'));
-    const any = uniform(ACCOUNTS);
+    await fill(accounts, (id) => synod.kv.put(keyOf(id), '0'));
+    const any = uniform(accounts);
     await closedLoop(32, WARM_UP_SECONDS, () => onSynod(synod, apart(any, shards)));
+    for (const count of CLIENTS) await comparison.run(`transfer, ${count} in flight`, count, transfers(any));
+    const popular = transfers(uniform(POPULAR_ACCOUNTS));
+    await comparison.run(`transfer among ${POPULAR_ACCOUNTS} accounts, 32 in flight`, 32, popular);
     for (const count of CLIENTS) {
       await comparison.run(`one shard, ${count} in flight`, count, oneShard(any));
       await comparison.run(`two shards, ${count} in flight`, count, twoShards(any));
     }
-    await comparison.run('one shard, 32 in flight, Zipf', 32, oneShard(zipf(ACCOUNTS)));
+    await comparison.run('one shard, 32 in flight, Zipf', 32, oneShard(zipf(accounts)));
     return comparison.toString();
   } finally {
     await Promise.all([cluster, ...servers].map((running) => running.remove()));
@@ -57,6 +65,12 @@ export async function txnArea(say: (text: string) => void, only: RegExp): Promis
 /** Returns the key of an account. Accounts 2n and 2n + 1 have the same hash tag, so they are on the same shard. */
 function keyOf(id: number): string {
   return `{${id >> 1}}/${id}`;
+}
+
+/** Draws two different accounts. */
+function pair(draw: Draw): [from: number, to: number] {
+  const [from, to] = [draw(), draw()];
+  return from === to ? pair(draw) : [from, to];
 }
 
 /** Draws two accounts on the same shard. */
@@ -70,6 +84,25 @@ function apart(draw: Draw, shards: number): number[] {
   const ids = [draw(), draw()];
   const [a, b] = ids.map((id) => shardOf(Buffer.from(keyOf(id)), shards));
   return a === b ? apart(draw, shards) : ids;
+}
+
+function transferOnSynod(synod: Synod, [from, to]: readonly [number, number]): Promise<unknown> {
+  return synod.transaction(async (tx) => {
+    const [source, target] = await Promise.all([tx.get(keyOf(from)), tx.get(keyOf(to))]);
+    tx.put(keyOf(from), String(Number(source) - 1));
+    tx.put(keyOf(to), String(Number(target) + 1));
+  });
+}
+
+/** Locks both rows with one statement, in the order of their ids, so that no deadlock occurs. */
+async function transferOnPostgres(pool: Pool, ids: readonly [number, number]): Promise<void> {
+  const client = await pool.connect();
+  await client.query('BEGIN');
+  const lock = 'SELECT id, balance FROM accounts WHERE id = ANY($1) ORDER BY id FOR UPDATE';
+  for (const { id, balance } of (await client.query<{ id: number; balance: number }>(lock, [ids])).rows)
+    await client.query('UPDATE accounts SET balance = $2 WHERE id = $1', [id, balance + (id === ids[0] ? -1 : 1)]);
+  await client.query('COMMIT');
+  client.release();
 }
 
 function onSynod(synod: Synod, ids: readonly number[]): Promise<unknown> {
