@@ -77,6 +77,7 @@ export class MemberServers {
       config.peers.advertised[0]?.scheme === 'https' && this.tls.peers ? { material: this.tls.peers } : undefined;
     const [channels, bulkChannels] = (this.channels = [new GrpcChannels({}, peerTls), new GrpcChannels({}, peerTls)]);
     this.vitals = new Vitals(config.dataDir);
+    this.vitals.loop.onSample(metrics.loopDelayed);
     const obstacle = (): string | undefined => this.obstacle();
     this.status = new StatusServer(
       metrics,

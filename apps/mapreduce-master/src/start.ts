@@ -72,6 +72,7 @@ export async function startMapReduceMaster(context: ServiceContext): Promise<Run
   });
   server.addService('synod.mapreduce.v1.Master', masterService(master, guard, systemTimers), { identify });
   const vitals = new Vitals(data.folder);
+  vitals.loop.onSample(metrics.loopDelayed);
   const leadership = () => master.leader && { sinceMs: master.leader.sinceMs };
   const inside = nodeService({ log, config, vitals, leadership, obstacle: () => master.obstacle() });
   const relaying = withWorkerRelay(inside, channels, async (id) => cluster?.workerAddress(id));

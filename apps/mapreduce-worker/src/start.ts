@@ -67,6 +67,7 @@ export async function startMapReduceWorker(context: ServiceContext): Promise<Run
     shuffleService(outputs, (bytes) => (shuffledBytes += bytes), certsDir === undefined ? undefined : refusals),
   );
   const vitals = new Vitals(data.folder);
+  vitals.loop.onSample(metrics.loopDelayed);
   let obstacle = (): string | undefined => 'starting';
   const inside = nodeService({ log, config, vitals, obstacle: () => obstacle() });
   server.addService('synod.node.v1.Node', certsDir === undefined ? inside : mastersOnly(inside, refusals));

@@ -90,6 +90,7 @@ export async function startStorageShard(context: ServiceContext): Promise<Runnin
   const guard =
     config.certsDir === undefined ? openGuard : clusterGuard({ clock: systemClock, coordination, refusals });
   const vitals = new Vitals(data.folder);
+  vitals.loop.onSample(metrics.loopDelayed);
   const hotKeys = new HotKeys(ports);
   const node = new StorageNode({
     nodeId,

@@ -76,6 +76,7 @@ export async function startTxnCoordinator(context: ServiceContext): Promise<Runn
   });
   server.addService(GRPC_SERVICE, coordinatorService(node, guard), { identify: identifyWith(guard, GRPC_SERVICE) });
   const vitals = new Vitals(data.folder);
+  vitals.loop.onSample(metrics.loopDelayed);
   const inside = nodeService({ log, config, vitals, obstacle: () => node.obstacle() });
   server.addService('synod.node.v1.Node', guardedNode(guard, inside), {
     identify: identifyWith(guard, 'synod.node.v1.Node'),

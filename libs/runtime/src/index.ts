@@ -27,6 +27,7 @@ export { noProbes, type Probes } from './probes';
 export { failureName, type Span, type SpanAttributes, type SpanKind, type Traced, type Tracer } from './tracer';
 export { NodeRemoved, SynodError, type ErrorKind } from './errors';
 export { failureOfRead, mayResend } from './retry';
+export { Ticker, untilNextTick } from './ticker';
 
 // Time limits, aborts and retries of a call.
 export { abortError, type Call, callWithin, onAbort, orWithin, pause, UNLIMITED, waitFor } from './call';
@@ -43,7 +44,7 @@ export {
 
 // Implementations for production. The implementations of the store, the transport and the log are in @synod/store, @synod/rpc and
 // @synod/service-kit.
-export { systemClock, systemTimers } from './system-time';
+export { backgroundTimers, systemClock, systemTimers } from './system-time';
 export { systemRandom } from './system-random';
 export { loadNative } from './native-module';
 export { openDisk } from './system-disk';

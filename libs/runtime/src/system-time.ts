@@ -10,28 +10,33 @@ export const systemClock: Clock = {
 /** Maximum delay that `setTimeout` accepts, in milliseconds; about 24 days. A longer delay needs several timeouts. */
 const LEG_MS_MAX = 2 ** 31 - 1;
 
-/**
- * Timers backed by Node's event loop. A delay of 0 uses `setImmediate`. Other delays use `setTimeout`, which is re-armed until the full
- * delay has passed.
- */
+/** Timers backed by Node's event loop. A delay of 0 uses `setImmediate`. */
 export const systemTimers: Timers = {
   after(delayUs: number, run: () => void): Cancel {
-    if (delayUs <= 0) {
-      const immediate = setImmediate(run);
-      return () => clearImmediate(immediate);
-    }
-    const dueUs = systemClock.monotonicUs() + delayUs;
-    let timeout: NodeJS.Timeout;
-    const wait = (us: number): void => {
-      timeout = setTimeout(check, Math.min(Math.ceil(us / 1_000), LEG_MS_MAX));
-    };
-    // `setTimeout` may fire too early, because it counts from the start of the current event-loop turn.
-    const check = (): void => {
-      const leftUs = dueUs - systemClock.monotonicUs();
-      if (leftUs <= 0) run();
-      else wait(leftUs);
-    };
-    wait(delayUs);
-    return () => clearTimeout(timeout);
+    if (delayUs > 0) return afterDelay(delayUs, run, 'ref');
+    const immediate = setImmediate(run);
+    return () => clearImmediate(immediate);
   },
 };
+
+/** Timers that do not keep the process alive. */
+export const backgroundTimers: Timers = { after: (delayUs, run) => afterDelay(delayUs, run, 'unref') };
+
+function afterDelay(delayUs: number, run: () => void, hold: 'ref' | 'unref'): Cancel {
+  const dueUs = systemClock.monotonicUs() + delayUs;
+  let timeout: NodeJS.Timeout;
+  const wait = (us: number): void => {
+    // The event loop counts the whole milliseconds of `hrtime`. Without the part that has passed already, most timeouts would fire too
+    // early and wake the process twice, and timers with the same deadline would fire apart.
+    const passedUs = (process.hrtime()[1] % 1e6) / 1_000;
+    timeout = setTimeout(check, Math.min(Math.ceil((passedUs + us) / 1_000), LEG_MS_MAX));
+    if (hold === 'unref') timeout.unref();
+  };
+  const check = (): void => {
+    const leftUs = dueUs - systemClock.monotonicUs();
+    if (leftUs <= 0) run();
+    else wait(leftUs);
+  };
+  wait(delayUs);
+  return () => clearTimeout(timeout);
+}

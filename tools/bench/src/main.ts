@@ -5,6 +5,7 @@ import { playgroundArea } from './playground/area';
 import { rpcArea } from './rpc/area';
 import { elasticArea } from './store/elastic-area';
 import { engineArea } from './store/engine-area';
+import { IDLE_ROW, idleRow } from './store/idle-row';
 import { secureArea } from './store/secure-area';
 import { storeArea } from './store/store-area';
 import { txnArea } from './store/txn-area';
@@ -14,7 +15,11 @@ import { tracingArea } from './tracing/area';
 const AREAS: Readonly<Record<string, (say: (text: string) => void, argument: string) => Promise<string>>> = {
   rpc: rpcArea,
   consensus: (say, rows) => consensusArea(say, new RegExp(rows)),
-  store: (say, rows) => storeArea(say, new RegExp(rows), keyCount()),
+  store: async (say, rows) => {
+    if (rows === 'idle') return idleRow(say);
+    const only = new RegExp(rows);
+    return [await storeArea(say, only, keyCount()), ...(only.test(IDLE_ROW) ? [await idleRow(say)] : [])].join('\n\n');
+  },
   engine: (say, keys) => engineArea(say, keys === '' ? 3_000_000 : Number(keys)),
   secure: (say, rows) => secureArea(say, new RegExp(rows)),
   txn: (say, rows) => txnArea(say, new RegExp(rows), keyCount()),

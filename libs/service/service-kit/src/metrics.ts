@@ -1,7 +1,8 @@
-import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { RpcObserver } from '@synod/rpc';
 import type { RequestObserver } from '@synod/runtime';
 import { MetricSet, type Reading } from './metric-set';
+import { exposeProcess } from './process-metrics';
 import { RequestMetrics } from './request-metrics';
 import { StreamTraffic } from './stream-traffic';
 
@@ -11,6 +12,8 @@ export class Metrics extends MetricSet {
   readonly requests: RequestObserver;
   /** Metrics exported without the `service` and `node` labels, such as Node.js, process and etcd-compatible metrics. */
   readonly unlabelled: MetricSet;
+  /** Records a sample of the event loop's delay, in microseconds. */
+  readonly loopDelayed: (delayUs: number) => void;
   private readonly process = new Registry();
   private readonly calls: Counter;
   private readonly streams: Gauge;
@@ -20,7 +23,7 @@ export class Metrics extends MetricSet {
     super(new Registry());
     this.unlabelled = new MetricSet(this.process);
     this.registry.setDefaultLabels(identity);
-    collectDefaultMetrics({ register: this.process });
+    this.loopDelayed = exposeProcess(this.process);
     const registers = [this.registry];
     const calls = (this.calls = new Counter({
       name: 'synod_rpc_calls_total',

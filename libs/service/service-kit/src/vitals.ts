@@ -1,14 +1,14 @@
 import { statfs } from 'node:fs/promises';
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { nodeV1 } from '@synod/messages';
 import { type Cancel, type Clock, systemClock, systemTimers, type Timers } from '@synod/runtime';
+import { LoopDelay } from './loop-delay';
 
 /** Length of the period that one sample covers. */
 const PERIOD_MS = 5_000;
 /** Number of samples that a node keeps: one hour. */
 const SAMPLES_MAX = 720;
-/** Interval at which Node.js checks the event loop. A shorter interval would wake an idle node more often. */
-const LOOP_CHECK_MS = 50;
+/** Maximum time by which a timer may fire before its wall-clock deadline. */
+const EARLY_MS_MAX = 50;
 /** Number of latency buckets for each doubling of the latency. */
 const BUCKETS_PER_DOUBLING = 4;
 /** Number of latency buckets. The last one ends at about two minutes. */
@@ -21,11 +21,13 @@ export type WorkKind = 'read' | 'write' | 'commit' | 'coordination';
  * node until an operator looks (decision 0051).
  */
 export class Vitals {
+  readonly loop = new LoopDelay();
   private readonly startedMs: number;
   private readonly samples: (nodeV1.Sample & { timeMs: number })[] = [];
   /** Number of operations in each latency bucket, for the current period. */
   private readonly current = new Map<WorkKind, Uint32Array>();
-  private readonly loop = monitorEventLoopDelay({ resolution: LOOP_CHECK_MS });
+  /** Longest delay of the event loop in the current period. */
+  private loopDelayUs = 0;
   private cancel: Cancel = () => undefined;
 
   /** Starts to take samples. The caller must call `stop`. */
@@ -37,7 +39,7 @@ export class Vitals {
     },
   ) {
     this.startedMs = Math.round(time.clock.wallMs());
-    this.loop.enable();
+    this.loop.onSample((delayUs) => (this.loopDelayUs = Math.max(this.loopDelayUs, delayUs)));
     this.sampleLater();
   }
 
@@ -63,14 +65,14 @@ export class Vitals {
 
   stop(): void {
     this.cancel();
-    this.loop.disable();
+    this.loop.stop();
   }
 
   /** Schedules the next sample for a wall-clock multiple of `PERIOD_MS`, so that the samples of all nodes cover the same periods. */
   private sampleLater(): void {
     const leftMs = PERIOD_MS - (this.time.clock.wallMs() % PERIOD_MS);
     // A timer may fire slightly early. The same period must not end twice.
-    const waitMs = leftMs < LOOP_CHECK_MS ? leftMs + PERIOD_MS : leftMs;
+    const waitMs = leftMs < EARLY_MS_MAX ? leftMs + PERIOD_MS : leftMs;
     this.cancel = this.time.timers.after(waitMs * 1_000, () => {
       this.sample();
       this.sampleLater();
@@ -81,12 +83,12 @@ export class Vitals {
     this.samples.push({
       timeMs: Math.round(this.time.clock.wallMs()),
       memoryBytes: process.memoryUsage.rss(),
-      loopDelayMs: Math.max(0, Math.round(this.loop.max / 1e6) - LOOP_CHECK_MS),
+      loopDelayMs: Math.round(this.loopDelayUs / 1_000),
       work: [...this.current].map(([kind, buckets]) => workOf(kind, buckets)),
     });
     if (this.samples.length > SAMPLES_MAX) this.samples.shift();
     this.current.clear();
-    this.loop.reset();
+    this.loopDelayUs = 0;
   }
 }
 
