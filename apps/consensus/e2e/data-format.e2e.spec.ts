@@ -132,7 +132,8 @@ it('this release reads and restores a snapshot of an earlier release', async () 
     const { revision } = kept.contents;
     expect(await snapshotStatus(file)).toMatchObject({ release: '0.1.0', revision, hash: SNAPSHOT_HASH });
     const members = [at(cluster, 0).id];
-    await restoreSnapshot({ file, folder: cluster.folder, members, bumpRevision: 0n, markCompacted: false });
+    const job = { file, folder: cluster.folder, members, bumpRevision: 0n, markCompacted: false };
+    expect((await restoreSnapshot(job)).leftOut).toBeGreaterThan(0);
   } finally {
     rmSync(file);
   }

@@ -244,6 +244,23 @@ it('exports the values and types of 0.2.0 from both kinds of module', async () =
   await runProgram('names.ts');
 });
 
+it('every call has a type that a program of 0.2.0 accepts, with no new required argument', async () => {
+  cpSync(path.join(WORKSPACE, 'tools/package/surface/testdata/0.2.0'), path.join(folder, 'released'), {
+    recursive: true,
+  });
+  const calls = [
+    ['index', 'synod', 'connect'],
+    ['jobs', 'synod/jobs', 'defineJob'],
+    ['jobs', 'synod/jobs', 'runLocal'],
+    ['testing', 'synod/testing', 'startCluster'],
+  ];
+  const checks = calls.map(
+    ([file, module, name]) =>
+      `export const ${name}: typeof import('./released/${file}.mjs').${name} = (await import('${module}')).${name};\n`,
+  );
+  await typeCheck(program('released.ts', checks.join('')));
+});
+
 describe('a program that is bundled again', () => {
   const BODY = `async function main() {
     const synod = await connect();

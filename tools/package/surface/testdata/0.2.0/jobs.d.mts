@@ -1,0 +1,156 @@
+/// <reference lib="esnext.disposable" />
+/**
+ * Defines a job. Make the result the default export of a file, and run the file with `synod mr run`.
+ * @example
+ * ```ts
+ * export default defineJob<{ customer: string; total: number }>({
+ *   input: { store: 'orders/' },
+ *   map: ({ data, emit }) => emit(data.customer, data.total),
+ *   reduce: 'sum',
+ *   output: { store: 'totals/' },
+ * });
+ * ```
+ */
+export declare function defineJob<Data = unknown>(job: JobDefinition<Data>): JobDefinition<Data>;
+
+/** Key of a pair. A number becomes its decimal text. */
+export type Key = string | number | Uint8Array;
+/** Value of a pair. Strings and bytes stay unchanged, and all other values become JSON text. */
+export type Value = string | number | boolean | object | null;
+/** Emits a key-value pair. Bytes are copied immediately. */
+export type Emit = (key: Key, value: Value) => void;
+/**
+ * Adds a whole number (1 by default) to a counter of the job. A task that runs twice counts only once, and skipped records do not count.
+ */
+export type Count = (name: string, amount?: number) => void;
+/** Input of `map`: a line of a file, a CSV row, or a value in the store. A record is valid until `map` ends. */
+export interface JobRecord<Data = unknown> {
+    /** Text of the record, without the line ending. */
+    readonly value: string;
+    /** Original bytes of the record. */
+    readonly bytes: Uint8Array;
+    /** Parsed record: the fields of a CSV row by column name, or else the text parsed as JSON. The type is not checked at run time. */
+    readonly data: Data;
+    /** Key in the store, or path of the file. For the input `logs/*.txt`, the path is relative to `logs/`. */
+    readonly key: string;
+    /** Synonym of `key`. */
+    readonly document: string;
+    /** Offset of the record's first byte in the file. Offsets in a gzip file count uncompressed bytes. */
+    readonly offset: number;
+    /** Id that is unique in the input and equal in every attempt. Send the id to other services as an idempotency key. */
+    readonly id: string;
+    readonly emit: Emit;
+    readonly count: Count;
+}
+/** Input of `mapBatch`: whole records of one file with their line endings, or one value in the store. */
+export interface JobBatch extends Pick<JobRecord, 'bytes' | 'key' | 'document' | 'offset' | 'emit' | 'count'> {
+    /** Emits a pair whose key is the part of `bytes` from `start` up to `end`. Creates no string or array for the key. */
+    readonly emitSlice: (start: number, end: number, value: Value) => void;
+}
+/** Built-in reducer. `sum`, `min` and `max` need numbers. `distinct` yields the different values of a key as a JSON array of strings. */
+export type ReducerName = 'sum' | 'count' | 'min' | 'max' | 'distinct';
+/** Processes all values of one key. The values are sorted by their bytes, and can be read only once. */
+export type Reduce = (key: string, values: Iterable<string>, emit: Emit, count: Count) => void;
+/** Condenses some values of one key before `reduce`. A combiner may run any number of times, and must emit under the same key. */
+export type Combine = (key: string, values: Iterable<string>, emit: Emit) => void;
+/** Format of a file: lines of text, JSON lines, or CSV with a header row. */
+export type Format = 'text' | 'jsonl' | 'csv';
+/** Input of a job: a file, folder or glob, or a key prefix in the store. Files named `*.gz` are decompressed. */
+export type JobInput = ({
+    readonly files: string;
+} | {
+    readonly store: string;
+}) & {
+    /** Format of the records. By default, a file's extension decides, and each value in the store is one record. */
+    readonly format?: Format;
+    /** Character between CSV fields. The default is a comma. */
+    readonly delimiter?: string;
+    /** Policy for reading invalid UTF-8 as text. The default is `fail`. `replace` substitutes U+FFFD. */
+    readonly invalidUtf8?: 'fail' | 'replace';
+};
+/** Output of a job: a new folder, or a prefix for the emitted keys in the store. A string names a folder. */
+export type JobOutput = string | {
+    readonly folder: string;
+    readonly format?: Format;
+    readonly gzip?: boolean;
+} | {
+    readonly store: string;
+};
+/** Limits for each task of a job. A worker applies its own limits where the job sets none. */
+export interface JobLimits {
+    /** Longest time that user code may spend on one record or key. */
+    readonly recordSeconds?: number;
+    /** Longest duration of a task. */
+    readonly taskSeconds?: number;
+    /** Size of the JavaScript heap. */
+    readonly heapMb?: number;
+    /** Total memory, including buffers. */
+    readonly memoryMb?: number;
+    /** Size of the temporary files. */
+    readonly diskMb?: number;
+    /** Size of the results, before compression. */
+    readonly outputMb?: number;
+}
+/** Fields of a job definition other than `map` and `mapBatch`. */
+export interface JobParts {
+    /** Default input. The submitter may name another input. */
+    readonly input?: JobInput;
+    readonly combine?: Combine;
+    /** Reducer. Without a reducer, the emitted pairs are the job's results, in input order. */
+    readonly reduce?: ReducerName | Reduce;
+    /** Default output. The submitter may name another output. */
+    readonly output?: JobOutput;
+    /** Maximum number of unfinished calls of an asynchronous `map` in each task. The default is 1. */
+    readonly concurrency?: number;
+    /** Maximum number of calls of `map` per second, for the whole job. */
+    readonly rate?: number;
+    /** Policy for a record or key on which user code fails. The default is `fail`. */
+    readonly onError?: 'fail' | 'skip';
+    /** Maximum number of records and keys that may be skipped. The job fails if it exceeds this number. The default is 100. */
+    readonly maxSkipped?: number;
+    /**
+     * Whether `map` always emits the same pairs for the same record. The default is true. If it is true and the job has a reducer, the job
+     * fails when two attempts of a map task produce different output.
+     */
+    readonly deterministic?: boolean;
+    readonly limits?: JobLimits;
+}
+/** Definition of a user's job. `Data` is the type of a parsed record. */
+export type JobDefinition<Data = unknown> = JobParts & ({
+    readonly map: (record: JobRecord<Data>) => unknown;
+    readonly mapBatch?: never;
+} | {
+    readonly mapBatch: (batch: JobBatch) => void;
+    readonly map?: never;
+});
+/** Job that is exported as a plain object, without `defineJob`. All its input is read as lines of text, and invalid UTF-8 is replaced. */
+export interface PlainJob {
+    map(record: Pick<JobRecord, 'document' | 'offset' | 'bytes'> & {
+        readonly line: string;
+    }, emit: Emit): void;
+    readonly reduce: Reduce;
+    readonly combine?: Combine;
+}
+
+/**
+ * Input of `runLocal`. An array lists the lines of one file, or values of the store. An object maps file names or keys to their contents.
+ * Anything other than a string or bytes becomes JSON text.
+ */
+export type LocalInput = readonly Value[] | Readonly<Record<string, Value>>;
+/** Outcome of `runLocal`. */
+export interface LocalResult {
+    /**
+     * Result pairs as text; with `jsonl` output, each value is JSON. The pairs are sorted if the job has a reducer, and otherwise in input
+     * order.
+     */
+    readonly pairs: [key: string, value: string][];
+    readonly counters: Record<string, number>;
+    /** Error message of each skipped record or key. */
+    readonly skipped: string[];
+}
+/**
+ * Runs a job in this process, with the same engine that the workers use. Does not access the input and output that the job's definition
+ * names.
+ * @throws {Error} if the job is invalid or fails; the message names the record
+ */
+export declare function runLocal<Data>(job: JobDefinition<Data> | PlainJob, records: LocalInput): Promise<LocalResult>;
