@@ -13,7 +13,7 @@ import { Place, type ReadyLine, type Up } from './test-cluster';
 const LOGGED = 'paxos.propose > wal.sync';
 const TIMESTAMPS = call('consensus', 'TimestampOracle/timestamps');
 const MUTATE = call('storage-shard', 'Storage/mutate');
-const TXN = `coordination.put > ${call('consensus', 'etcdserverpb.KV/Txn')}`;
+const PUT = `coordination.put > ${call('consensus', 'etcdserverpb.KV/Put')}`;
 
 let place: Place;
 let up: Up;
@@ -115,12 +115,12 @@ describe('traces', () => {
   });
 
   it("a coordination write leads to the leader's sync", async () => {
-    await application.trace(() => putThrough('leader'), `${TXN} > ${LOGGED}`);
+    await application.trace(() => putThrough('leader'), `${PUT} > ${LOGGED}`);
   });
 
   if (IN_CAMPAIGN)
     it("a coordination write through a follower leads to the leader's sync", async () => {
-      await application.trace(() => putThrough('follower'), `${TXN} > Forward/propose > Forward/propose > ${LOGGED}`);
+      await application.trace(() => putThrough('follower'), `${PUT} > Forward/propose > Forward/propose > ${LOGGED}`);
     });
 
   it('a job leads through the master and a worker to the sync of its results, and the log names the trace', async () => {

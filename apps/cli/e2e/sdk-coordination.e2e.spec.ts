@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import { builtProgram, eventually, whereInstalled } from '@synod/harness';
+import { builtProgram, eventually, IN_CAMPAIGN, whereInstalled } from '@synod/harness';
 import { serviceDefinition } from '@synod/messages';
 import { GrpcChannels } from '@synod/rpc';
 import { connect, type CoordinationChange, type Lease, type Lock, LockBusyError, type Synod } from '@synod/sdk';
@@ -327,9 +327,10 @@ describe('a watch', () => {
 });
 
 describe('one client', () => {
-  const COUNT = 10_000;
+  // Both numbers exceed the calls that a member serves at a time.
+  const COUNT = IN_CAMPAIGN ? 10_000 : 1_500;
 
-  it('holds 10,000 locks with one lease', async () => {
+  it('holds very many locks with one lease', async () => {
     await using synod = await connectAgain();
     const locks = await Promise.all(times(COUNT, (index) => synod.locks.acquire(`many/${index}`, LASTING)));
     const keys = await bea.coordination.list('many/', LASTING);
@@ -338,7 +339,7 @@ describe('one client', () => {
     expect(locks.some(({ signal }) => signal.aborted)).toBe(false);
   });
 
-  it('has 10,000 waiters and watches, while the holder releases and others work', async () => {
+  it('has very many waiters and watches, while the holder releases and others work', async () => {
     await using synod = await connectAgain();
     const lock = await bea.locks.acquire('crowd', LASTING);
     const order: number[] = [];
@@ -357,6 +358,16 @@ describe('one client', () => {
     expect(order).toEqual(times(50, (index) => index));
     await synod.close();
     await ended;
+  });
+
+  it('has more leases than calls at a time, and close revokes them', async () => {
+    const synod = await connectAgain();
+    const leases = await Promise.all(times(200, () => synod.coordination.lease(LASTING)));
+    await Promise.all(leases.map((lease, index) => synod.coordination.put(`leases/${index}`, '', { lease })));
+    await Promise.all(leases.slice(1).map((lease) => lease.revoke()));
+    await queued('leases', 1);
+    await synod.close();
+    await queued('leases', 0);
   });
 
   it('that fills a member with calls of the service Lock displaces nobody', async () => {

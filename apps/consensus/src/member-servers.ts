@@ -131,7 +131,9 @@ export class MemberServers {
       obstacle: () => this.obstacle(),
       leadership: () => (node.host.isLeader ? this.takeover : undefined),
     });
-    addEtcdServices(this.clients, node, new Passwords(this.config.passwordCostLog2), inside);
+    addEtcdServices(this.clients, node, new Passwords(this.config.passwordCostLog2), inside, (us) =>
+      this.vitals.record('coordination', us),
+    );
     if (this.config.jsonGateway) addJsonRoutes(this.clients);
     this.clients.health.set(false);
     for (const { address, tls } of clients.listeners) {

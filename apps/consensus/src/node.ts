@@ -1,5 +1,5 @@
 import { NodeDirectory, Registration } from '@synod/metadata';
-import { type Cancel, NodeRemoved, type Random, type Timers, type Traffic } from '@synod/runtime';
+import { type Cancel, NodeRemoved, type Traffic } from '@synod/runtime';
 import {
   type GroupConfiguration,
   type GroupMember,
@@ -157,7 +157,7 @@ export class ConsensusNode {
     return this.options.nodeId;
   }
 
-  get ports(): { readonly timers: Timers; readonly random: Random } {
+  get ports(): Pick<ConsensusNodeOptions['ports'], 'clock' | 'timers' | 'random' | 'tracer'> {
     return this.options.ports;
   }
 

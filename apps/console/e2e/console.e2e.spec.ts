@@ -98,6 +98,7 @@ whereInstalled('chromium', 'the console of a secure cluster', () => {
     await visitor.page.getByRole('link', { name: 'config/colour' }).press('Enter');
     await visitor.sees('.history', /blue.*Version 1.*red/);
     await visitor.sees('.locks tr', new RegExp(`deploy.*${lock.holder} holds.*${lock.waiter} waits`));
+    await visitor.sees('.locks tr', /nightly.*holds.*process 4711 on <b>build-7, since /);
     await visitor.sees('.leases tr', `deploy/${lock.holder}`);
     await visitor.sees('.watches tr', 'config/*');
     await visitor.sees('.watches .notice', killed);

@@ -5,7 +5,7 @@ import { connect, loadProgram, MapReduceClient, type SynodClient } from '@synod/
 import { builtProgram, eventually, freePortBase, LoggedProcess } from '@synod/harness';
 import { DEFAULT_SHAPE, fixedPorts, planCluster } from '@synod/launcher';
 import { serviceDefinition } from '@synod/messages';
-import type { EtcdCoordination } from '@synod/metadata';
+import { encodeHolder, type EtcdCoordination, placeKey } from '@synod/metadata';
 import { channelTls, clientTlsFiles, GrpcChannels, TlsMaterial } from '@synod/rpc';
 import { prefixEnd, silentLog, UNLIMITED } from '@synod/runtime';
 import { isKind } from '../src/failure';
@@ -131,6 +131,13 @@ export class ShownCluster {
       );
     await lock(holder);
     lock(waiter).catch(ignore);
+    const [name, since] = [Buffer.from('nightly'), new Date()];
+    const place = {
+      key: placeKey(name, holder, 1),
+      value: encodeHolder({ host: '<b>build-7', pid: 4_711, since }),
+      lease: String(holder),
+    };
+    await persistently(() => coordination.write(KV.Put, place));
     return { holder: holder.toString(16), waiter: waiter.toString(16) };
   }
 

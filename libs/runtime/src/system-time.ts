@@ -1,10 +1,13 @@
 import { performance } from 'node:perf_hooks';
 import type { Cancel, Clock, Timers } from './clock';
 
+/** Date as of the start. A test that sets a fake date later would otherwise end the locks of the process. */
+const RealDate = Date;
+
 /** Clock of the machine on which the process runs. */
 export const systemClock: Clock = {
   monotonicUs: () => Math.floor(performance.now() * 1_000),
-  wallMs: () => Date.now(),
+  wallMs: () => RealDate.now(),
 };
 
 /** Maximum delay that `setTimeout` accepts, in milliseconds; about 24 days. A longer delay needs several timeouts. */

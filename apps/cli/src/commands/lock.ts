@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { Command } from 'commander';
-import { SynodError } from '@synod/runtime';
 import { connect, type ConnectOptions, type Lock } from '@synod/sdk';
 import { targetOf, type Target, withEndpoints, type EndpointOptions } from '../session';
 
@@ -38,9 +37,6 @@ async function lock(name: string, command: readonly string[], options: EndpointO
       clearTimeout(report);
       if (command.length === 0) await hold(name, held.signal, interruption.signal);
       else process.exitCode = await run(command, held);
-      if (!held.signal.aborted) return;
-      const { message } = held.signal.reason as Error;
-      throw new SynodError('failed-precondition', `the lock ${name} was lost: ${message}`);
     });
   } finally {
     clearTimeout(report);

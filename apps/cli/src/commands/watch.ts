@@ -1,6 +1,7 @@
 import { Command } from 'commander';
+import { follow, readFirst } from '@synod/client';
 import type { CoordinationEvent } from '@synod/metadata';
-import { prefixEnd, SynodError } from '@synod/runtime';
+import { prefixEnd, SynodError, UNLIMITED } from '@synod/runtime';
 import { escapeBytes } from '../format';
 import { withClient, withEndpoints, type EndpointOptions } from '../session';
 import { colorsOf } from '../terminal';
@@ -19,13 +20,15 @@ export function watchCommand(): Command {
 }
 
 async function watch(prefix: string, { json = false, ...options }: WatchOptions): Promise<void> {
-  await withClient(options, async ({ etcd: coordination }) => {
+  await withClient(options, async ({ etcd }) => {
     const range = rangeOf(prefix);
-    const { revision } = await coordination.range(range.key);
+    const { clusterId, revision } = await readFirst(etcd, { key: range.key }, UNLIMITED);
     if (process.stderr.isTTY) process.stderr.write(`Waiting for changes after revision ${revision}. Ctrl-C ends.\n`);
     await new Promise<never>((_resolve, reject) => {
-      coordination.watch(
+      follow(
+        etcd,
         { ...range, startRevision: revision + 1n },
+        { clusterId, revision },
         {
           events: (events, changed) => {
             for (const event of events) process.stdout.write(json ? jsonOf(event, changed) : textOf(event));

@@ -7,7 +7,7 @@ import { authService } from './auth';
 import { clusterService } from './cluster';
 import { electionService } from './locks/election';
 import { kvService } from './kv/kv';
-import { kvStreamService } from './kv/kv-stream';
+import { type KvStreamPorts, kvStreamService } from './kv/kv-stream';
 import { leaseService } from './lease';
 import { withLearnerCheck } from './guards/learning';
 import { lockService } from './locks/lock';
@@ -30,12 +30,14 @@ const SMALL = { messageBytesMax: 64 * 1024 };
 /**
  * Registers the client-facing gRPC services on a server. The node registers the timestamp stream separately.
  * @param inside handlers of the service `Node`; absent if the member does not run in its own process, as in a simulation
+ * @param served records the requests on `KvStream`, which the server does not see as calls
  */
 export function addEtcdServices(
   server: Pick<GrpcServer, 'addService'>,
   node: ConsensusNode,
   passwords: Passwords,
   inside?: ServiceHandlers<'synod.node.v1.Node'>,
+  served?: KvStreamPorts['served'],
 ): void {
   const member = new ServedMember(node);
   const { gatekeeper, limits, security } = node.host;
@@ -73,7 +75,7 @@ export function addEtcdServices(
   // This service does not exist in etcd. It carries many requests for keys on one stream. Each request follows the rules of the same
   // request as a single call.
   const stream = 'synod.consensus.v1.KvStream';
-  server.addService(stream, checked(stream, kvStreamService(kv, member, node.ports.timers)));
+  server.addService(stream, checked(stream, kvStreamService(kv, member, { ...node.ports, served })));
   add('synod.consensus.v1.StoreAdmin', storeAdminService(member), SMALL);
   add('synod.consensus.v1.Watchers', watchersService(member), SMALL);
   if (inside !== undefined) server.addService('synod.node.v1.Node', checked('synod.node.v1.Node', inside), SMALL);

@@ -1,5 +1,6 @@
 // Calls for Synod's own tools. The npm package exports the names of `./sdk`.
 export { type Client, type ClientOptions, createClient, openClient, type Ports } from './client';
+export { follow, readFirst } from './coordination/ranges';
 export { NodeClient, type LogLine, type NodeAddress } from './node-client';
 export { disputedRows, readDispute, settleDispute } from './disputes';
 export { lastOf, Masters } from './jobs/masters';

@@ -14,11 +14,12 @@ import {
   SynodError,
   type Target,
   type Timers,
+  type Tracer,
   UNLIMITED,
 } from '@synod/runtime';
 import { entryFromWire, rangeEndToWire, toCompare, toOperation } from './etcd-messages';
 import { EtcdSession, type EtcdCredentials } from './etcd-session';
-import { type KvRequest, type KvResponse, KvStream } from './etcd-kv-stream';
+import { type KvRequest, type KvResponse, KvStream, spanNameOf } from './etcd-kv-stream';
 import type { Member } from './etcd-member';
 import { RenewalStream } from './etcd-renewals';
 import { EtcdWatches } from './etcd-watch';
@@ -39,6 +40,7 @@ export interface EtcdPorts {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
+  readonly tracer?: Tracer | undefined;
 }
 
 export interface EtcdOptions {
@@ -168,12 +170,23 @@ export class EtcdCoordination implements Coordination {
     if (request.bytes > REQUEST_BYTES_MAX) {
       return Promise.reject(new SynodError('invalid-argument', `a request of ${request.bytes} bytes is too large`));
     }
+    const parent = this.ports.tracer?.active();
     return this.attempts(RULES[effect], call, (address, deadlineMs) => {
       const stream = this.streamTo(address, this.kvStreams, (member, closed) => {
         for (const older of this.kvStreams.values()) older.retire();
         return new KvStream(member, closed);
       });
-      return stream.request(request, Math.ceil(deadlineMs * 1_000), call.signal);
+      const span = parent?.child(
+        spanNameOf(request.body),
+        { 'rpc.system': 'grpc', 'server.address': address },
+        'client',
+      );
+      const ask = (sent: KvRequest): Promise<KvResponse> =>
+        stream.request(sent, Math.ceil(deadlineMs * 1_000), call.signal);
+      return (
+        span?.during(() => ask({ ...request, body: { ...request.body, traceparent: span.traceparent } })) ??
+        ask(request)
+      );
     });
   }
 
@@ -279,7 +292,13 @@ export class EtcdCoordination implements Coordination {
       this.silence.observe(address, () =>
         silent(new SynodError('outcome-unknown', `${address} fell silent; the process may be suspended`)),
       );
-    return { ports: this.ports, address, metadata: this.session.metadata, observe };
+    return {
+      ports: this.ports,
+      address,
+      metadata: this.session.metadata,
+      observe,
+      heard: () => this.silence.heard(address),
+    };
   }
 
   private call<Request extends MessageShape, Response extends MessageShape>(

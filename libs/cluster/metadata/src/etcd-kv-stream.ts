@@ -165,6 +165,7 @@ export class KvStream {
   }
 
   private receive(responses: readonly KvResponse[]): void {
+    this.member.heard();
     for (const response of responses) {
       const { id, error } = response;
       const pending = this.unanswered.get(id);
@@ -180,4 +181,9 @@ export class KvStream {
     }
     this.flushAfter(0);
   }
+}
+
+/** Returns the name of a request's spans, which is that of the same request as a single call. */
+export function spanNameOf({ put, range, txn }: { readonly [Kind in 'put' | 'range' | 'txn']?: unknown }): string {
+  return `etcdserverpb.KV/${put != null ? 'Put' : range != null ? 'Range' : txn != null ? 'Txn' : 'DeleteRange'}`;
 }

@@ -8,4 +8,6 @@ export interface Member {
   readonly metadata: Readonly<Record<string, string>>;
   /** Calls `silent` if the member stops answering although its connection stays open. */
   observe(silent: (error: SynodError) => void): Cancel;
+  /** Records a message from the member as a sign of life. */
+  heard(): void;
 }

@@ -217,6 +217,7 @@ class WatchStream {
 
   private receive(response: Response): void {
     const { created, canceled, watchId, fragment } = response;
+    this.member.heard();
     for (const event of response.events) this.fragments.push(event);
     if (fragment) return;
     const events = this.fragments;

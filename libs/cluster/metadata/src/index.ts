@@ -77,7 +77,7 @@ export { StoreView } from './store/store-view';
 
 // Client for the etcd v3 API, which Synod's consensus members and etcd serve.
 export { entryFromWire } from './etcd-messages';
-export type { KvRequest } from './etcd-kv-stream';
+export { type KvRequest, spanNameOf } from './etcd-kv-stream';
 export { decodeHolder, encodeHolder, lockNameOf, placeKey, queueRange } from './lock-keys';
 export { EtcdCoordination, type EtcdOptions, type EtcdPorts } from './etcd-client';
 export type { EtcdCredentials, PasswordCredentials } from './etcd-session';

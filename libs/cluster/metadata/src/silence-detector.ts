@@ -20,6 +20,8 @@ const AVOID_US = 10_000_000;
 interface Observed {
   readonly listeners: Set<() => void>;
   cancel: Cancel;
+  /** Whether the member has sent anything since the latest health check began. */
+  answered: boolean;
 }
 
 /** Detects consensus members that keep their connections open but do not answer, for example because their process is suspended. */
@@ -50,7 +52,7 @@ export class SilenceDetector {
   observe(address: string, silent: () => void): Cancel {
     let member = this.members.get(address);
     if (member === undefined) {
-      member = { listeners: new Set(), cancel: () => undefined };
+      member = { listeners: new Set(), cancel: () => undefined, answered: false };
       this.members.set(address, member);
       this.checkLater(address, member);
     }
@@ -64,16 +66,22 @@ export class SilenceDetector {
     };
   }
 
+  /** Records a message from a member. A busy member may answer other requests long before a health check. */
+  heard(address: string): void {
+    const member = this.members.get(address);
+    if (member !== undefined) member.answered = true;
+  }
+
   private checkLater(address: string, member: Observed): void {
     member.cancel = this.ports.timers.after(PAUSE_US, () => {
-      let answered = false;
+      member.answered = false;
       const options = { idempotent: true, deadlineMs: CHECK_MS };
-      const done = (): void => void (answered = true);
+      const done = (): void => void (member.answered = true);
       // An error is an answer as well. If the member does not run, the observed calls fail by themselves.
       this.ports.channels.callUnary(address, HEALTH.Check, {}, options).then(done, done);
       let looks = 0;
       const look = (): void => {
-        if (answered) this.checkLater(address, member);
+        if (member.answered) this.checkLater(address, member);
         else if (++looks < LOOKS_MAX) member.cancel = this.ports.timers.after(LOOK_US, look);
         else this.report(address, member);
       };

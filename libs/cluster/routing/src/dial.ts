@@ -59,7 +59,7 @@ export async function dialCluster(options: DialOptions, call = UNLIMITED): Promi
   const material = tls && new TlsMaterial(tls, log);
   const channels = new GrpcChannels({}, channelTls(material), 'built-in', tracer);
   const system = { clock: systemClock, timers: systemTimers, random: systemRandom, channels };
-  const etcd = new EtcdCoordination(system, { endpoints, identity: 'client', credentials });
+  const etcd = new EtcdCoordination({ ...system, tracer }, { endpoints, identity: 'client', credentials });
   // Outside a secure cluster the store's connections are not encrypted, and must not carry the token.
   const tokens = material?.isCluster === true ? etcd : undefined;
   const ports = { ...system, transport: grpcTransport({ channels, log, fault: crash }), log, tokens, tracer };

@@ -1,7 +1,8 @@
 import type { consensusV1 } from '@synod/messages';
 import { invariant } from '@synod/invariant';
+import { spanNameOf } from '@synod/metadata';
 import { type CallContext, failureOf, type ResponseWriter, type ServiceHandlers } from '@synod/rpc';
-import { SynodError, systemTimers, type Timers } from '@synod/runtime';
+import { type Clock, type Span, SynodError, systemClock, systemTimers, type Timers, type Tracer } from '@synod/runtime';
 import { EtcdError } from '../../state/errors';
 import { DirectPuts } from './direct-puts';
 import { bytesOf } from './kv-answer-bytes';
@@ -25,6 +26,14 @@ interface Load {
   inProgress: number;
 }
 
+export interface KvStreamPorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly tracer?: Tracer | undefined;
+  /** Called with the duration of each request that has succeeded. */
+  readonly served?: ((elapsedUs: number) => void) | undefined;
+}
+
 /**
  * Creates the service that multiplexes key-value requests over one stream.
  * @param kv `KV` service handlers, including their access checks
@@ -33,12 +42,12 @@ interface Load {
 export function kvStreamService(
   kv: KvHandlers,
   member?: ServedMember,
-  timers: Timers = systemTimers,
+  ports: KvStreamPorts = { clock: systemClock, timers: systemTimers },
 ): ServiceHandlers<'synod.consensus.v1.KvStream'> {
   const load: Load = { inProgress: 0 };
   return {
     Exchange: (batches, responses, context) =>
-      new KvExchange(kv, load, responses, context, member, timers).serve(batches),
+      new KvExchange(kv, load, responses, context, member, ports).serve(batches),
   };
 }
 
@@ -53,6 +62,8 @@ class KvExchange {
    */
   private unsent = 0;
   private answered: Response[] = [];
+  /** Time at which each request in progress arrived, by its id. */
+  private readonly arrivals = new Map<number, number>();
   private sending = false;
   private wake = (): void => undefined;
   /** Promise that rejects on an unexpected error. */
@@ -66,7 +77,7 @@ class KvExchange {
     private readonly responses: Writer,
     private readonly context: CallContext,
     member: ServedMember | undefined,
-    private readonly timers: Timers,
+    private readonly ports: KvStreamPorts,
   ) {
     this.faulted = new Promise((_, reject) => (this.fault = reject));
     this.directPuts =
@@ -90,10 +101,12 @@ class KvExchange {
 
   private async read(batches: Batches): Promise<void> {
     for await (const { requests } of batches) {
+      const arrivedUs = this.ports.clock.monotonicUs();
       for (const request of requests) {
         while (this.unsent >= STREAM_INFLIGHT_MAX) await this.progress();
         // The client has disconnected and cannot receive answers. So do not start its remaining requests.
         if (this.context.aborted) return;
+        this.arrivals.set(request.id, arrivedUs);
         this.start(request);
       }
     }
@@ -112,12 +125,17 @@ class KvExchange {
       return this.fail(request, asStatus(new EtcdError('too-many-requests')));
     }
     this.load.inProgress++;
-    const { id, body, put } = request;
-    if (body === 'put' && put != null && this.directPuts?.areAllowed) this.directPuts.start(id, put);
+    const { id, body, put, traceparent } = request;
+    const span =
+      traceparent === ''
+        ? undefined
+        : this.ports.tracer?.resume(traceparent, spanNameOf(request), { 'rpc.system': 'grpc' }, 'server');
+    if (span !== undefined) void span.during(() => this.answer(request, span));
+    else if (body === 'put' && put != null && this.directPuts?.areAllowed) this.directPuts.start(id, put);
     else void this.answer(request);
   }
 
-  private async answer(request: Request): Promise<void> {
+  private async answer(request: Request, span?: Span): Promise<void> {
     const { kv, context } = this;
     const { id, body, put, deleteRange, range, txn } = request;
     let response: Response;
@@ -129,6 +147,7 @@ class KvExchange {
         response = { id, deleteRange: await kv.DeleteRange(deleteRange, context) };
       } else throw new SynodError('unimplemented', `request ${id} has a kind that this release does not know`);
     } catch (error) {
+      span?.end(failureOf(error, { idempotent: false })?.kind);
       return this.fail(request, error);
     } finally {
       this.load.inProgress--;
@@ -147,7 +166,7 @@ class KvExchange {
     this.answered.push(response);
     if (this.sending) return;
     this.sending = true;
-    this.timers.after(0, () => void this.send());
+    this.ports.timers.after(0, () => void this.send());
   }
 
   private async send(): Promise<void> {
@@ -155,6 +174,7 @@ class KvExchange {
     try {
       while (this.answered.length > 0) {
         const batch = this.nextBatch();
+        this.record(batch);
         while (!context.aborted && !responses.send({ responses: batch })) await responses.drained();
         this.unsent -= batch.length;
         this.wake();
@@ -163,6 +183,14 @@ class KvExchange {
       this.fault(error);
     }
     this.sending = false;
+  }
+
+  private record(batch: readonly Response[]): void {
+    const nowUs = this.ports.clock.monotonicUs();
+    for (const { id = 0, error } of batch) {
+      if (error == null) this.ports.served?.(nowUs - (this.arrivals.get(id) ?? nowUs));
+      this.arrivals.delete(id);
+    }
   }
 
   /** Dequeues the next batch of responses, up to `MESSAGE_BYTES_MAX` in total. An oversized response forms its own batch. */

@@ -35,7 +35,7 @@ export class CoordinationKeys implements Coordination {
 
   async list(prefix: Bytes, options: CallOptions = {}): Promise<readonly CoordinationKey[]> {
     const call = this.ports.calls.begin(options);
-    return (await readAll(this.ports.etcd, rangeOf(prefix), call)).entries.map(keyOf);
+    return (await readAll(this.ports, rangeOf(prefix), call)).entries.map(keyOf);
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint | undefined> {

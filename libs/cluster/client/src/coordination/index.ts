@@ -8,6 +8,7 @@ import { Bidder } from './bidder';
 import { CoordinationKeys } from './coordination';
 import { Leases } from './leases';
 import { QueuedLocks } from './locks';
+import { Turnstile } from './turnstile';
 
 /** Assembles the coordination side of a client. */
 export function openCoordination(
@@ -15,7 +16,14 @@ export function openCoordination(
   etcd: EtcdCoordination,
   calls: Calls,
 ): { readonly coordination: Coordination; readonly locks: Locks; close(): Promise<void> } {
-  const leasePorts = { clock, timers, etcd, closed: calls.closed };
+  const time = { clock, timers };
+  const leasePorts = {
+    ...time,
+    etcd,
+    closed: calls.closed,
+    turns: new Turnstile(time),
+    revocations: new Turnstile(time),
+  };
   const leases = new Leases(leasePorts);
   const ports = { ...leasePorts, leases, calls, process: holder };
   const bidder = new Bidder(ports);

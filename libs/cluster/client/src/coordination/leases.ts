@@ -13,6 +13,7 @@ import {
 } from '@synod/runtime';
 import type { LeaseOptions } from '../api/coordination';
 import { invalid } from '../arguments';
+import type { Turnstile } from './turnstile';
 
 const TTL_MS = { default: 10_000, min: 2_000, max: 9e12 };
 /** Number of renewals in one time to live. It is more than one so that the lease survives a failed renewal. */
@@ -27,6 +28,10 @@ export interface LeasePorts {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly etcd: EtcdCoordination;
+  /** Turnstile for grants of leases and for pages of lists. */
+  readonly turns: Turnstile;
+  /** Turnstile for revocations, which must not wait for the others. */
+  readonly revocations: Turnstile;
   /** Signal that aborts when the client is closed. */
   readonly closed: AbortSignal;
 }
@@ -98,7 +103,8 @@ export class HeldLease {
   revoke(reason = new SynodError('failed-precondition', 'the lease was revoked')): Promise<void> {
     if (!this.hasEnded) {
       this.end(reason);
-      this.revocation = this.ports.etcd.revokeLease(this.id).finally(this.gone);
+      const { etcd, revocations } = this.ports;
+      this.revocation = revocations.run(UNLIMITED, () => etcd.revokeLease(this.id)).finally(this.gone);
     }
     return this.revocation ?? Promise.resolve();
   }
@@ -139,10 +145,12 @@ export class Leases {
   constructor(private readonly ports: LeasePorts) {}
 
   async grant(ttlSeconds: number, call: Call): Promise<HeldLease> {
-    const { clock, etcd, closed } = this.ports;
+    const { clock, etcd, turns, closed } = this.ports;
     for (;;) {
-      const ageUs = stopwatch(clock);
-      const id = await etcd.grantLease(ttlSeconds, call);
+      const { ageUs, id } = await turns.run(call, async () => ({
+        ageUs: stopwatch(clock),
+        id: await etcd.grantLease(ttlSeconds, call),
+      }));
       closed.throwIfAborted();
       const lease: HeldLease = new HeldLease(this.ports, id, ttlSeconds * 1_000_000, ageUs, () =>
         this.held.delete(lease),

@@ -198,7 +198,9 @@ export class LockQueue {
     };
     const read = async (): Promise<void> => {
       this.isCurrent = false;
-      const known = await readAll(etcd, range, { ...ENDLESS, signal: reading.signal }, (entry) => this.isPlace(entry));
+      const known = await readAll(this.ports, range, { ...ENDLESS, signal: reading.signal }, (entry) =>
+        this.isPlace(entry),
+      );
       if (reading.signal.aborted) return;
       const entries = known.entries.sort((a, b) => Number(a.createRevision - b.createRevision));
       [this.line, this.revision, this.isCurrent] = [

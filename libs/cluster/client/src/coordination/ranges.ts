@@ -2,6 +2,7 @@ import { serviceDefinition } from '@synod/messages';
 import { type CoordinationEntry, entryFromWire, type EtcdCoordination, type WatchHandler } from '@synod/metadata';
 import { statusOf } from '@synod/rpc';
 import { type Call, type Cancel, successor, SynodError } from '@synod/runtime';
+import type { Turnstile } from './turnstile';
 
 const RANGE = serviceDefinition('etcdserverpb.KV').Range;
 
@@ -49,11 +50,12 @@ export async function readFirst(
  * @param keeps selects the entries to return
  */
 export async function readAll(
-  etcd: EtcdCoordination,
+  ports: { readonly etcd: EtcdCoordination; readonly turns: Turnstile },
   range: Range,
   call: Call,
   keeps = (_: CoordinationEntry) => true,
 ): Promise<Reading> {
+  const { etcd, turns } = ports;
   const { clusterId, revision, ...first } = await readFirst(etcd, range, call);
   let { entries: page, more } = first;
   const entries = page.filter(keeps);
@@ -61,14 +63,15 @@ export async function readAll(
   while (more) {
     const key = successor((page.at(-1) as CoordinationEntry).key);
     try {
-      const answer = await etcd.read(RANGE, { key, rangeEnd: range.rangeEnd, limit, revision: String(revision) }, call);
+      const request = { key, rangeEnd: range.rangeEnd, limit, revision: String(revision) };
+      const answer = await turns.run(call, () => etcd.read(RANGE, request, call));
       if (answer.header?.clusterId !== clusterId) throw replaced();
       [page, more] = [answer.kvs.map(entryFromWire), answer.more];
       for (const entry of page) if (keeps(entry)) entries.push(entry);
       limit = nextLimit(page);
     } catch (error) {
       const details = statusOf(error)?.details ?? '';
-      if (details.endsWith('has been compacted')) return readAll(etcd, range, call, keeps);
+      if (details.endsWith('has been compacted')) return readAll(ports, range, call, keeps);
       // The values are much larger than those of the page before.
       if (!details.includes('larger than max') || limit <= FIRST_PAGE_KEYS) throw error;
       limit = Math.max(FIRST_PAGE_KEYS, Math.floor(limit / PAGE_GROWTH_MAX));
