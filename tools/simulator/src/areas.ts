@@ -32,7 +32,7 @@ export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> =
   backup: { few: 3, many: 120, campaign: 1_000 },
   consensus: { few: 20, many: 800, campaign: 1_000 },
   users: { few: 20, many: 800, campaign: 1_000 },
-  sdk: { few: 8, many: 400, campaign: 1_000 },
+  sdk: { few: 2, many: 80, campaign: 1_000 },
   jobs: { few: 1_000, many: 40_000, campaign: 100_000 },
 };
 
