@@ -18,7 +18,8 @@ if (process.env['NX_TASK_TARGET_TARGET'] !== 'smoke')
   for (const file of notRun) process.stdout.write(`not run: ${file}.spec.ts (needs /proc)\n`);
 
 // End-to-end tests: real processes, sockets and disks. They start the bundles in dist/.
-// Two files at once, since they often wait: each has ports and folders of its own.
+// Two files at once, since they often wait: each has ports and folders of its own. Under Nx, a project with many files runs alone, and the
+// others run one file at a time.
 module.exports = {
   ...require('./jest.preset.cjs'),
   rootDir: __dirname,
