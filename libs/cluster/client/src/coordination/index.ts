@@ -3,12 +3,13 @@ import type { EtcdCoordination } from '@synod/metadata';
 import type { Coordination } from '../api/coordination';
 import type { Locks } from '../api/locks';
 import type { Calls } from '../calls';
-import type { Ports } from '../client';
-import { Bidder } from './bidder';
+import { Bidder, type LockPorts } from './bidder';
 import { CoordinationKeys } from './coordination';
 import { Leases } from './leases';
 import { QueuedLocks } from './locks';
 import { Turnstile } from './turnstile';
+
+type Ports = Pick<LockPorts, 'clock' | 'timers'> & Partial<Pick<LockPorts, 'process'>>;
 
 /** Assembles the coordination side of a client. */
 export function openCoordination(
