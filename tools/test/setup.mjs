@@ -7,6 +7,8 @@ export default function setUp() {
   // Nx asks its tasks for colours. The programs that tests start must decide by themselves.
   delete process.env['FORCE_COLOR'];
   delete process.env['NO_COLOR'];
+  // A test may start Nx itself, whose results do not belong to this run.
+  delete process.env['SYNOD_TASK_RESULTS'];
   if (IN_NX_TASK) return;
   for (const generator of ['tools/contracts/generate.mjs', 'tools/build/compile-kernel.mjs'])
     execFileSync(process.execPath, [generator], { cwd: WORKSPACE, stdio: ['ignore', 2, 2] });
