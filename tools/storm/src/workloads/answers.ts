@@ -4,7 +4,7 @@ import { type ErrorKind, SynodError } from '@synod/sdk';
 const RETRY_MS = 500;
 
 /** Error kinds that are expected under faults and guarantee that the call had no effect. */
-const REFUSALS: readonly ErrorKind[] = ['unavailable', 'conflict', 'overloaded', 'no-space', 'expired'];
+const REFUSALS: readonly ErrorKind[] = ['unavailable', 'conflict', 'busy', 'overloaded', 'no-space', 'expired'];
 
 /** Classifies a call's error: `no` if the call had no effect, `unknown` if it may have had one. Rethrows errors that no fault explains. */
 export function answerOf(error: unknown): 'no' | 'unknown' {
