@@ -114,6 +114,7 @@ function copy(file) {
 }
 
 function pack() {
+  mkdirSync(FOLDER, { recursive: true });
   const { status, stdout } = spawnSync('npm', ['pack', '--json', '--pack-destination', FOLDER], {
     cwd: TARGET,
     stdio: ['ignore', 'pipe', 'inherit'],
