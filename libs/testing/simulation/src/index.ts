@@ -4,7 +4,7 @@ export type { Drain } from './driver';
 export { calmBut, type DiskShape, type NetworkShape, type TimerShape, type WorldShape } from './shape';
 export type { CrashKind, Incarnation } from './incarnation';
 export { SimNode, type MakeHost, type NodeOptions, type NodePorts } from './sim-node';
-export { SeedFailure } from './failure';
+export { ProcessGone, SeedFailure } from './failure';
 export { Draws } from './draw';
 export type { Direction, Network } from './network';
 export { jsonProtocol } from './json-protocol';

@@ -1,5 +1,5 @@
 import { type Random, SynodError, type Timers } from '@synod/runtime';
-import type { Incarnation, World } from '@synod/simulation';
+import { type Incarnation, ProcessGone, type World } from '@synod/simulation';
 import type { ConsensusNode } from '../../../../apps/consensus/src/node';
 import type { CoordinationClient } from '../workload/workload';
 import type { Machine } from './machine';
@@ -61,7 +61,10 @@ export class MemberClient implements CoordinationClient {
         incarnation.deliver(() => {
           work(host).then(
             (answer) => back(() => resolve(answer)),
-            (error: Error) => back(() => reject(error)),
+            (error: Error) => {
+              // A client's abort signal can wake work in a killed process. Such a process answers nothing.
+              if (!(error instanceof ProcessGone)) back(() => reject(error));
+            },
           );
         });
       });
