@@ -171,7 +171,7 @@ export function describeEngine(engine: GrpcEngine): void {
         channels.callUnary(address, Put, { key, value: Buffer.alloc(bytes) }, { deadlineMs: DEADLINE_MS });
       const scenario = async (bench: TestServer): Promise<void> => {
         await expect(put(bench, 2_000)).rejects.toMatchObject({
-          kind: 'overloaded',
+          kind: 'invalid-argument',
           message: expect.stringMatching(/received message larger than max \(20\d\d vs\.? 1000\)$/i) as string,
         });
         await put(bench, 10);
