@@ -133,7 +133,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'await this.waits.until(() => this.group.status().appliedThrough >= applied);',
     replace: 'await this.waits.until(() => this.group.status().appliedThrough >= applied - 1);',
     killedBy: HISTORIES,
-    seed: 62,
+    seed: 72,
   },
   {
     name: 'entry-applied-one-instance-late',
@@ -216,7 +216,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'for (const { resolve } of group) resolve();',
     replace: 'for (const { resolve } of [...group, ...this.waiting.splice(0)]) resolve();',
     killedBy: HISTORIES,
-    seed: 12,
+    seed: 79,
   },
   {
     name: 'lease-not-checked-after-pause',
@@ -279,7 +279,7 @@ export const CONSENSUS_MUTANTS: readonly Mutant[] = [
     find: 'return ballot !== undefined && compareBallots(ballot, term) < 0;',
     replace: 'return ballot !== undefined && compareBallots(ballot, term) < 0 && term.round < 0;',
     killedBy: ['deposed-values-change-nothing', ...HISTORIES],
-    seed: 73,
+    seed: 81,
   },
   {
     name: 'deposed-leader-expires-leases',

@@ -120,7 +120,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'dispute?.checkKeys(keys.map(keyText));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 29,
+    seed: 21,
   },
   {
     name: 'disputed-key-is-mutated',
@@ -130,7 +130,7 @@ export const HEALING_MUTANTS: readonly Mutant[] = [
     find: 'this.checkKeys(mutations.map(({ key }) => keyText(key)));',
     replace: '',
     killedBy: ['disputed-rows-are-not-served'],
-    seed: 21,
+    seed: 29,
   },
   {
     name: 'copy-settles-dispute',

@@ -49,7 +49,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (!vote.final) return this.abort(cause);',
     replace: '',
     killedBy: ['decision-never-changes', 'one-attempt-commits', ...HISTORIES],
-    seed: 85,
+    seed: 3,
   },
   {
     name: 'read-only-shard-left-out',
@@ -79,7 +79,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'answer.instance, askedUs }',
     replace: 'answer.instance, askedUs: this.ports.clock.monotonicUs() }',
     killedBy: ['age-within-the-bound'],
-    seed: 104,
+    seed: 160,
   },
   {
     name: 'read-index-not-reached',
@@ -149,7 +149,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'firstTs + BigInt(results.length)',
     replace: 'firstTs',
     killedBy: HISTORIES,
-    seed: 3,
+    seed: 2,
   },
   {
     name: 'write-proposed-in-a-new-term',
@@ -159,7 +159,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'this.leadership.assertStill(term);',
     replace: '',
     killedBy: HISTORIES,
-    seed: 43,
+    seed: 26,
   },
   {
     name: 'low-timestamp-accepted',
@@ -169,7 +169,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'if (firstTs <= this.highest) return false;',
     replace: 'if (firstTs <= this.highest) return true;',
     killedBy: ['prep-ts-after-locks', ...HISTORIES],
-    seed: 30,
+    seed: 67,
   },
   {
     name: 'put-ignores-a-shared-lock',
@@ -210,7 +210,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'for (const prepared of all) this.add(prepared);',
     replace: '',
     killedBy: ['commit-needs-every-vote', 'prepared-keeps-its-intents', 'replicas-agree', ...HISTORIES],
-    seed: 2,
+    seed: 4,
   },
   {
     name: 'collected-session-taken-for-new',
@@ -230,7 +230,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: "return 'superseded';",
     replace: "return this.remove(known), 'new';",
     killedBy: HISTORIES,
-    seed: 1,
+    seed: 17,
   },
   {
     name: 'refusal-not-stored',
@@ -240,7 +240,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'this.sessions.record(session);',
     replace: "if (session.results.some(({ outcome }) => outcome === 'written')) this.sessions.record(session);",
     killedBy: ['replicas-agree', ...HISTORIES],
-    seed: 13,
+    seed: 36,
   },
   {
     name: 'expired-repeat-sent-again',
@@ -250,7 +250,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: 'throw lost ?? error;',
     replace: 'throw error;',
     killedBy: HISTORIES,
-    seed: 14,
+    seed: 17,
   },
   {
     name: 'scan-checks-only-its-start',
