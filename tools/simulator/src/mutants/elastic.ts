@@ -51,7 +51,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     find: 'host.retire();',
     replace: '',
     killedBy: ['no-read-after-removal'],
-    seed: 38,
+    seed: 33,
   },
   {
     name: 'applied-index-not-atomic',
@@ -63,7 +63,9 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
       for (const { group, entries } of moves ? applying : []) {
         const appliedThrough = Math.max(group.state.appliedThrough, entries.at(-1).instance);
         store.transaction((early) => writeGroupState(early, group.bootstrap.group, { ...group.state, appliedThrough }));
-      }`,
+      }
+      // The engine writes whole memtables, so two transactions come apart only if a flush falls between them.
+      if (moves) void store.flush();`,
     killedBy: ['replicas-agree', 'replicas-are-equal', 'scan-sees-each-key-once', ...HISTORIES],
     seed: 13,
   },
