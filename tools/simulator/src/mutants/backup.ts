@@ -19,7 +19,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'shard.id, readTs)',
     replace: 'shard.id, await client.timestamps.next())',
     killedBy: ['backup-shows-one-moment', 'bank-total-constant'],
-    seed: 3,
+    seed: 8,
   },
   {
     name: 'restore-skips-an-unfinished-part',
@@ -59,7 +59,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'if (commits) await copy.commit(lock.txn, decision);',
     replace: '',
     killedBy: ['rescue-is-atomic'],
-    seed: 19,
+    seed: 12,
   },
   {
     name: 'rescue-trusts-a-minority',
@@ -69,6 +69,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: 'hasQuorum(each, isWitness)',
     replace: 'each.members.some(isWitness)',
     killedBy: ['rescue-keeps-its-word', 'rescue-is-atomic'],
-    seed: 2,
+    seed: 44,
   },
 ];

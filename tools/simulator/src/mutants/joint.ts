@@ -60,7 +60,7 @@ export const JOINT_MUTANTS: readonly Mutant[] = [
     find: '? nextAction : nextSingleAction',
     replace: '? nextSingleAction : nextSingleAction',
     killedBy: ['tolerance-never-drops'],
-    seed: 2,
+    seed: 1,
   },
   {
     name: 'outvoted-voter-removed',

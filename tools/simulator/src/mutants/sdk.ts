@@ -22,7 +22,7 @@ export const SDK_MUTANTS: readonly Mutant[] = [
     find: 'checkedController(() => lease.check())',
     replace: 'new AbortController()',
     killedBy: ['one-holder'],
-    seed: 2,
+    seed: 3,
   },
   {
     name: 'left-loop-drops-changes',
