@@ -14,7 +14,7 @@ function soon(run, ...args) {
 }
 
 // No module has the real `nextTick`. A fake one that is already installed shows by its clock.
-const { nextTick: found } = globalThis.process;
+const found = Reflect.get(globalThis.process, 'nextTick');
 const nextTick = 'clock' in found ? soon : found;
 
 export { nextTick as 'process.nextTick', soon as queueMicrotask };

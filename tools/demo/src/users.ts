@@ -49,7 +49,7 @@ export async function showUsers(
     report.say(`The removal of alice took effect after ${revocationMs} ms.`);
     return { revocationMs };
   } finally {
-    alice.close();
+    await alice.close();
   }
 }
 
