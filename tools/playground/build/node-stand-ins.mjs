@@ -2,7 +2,7 @@
 import path from 'node:path';
 
 /** Modules that the simulated code calls. `browser/node` has a replacement for each. */
-const REPLACED = /^node:(crypto|util|zlib)$/;
+const REPLACED = /^node:(crypto|util|util\/types|zlib)$/;
 /** Modules that do not work in a browser. Most become empty, because only the code for real sockets, files and passwords calls them. */
 const NODE_ONLY = /^(node:.*|bcrypt|fs-native-extensions|lmdb|@grpc\/grpc-js)$/;
 
@@ -26,5 +26,5 @@ export const nodeStandIns = {
 function exportsOf(name) {
   // The table of errors needs the status codes of gRPC.
   if (name === '@grpc/grpc-js') return "{ status: require('@grpc/grpc-js/build/src/constants').Status }";
-  return REPLACED.test(name) ? `require('./${name.slice('node:'.length)}')` : '{}';
+  return REPLACED.test(name) ? `require('./${name.slice('node:'.length).replace('/', '-')}')` : '{}';
 }

@@ -51,6 +51,8 @@ function prefixOfGroup(group: string): Buffer {
 
 /** Rows that a client fetches at a time. The pages are small, so that most iterations have several. */
 const PAGE_ROWS = 16;
+/** Process that the clients name as the holder of their locks. The real one differs between runs, and a browser has none. */
+const PROCESS = { host: 'client', pid: 1 };
 /** Port on which every simulated service listens. Each simulated machine has a single port. */
 const PORT = 1;
 /** Time between two state digests of a member. */
@@ -309,7 +311,13 @@ export class SimulatedCluster {
     const { users } = this;
     const connectAs = (user: string, over = transport): Client =>
       createClient(
-        { ...ports, channels: simulatedChannels(ports), transport: over, tokens: users?.tokens(user, ports) },
+        {
+          ...ports,
+          channels: simulatedChannels(ports),
+          transport: over,
+          tokens: users?.tokens(user, ports),
+          process: PROCESS,
+        },
         { endpoints: this.consensusAddresses, etcd: coordination, pageRows: PAGE_ROWS },
       );
     const client = connectAs('root', users?.tapped(transport));

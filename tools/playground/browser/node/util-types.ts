@@ -1,0 +1,5 @@
+// Stands in for `node:util/types`.
+
+export function isUint8Array(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array;
+}
