@@ -18,6 +18,7 @@ import { callerOver, leaderAmong } from './caller';
 import { TestCluster, type TestMember } from './test-cluster';
 
 const KV = serviceDefinition('etcdserverpb.KV');
+const MAINTENANCE = serviceDefinition('etcdserverpb.Maintenance');
 const CLUSTER = serviceDefinition('etcdserverpb.Cluster');
 
 const channels = new GrpcChannels();
@@ -209,6 +210,11 @@ describe('a member with a corrupt disk', () => {
     // Let the first scrub start after one second. By default it starts after ten.
     member.start(['--state-check-seconds', '1']);
     await member.ready();
+    // A leader compares the states 10 s after its election, and LMDB ends a process that meets the page before the scrubber. A new leader
+    // keeps this comparison out of the second before the scrub.
+    const leader = await leaderAmong(call, cluster.members);
+    const successor = cluster.members.find((each) => each !== leader && each !== member)!;
+    await call(leader, MAINTENANCE.MoveLeader, { targetID: (await idOf(leader, successor.id))! });
     const store = storeOf(member);
     for (const offset of offsetsOfOldValue(store)) {
       overwrite(store, offset - (offset % PAGE_BYTES), Buffer.alloc(PAGE_BYTES));

@@ -113,7 +113,7 @@ export class CoordinationHost {
   readonly leaderOperations: LeaderOperations;
   /** Storage quota of this member; undefined if storage is not measured. */
   readonly quota: Quota | undefined;
-  private readonly machine: EtcdStateMachine;
+  readonly machine: EtcdStateMachine;
   private readonly waits: AppliedWaits;
   private readonly access: LeaderAccess;
   private readonly gate: ReadGate;

@@ -130,7 +130,10 @@ export async function startConsensus(context: ServiceContext): Promise<Running> 
   const scrubber = new Scrubber({
     store,
     periodUs: checkPeriodUs,
-    found: (found) => void repair.handleCorruption(found),
+    found: (found) => {
+      node.host.machine.hasCorruptPage = true;
+      void repair.handleCorruption(found);
+    },
     ports,
   });
   const tasks = new BackgroundTasks();

@@ -345,6 +345,22 @@ it('the state hash does not depend on the commands that share a transaction with
   expect(applyAtOnce(commands).hashes).toEqual(apart.checks.map(({ hash }) => hash));
 });
 
+it('a check reads no range of a store that has a corrupt page', () => {
+  const store = new MemoryStore();
+  const machine = new EtcdStateMachine(PREFIX);
+  const check = encodeCommand({ kind: 'check-state', start: Buffer.alloc(0), entries: 100 }, NOBODY);
+  const rangesRead = (instance: number) =>
+    store.transaction((transaction) => {
+      const range = jest.spyOn(transaction, 'range').mockClear();
+      machine.apply(transaction, check, { instance, index: 0 });
+      machine.finish(transaction);
+      return range.mock.calls.length;
+    });
+  expect(rangesRead(1)).toBeGreaterThan(0);
+  machine.hasCorruptPage = true;
+  expect(rangesRead(2)).toBe(0);
+});
+
 it('a transaction that does not write its counters is detected', () => {
   const store = new MemoryStore();
   const machine = new EtcdStateMachine(PREFIX);

@@ -58,6 +58,8 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
   private clusterChanges: Change[] = [];
   private separated = false;
   private leases: LeaseChange[] = [];
+  /** Whether the store is known to have a corrupt page. LMDB ends the process if it reads that page, so checks then hash nothing. */
+  hasCorruptPage = false;
   private checks: StateCheck[] = [];
   private tokens: TokenEvent[] = [];
   private authChanged = false;
@@ -144,9 +146,11 @@ export class EtcdStateMachine implements StateMachine<ApplyResult> {
       case 'check-state': {
         // Write the counters before hashing. Otherwise the hash would depend on the number of commands in this store transaction.
         this.keySpaces.writeMeta(transaction);
+        const { revision } = this.keySpace.meta(transaction);
+        if (this.hasCorruptPage) return { kind: 'state-checked', revision, next: undefined };
         const { hash, next } = checkState(this.keySpace, transaction, command.start, command.entries);
         this.checks.push({ position, hash });
-        return { kind: 'state-checked', revision: this.keySpace.meta(transaction).revision, next };
+        return { kind: 'state-checked', revision, next };
       }
       default:
         return this.administer(transaction, command);
