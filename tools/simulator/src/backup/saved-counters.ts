@@ -1,6 +1,10 @@
 import type { Mutated } from '@synod/routing';
+import type { Call } from '@synod/runtime';
 import { type Anomaly, verdictOf } from '@synod/simulation';
 import { type ClientHost, endOfFailure, type Workload, type WorkloadContext } from '../workload/workload';
+
+/** Call of an increment. Its deadline is never reached, so that clients are still retrying when the restore finishes. */
+const PATIENT: Call = { deadlineUs: 1e15, timeoutUs: 1e15 };
 
 interface Counter {
   readonly key: string;
@@ -33,7 +37,7 @@ export class SavedCounters implements Workload {
     const counter = this.counters[index] as Counter;
     try {
       counter.acknowledged.push(
-        await client.store.direct.mutate({ kind: 'increment', key: Buffer.from(counter.key), by: 1 }),
+        await client.store.direct.mutate({ kind: 'increment', key: Buffer.from(counter.key), by: 1 }, PATIENT),
       );
       this.context.tally.acknowledged++;
     } catch (error) {
