@@ -97,6 +97,17 @@ describe('synod kv', () => {
     ]);
   });
 
+  it.concurrent('scans in pages, in reverse and without values', async () => {
+    await printed(['txn'], { input: 'incr "page/1"\nincr "page/2" 5\nincr "page/3" -1\n' });
+    const first = await place.synod(['kv', 'scan', 'page/', '--reverse', '--limit', '2', '--print-cursor']);
+    expect(first.out.toString()).toBe('page/3\t-1\npage/2\t5\n');
+    const cursor = /--after (\S+)/.exec(first.err)?.[1] ?? '';
+    expect((await printed(['kv', 'scan', 'page/', '--reverse', '--keys-only', '--after', cursor])).toString()).toBe(
+      'page/1\n',
+    );
+    expect(await failure(['kv', 'scan', 'page/', '--after', cursor], 1)).toContain('is not a cursor of this list');
+  });
+
   it.concurrent('names a value and a key that are too long', async () => {
     expect(await failure(['kv', 'put', 'big', '-'], 1, { input: Buffer.alloc(1_048_577) })).toMatch(
       /1,?048,?576|1 MiB/,
@@ -207,7 +218,7 @@ describe('synod txn', () => {
       ),
     );
     expect(refused).toEqual([
-      expect.stringContaining('line 2 begins with none of get, put, del: frob "y"'),
+      expect.stringContaining('line 2 begins with none of get, put, del, incr: frob "y"'),
       expect.stringContaining('line 1: put takes 2 JSON string(s), 3 given'),
       expect.stringContaining('line 2: the key is empty'),
       expect.stringContaining('line 1: not a JSON string'),

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { builtProgram, finished } from '@synod/harness';
-import { connect, type CoordinationChange, type Synod } from '@synod/sdk';
+import { connect, type CoordinationChange, type Entries, type Key, type ListOptions, type Synod } from '@synod/sdk';
 import { startCluster, type TestCluster } from '../src/start-cluster';
 
 let folder: string;
@@ -50,7 +50,110 @@ describe('kv', () => {
   });
 });
 
+describe('entries', () => {
+  const keysOf = async (entries: Entries<Key>): Promise<string> =>
+    (await entries.toArray()).map(({ key }) => key.at(-1)).join('');
+
+  /** Returns the last letters of the keys of each page. */
+  async function pagesOf(page: (after: string | undefined) => Entries<Key>): Promise<string[]> {
+    const pages: string[] = [];
+    for (let entries = page(undefined); ; entries = page(entries.cursor)) {
+      pages.push(await keysOf(entries));
+      if (entries.cursor === undefined) return pages;
+    }
+  }
+
+  beforeAll(() =>
+    Promise.all(
+      [...'abcdef'].flatMap((name) => ['list/', '{list}/'].map((prefix) => synod.kv.put(prefix + name, '1'))),
+    ),
+  );
+
+  it.each(['list/', '{list}/'])(
+    'pages through %s in both directions, and the last page has no cursor',
+    async (prefix) => {
+      expect(await pagesOf((after) => synod.kv.entries(prefix, { limit: 3, after }))).toEqual(['abc', 'def']);
+      expect(await pagesOf((after) => synod.kv.entries(prefix, { limit: 4, after, reverse: true }))).toEqual([
+        'fedc',
+        'ba',
+      ]);
+      const range = { start: `${prefix}b`, end: `${prefix}e` };
+      expect(
+        await synod.snapshot((now) => pagesOf((after) => now.entries(range, { limit: 2, after, reverse: true }))),
+      ).toEqual(['dc', 'b']);
+    },
+  );
+
+  it('leaves out the values, and continues a loop that was left', async () => {
+    const entries = synod.kv.entries('list/', { keysOnly: true, after: null });
+    for await (const entry of entries) {
+      expect(entry).toEqual({ key: 'list/a', keyBytes: Buffer.from('list/a') });
+      break;
+    }
+    expect(await keysOf(synod.kv.entries('list/', { after: entries.cursor }))).toBe('bcdef');
+  });
+
+  it("counts a transaction's own writes towards the limit", async () => {
+    const seen = synod.transaction(async (tx) => {
+      for (const name of 'fe') tx.delete(`{list}/${name}`);
+      tx.put('{list}/g', '7');
+      tx.increment('{list}/d', 4);
+      const page = tx.entries('{list}/', { limit: 2, reverse: true });
+      const values = (await page.toArray()).map(({ value }) => value);
+      throw new Error(`${values.join()} ${await keysOf(tx.entries('{list}/', { reverse: true, after: page.cursor }))}`);
+    });
+    await expect(seen).rejects.toThrow('7,5 cba');
+  });
+
+  it('rejects a cursor of another list, a changed cursor, and a wrong limit', async () => {
+    const first = synod.kv.entries('list/', { limit: 1 });
+    await first.toArray();
+    const { cursor = '' } = first;
+    const wrong: [string, ListOptions][] = [
+      ['list', { after: cursor }],
+      ['list/', { after: cursor, reverse: true }],
+      ...[cursor.slice(0, -2), `${cursor}A`, `${cursor} `, 'list/a'].map((after): [string, ListOptions] => [
+        'list/',
+        { after },
+      ]),
+      ...[0, 1.5, NaN].map((limit): [string, ListOptions] => ['list/', { limit }]),
+    ];
+    for (const [prefix, options] of wrong) {
+      await expect(synod.kv.entries(prefix, options).toArray()).rejects.toMatchObject({
+        kind: 'invalid-argument',
+        message: expect.stringMatching('limit' in options ? /^limit is/ : /^after is not a cursor/) as string,
+      });
+    }
+  });
+});
+
 describe('transaction', () => {
+  it('adds to a counter without running twice, and reads its own increments', async () => {
+    const order = (id: number): Promise<void> =>
+      synod.transaction(
+        async (tx) => {
+          tx.put(`order/${id}`, '');
+          tx.increment('orders');
+        },
+        { attemptsMax: 1 },
+      );
+    await Promise.all(Array.from({ length: 30 }, (_, id) => order(id)));
+    const { entries } = await synod.execute({
+      then: [{ increment: 'orders', by: -10 }, { get: 'orders', lock: true }, { increment: 'orders' }],
+    });
+    expect([entries[0]?.value, await synod.kv.get('orders')]).toEqual(['20', '21']);
+  });
+
+  it('gives each locking read the value of the one before', async () => {
+    const draw = (): Promise<number> =>
+      synod.transaction(async (tx) => {
+        const number = ((await tx.getJson<number>('ticket', { lock: true })) ?? 0) + 1;
+        tx.putJson('ticket', number);
+        return number;
+      });
+    expect((await Promise.all(Array.from({ length: 9 }, draw))).sort().join('')).toBe('123456789');
+  });
+
   it('loses no update of concurrent transactions', async () => {
     const increment = (): Promise<void> =>
       synod.transaction(async (tx) => tx.put('count', String(Number((await tx.get('count')) ?? 0) + 1)));

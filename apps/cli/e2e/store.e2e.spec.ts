@@ -8,7 +8,8 @@ import { GrpcChannels } from '@synod/rpc';
 import { connect, type Synod } from '@synod/sdk';
 import { Place, type ReadyLine, type Up } from './test-cluster';
 
-const { Get, Mutate } = serviceDefinition('synod.storage.v1.Storage');
+const { Get, Mutate, Scan } = serviceDefinition('synod.storage.v1.Storage');
+const TXN = serviceDefinition('synod.txn.v1.TransactionCoordinator');
 const DEADLINE = { deadlineMs: 60_000 };
 const MIB = Buffer.alloc(1 << 20, 'v');
 const LONG_KEY = Buffer.alloc(1_025, 'k');
@@ -67,6 +68,34 @@ describe('a thin client', () => {
       answers.push(JSON.parse((await finished(path.join(WORKSPACE, 'node_modules/.bin/buf'), args)).output));
     }
     expect(answers).toMatchObject([{ results: [{ written: true, number: '1' }] }, { value: btoa('1') }]);
+  });
+
+  it('scans in reverse, and continues at the cursor of the SDK', async () => {
+    await Promise.all(['a', 'b', 'c'].map((name) => synod.kv.put(`thin/${name}`, name)));
+    const first = synod.kv.entries('thin/', { limit: 1, reverse: true });
+    await first.toArray();
+    const request = { prefix: Buffer.from('thin/'), reverse: true, keysOnly: true, cursor: first.cursor ?? '' };
+    const rows = ['thin/b', 'thin/a'].map((each) => ({ key: Buffer.from(each), value: Buffer.alloc(0) }));
+    expect(await channels.callUnary(ready.storage[0] ?? '', Scan, request, DEADLINE)).toMatchObject({
+      rows,
+      cursor: '',
+    });
+  });
+
+  it('increments in transactions, and a locking read moves the snapshot past a later write', async () => {
+    const [node = ''] = ready.coordinators;
+    const key = Buffer.from('thin-counter');
+    const { transaction } = await channels.callUnary(node, TXN.Begin, {}, DEADLINE);
+    await channels.callUnary(node, TXN.Execute, { then: [{ increment: { key, by: 5 } }] }, DEADLINE);
+    expect(
+      (await channels.callUnary(node, TXN.Get, { transaction, key, lock: true }, DEADLINE)).value?.toString(),
+    ).toBe('5');
+    await channels.callUnary(node, TXN.Increment, { transaction, key, by: -7 }, DEADLINE);
+    await expect(
+      channels.callUnary(node, TXN.Increment, { transaction, key, by: '9007199254740992' }, DEADLINE),
+    ).rejects.toMatchObject({ cause: { code: INVALID_ARGUMENT } });
+    await channels.callUnary(node, TXN.Commit, { transaction }, DEADLINE);
+    expect(await synod.kv.get(key)).toBe('-2');
   });
 
   const key = Buffer.from('untouched');

@@ -9,7 +9,16 @@ describe('parseScript', () => {
     ]);
   });
 
+  it('reads increments, by 1 unless the line has an amount', () => {
+    expect(parseScript('incr "a 5"\nincr "b" -7')).toEqual([
+      { kind: 'incr', key: Buffer.from('a 5'), by: 1 },
+      { kind: 'incr', key: Buffer.from('b'), by: -7 },
+    ]);
+  });
+
   it.each([
+    ['incr "a" 0.5', /not a JSON string: 0.5/],
+    ['incr "a" 9007199254740992', /the amount exceeds/],
     ['fetch "a"', /line 1 begins with none of get, put, del/],
     ['get "a"\nput "b"', /line 2: put takes 2 JSON string\(s\), 1 given/],
     ['get a', /line 1: not a JSON string: a/],

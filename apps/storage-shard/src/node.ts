@@ -17,9 +17,10 @@ import { FloorDriver } from './forgetting/floor-driver';
 import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
+import { listAtNode } from './lists/node-list';
 import { LocalFirstRouter } from './local-first-router';
 import type { StorageNodeOptions } from './node-options';
-import { checkTtlAllowed } from './older-formats/ttl-gate';
+import { checkFeatures } from './older-formats/feature-gate';
 import { UpgradeFence } from './older-formats/upgrade-fence';
 import { Mover } from './replicas/mover';
 import { PeerAddresses } from './replicas/peer-addresses';
@@ -185,10 +186,12 @@ export class StorageNode {
     if (this.withdrawal.obstacle !== undefined) throw new SynodError('unavailable', this.withdrawal.obstacle);
     if (request.kind === 'digest') return this.digests.exchange.answer(request);
     if (request.kind === 'expel') return this.withdrawal.expel(request);
-    checkTtlAllowed(request, this.routing.store);
+    checkFeatures(request, this.routing.store);
     const host = this.replicas.hosts.get(request.shard);
     if (host?.leads === true) this.space.check(request);
     try {
+      if (host !== undefined && request.kind === 'list')
+        return await listAtNode(this.replicas.hosts, this.readBudget, request);
       if (host !== undefined) return await host.handle(request);
     } catch (error) {
       throw this.withdrawal.explain(error);

@@ -43,6 +43,16 @@ it.each<[string, string[], (key: Buffer, name: string) => StorageRequest]>([
   ['read of the past', READABLE, (_, name) => readOf(0, [name], 1n)],
   ['scan', READABLE, (_, name) => scanOf(0, name, `${name}z`, 1n)],
   ['survey', READABLE, (_, name) => ({ ...scanOf(0, name, `${name}z`, 1n), kind: 'survey', pieceBytes: 1 })],
+  [
+    'list',
+    READABLE,
+    (_, name) => ({ ...scanOf(0, name, `${name}z`, 1n), kind: 'list', otherShards: [], reverse: true, keysOnly: true }),
+  ],
+  [
+    'committed increment',
+    BOTH,
+    (key) => ({ ...commit({}), writes: [{ key, value: undefined, by: 1 }] }) as StorageRequest,
+  ],
   ['put', WRITABLE, (key) => mutate({ kind: 'put', key: OWN, value }, { kind: 'put', key, value })],
   ['compare-and-set', BOTH, (key) => mutate({ kind: 'compare-and-set', key, expected: value, value })],
   ['increment', BOTH, (key) => mutate({ kind: 'increment', key, by: 0 })],
@@ -101,4 +111,16 @@ it('the right to write all keys does not cover the rows of another job', () => {
   ])
     expect(['a', 'ab', undefined].filter((job) => allows(request, permitOf(job)))).toStrictEqual(['a']);
   expect(allows(readOf(0, [row], 1n), permitOf(undefined))).toBe(true);
+});
+
+it('a user claims only keys and ranges that the user may write', () => {
+  const claimOf = (key: string, end?: string) => ({
+    key: Buffer.from(key),
+    end: end === undefined ? end : Buffer.from(end),
+    shared: false,
+  });
+  const allowed = [claimOf('w/k'), claimOf('rw/{t}', 'rw/{t~')];
+  const claims = [...allowed, claimOf('r/k'), claimOf('r/{t}', 'r/{t~'), claimOf('rw/{t}', 'z')];
+  const request = { kind: 'claim', shard: 0, priority: 1n, attempt: 1, claims, leaseMs: 1, wait: false } as const;
+  expect(authorize(request, ada)).toEqual({ ...request, owner: 'ada', claims: allowed });
 });

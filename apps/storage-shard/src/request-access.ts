@@ -8,7 +8,10 @@ export const AUDIENCES: Readonly<Record<StorageRequest['kind'], readonly Audienc
   'get-recent': ['store-user', 'storage-shard'],
   mutate: ['store-user', 'storage-shard'],
   scan: ['store-user', 'storage-shard'],
+  list: ['store-user', 'storage-shard'],
   survey: ['store-user'],
+  claim: ['store-user', 'txn-coordinator'],
+  release: ['store-user', 'txn-coordinator'],
   // A read of no keys finds the shard's leader for `synod status`, and needs no right.
   read: ['user', 'job', 'txn-coordinator'],
   'commit-one-phase': ['store-user', 'txn-coordinator'],
@@ -49,9 +52,14 @@ export function authorize(request: StorageRequest, permit: Permit): StorageReque
       for (const key of request.keys) permit.checkKey('read', key);
       return request;
     case 'scan':
+    case 'list':
     case 'survey':
       permit.checkScan(request.start, request.end);
       return request;
+    case 'claim':
+      return { ...request, owner: user.name, claims: request.claims.filter((claim) => permit.mayClaim(claim)) };
+    case 'release':
+      return { ...request, owner: user.name };
     case 'mutate':
       authorizeMutations(request.mutations, permit);
       return { ...request, owner: ownerIdOf(user) };

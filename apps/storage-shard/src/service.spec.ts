@@ -39,7 +39,14 @@ async function served(guard = openGuard) {
     await cluster.time.until(router.request(shard, write));
   }
   const until = <T>(answer: T | Promise<T>): Promise<T> => cluster.time.until(Promise.resolve(answer));
-  const scan = (fields: { prefix?: string; limit?: number; after?: string; readTs?: string }) =>
+  const scan = (fields: {
+    prefix?: string;
+    limit?: number;
+    after?: string;
+    readTs?: string;
+    cursor?: string;
+    keysOnly?: boolean;
+  }) =>
     until(
       Scan(
         {
@@ -47,6 +54,11 @@ async function served(guard = openGuard) {
           limit: fields.limit ?? 0,
           after: Buffer.from(fields.after ?? ''),
           readTs: fields.readTs ?? '0',
+          start: Buffer.alloc(0),
+          end: Buffer.alloc(0),
+          reverse: false,
+          keysOnly: fields.keysOnly ?? false,
+          cursor: fields.cursor ?? '',
         },
         context,
       ),
@@ -80,6 +92,17 @@ it('scans all shards in key order, page after page, from one snapshot', async ()
   expect(rest).toMatchObject({ more: false, readTs: first.readTs });
   expect((await scan({})).rows).toHaveLength(4);
   await expect(scan({ limit: 10_001 })).rejects.toMatchObject({ kind: 'invalid-argument' });
+});
+
+it('continues a scan at its cursor, and rejects the cursor of another prefix', async () => {
+  const { scan } = await served();
+  const { cursor = '' } = await scan({ prefix: 'a/', limit: 2 });
+  expect(await scan({ prefix: 'a/', cursor, keysOnly: true })).toMatchObject({
+    rows: [{ key: Buffer.from('a/3'), value: Buffer.alloc(0) }],
+    cursor: '',
+  });
+  await expect(scan({ prefix: 'a', cursor })).rejects.toThrow('cursor is not a cursor of this list');
+  await expect(scan({ prefix: 'a/', cursor, after: 'a/1' })).rejects.toThrow('not both');
 });
 
 it('a reader of one prefix gets and scans only that prefix, wherever `after` lies', async () => {

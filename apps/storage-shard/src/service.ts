@@ -1,6 +1,8 @@
 import { type Guard, guardedService } from '@synod/access';
 import {
+  cursorAfter,
   type DirectClient,
+  keyOfCursor,
   type Mutated,
   rangeOf,
   readTimestamp,
@@ -67,18 +69,30 @@ export function storageService(
     },
     Scan: {
       admits: ['store-user'],
-      handle: async ({ prefix, limit, after, readTs: asked }, { remainingMs }, permit) => {
-        // The range never leaves the prefix, wherever `after` lies.
-        const range = rangeOf(after.length === 0 ? { prefix } : { prefix, after });
-        permit.checkScan(prefix, range.end);
+      handle: async (request, { remainingMs }, permit) => {
+        const { prefix, start, end, limit, reverse, keysOnly, readTs: asked } = request;
+        const bounds = { ...(prefix.length > 0 && { prefix }), ...(start.length + end.length > 0 && { start, end }) };
+        const order = { ...rangeOf(bounds), reverse };
+        permit.checkScan(order.start, order.end);
+        if (request.cursor !== '' && request.after.length > 0)
+          throw new SynodError('invalid-argument', 'a scan takes a cursor or after, not both');
+        const after = request.cursor === '' ? request.after : keyOfCursor(order, request.cursor, 'cursor');
+        // The page never leaves the range, wherever `after` lies.
+        const range = rangeOf({ ...bounds, reverse, ...(after.length > 0 && { after }) });
         const rowsMax = limit === 0 ? SCAN_ROWS_DEFAULT : limit;
         if (rowsMax > SCAN_ROWS_MAX)
           throw new SynodError('invalid-argument', `limit is ${limit}: at most ${SCAN_ROWS_MAX}`);
         const { shardCount } = await node.routing.ready();
         const readTs = await readTimestamp(node.timestamps, asked === '0' ? undefined : BigInt(asked), 'read_ts');
-        const options = { limit: rowsMax, readTs, timeoutUs: timeoutUs(remainingMs) };
+        const options = { limit: rowsMax, readTs, reverse, keysOnly, timeoutUs: timeoutUs(remainingMs) };
         const { rows, more } = await scanShards(node.router, shardCount, range, options);
-        return { rows: rows.map(rowToWire), more, readTs: readTs.toString() };
+        const last = more ? rows.at(-1) : undefined;
+        return {
+          rows: rows.map((row) => rowToWire(keysOnly ? { ...row, value: Buffer.alloc(0) } : row)),
+          more,
+          readTs: readTs.toString(),
+          cursor: last === undefined ? '' : cursorAfter(order, last.key),
+        };
       },
     },
     Status: {

@@ -41,8 +41,10 @@ export class CommitDriver {
    * have applied the decision.
    */
   readonly answer: Promise<Reply>;
-  /** Error of a shard that has rejected the attempt because of a disputed key. Another attempt would fail in the same way. */
-  disputed: SynodError | undefined;
+  /** Error of a shard that has rejected the attempt for a disputed key or an impossible increment. Another attempt would fail too. */
+  rejection: SynodError | undefined;
+  /** Key that caused the first no vote. */
+  conflictKey: Buffer | undefined;
   private readonly core: Coordinator;
   private resolveAnswer: (reply: Reply) => void = () => undefined;
   private cancels: Cancel[] = [];
@@ -126,9 +128,11 @@ export class CommitDriver {
   private async vote(shard: ShardId, request: StorageRequest): Promise<Vote> {
     try {
       const response = await this.ports.shards.request(shard, request, { timeoutUs: this.options.prepareUs });
+      if (response.kind === 'conflict') this.conflictKey ??= response.key;
       return voteOf(shard, response);
     } catch (error) {
-      if (error instanceof SynodError && error.kind === 'disputed') this.disputed = error;
+      if (error instanceof SynodError && (error.kind === 'disputed' || error.kind === 'failed-precondition'))
+        this.rejection = error;
       return { kind: 'unreachable', reason: reasonOf(error) };
     }
   }

@@ -51,8 +51,8 @@ export class Commits {
     checkCommit({ attempt, ...footprint }, shardCount);
     const driver = this.drivers.get(nameOf(attempt.txn, attempt.attempt)) ?? this.drive(attempt, footprint);
     const told = this.told(attempt, await driver.answer);
-    if (told.outcome.state === 'aborted' && driver.disputed !== undefined) throw driver.disputed;
-    return told;
+    if (told.outcome.state === 'aborted' && driver.rejection !== undefined) throw driver.rejection;
+    return told.conflict && driver.conflictKey !== undefined ? { ...told, key: driver.conflictKey } : told;
   }
 
   /**

@@ -99,7 +99,7 @@ export class CoordinatorNode {
     });
     this.thin = new ThinTransactions(
       identity.nodeId,
-      { ...ports, routing, reader, timestamps, commits: this.undated, holds },
+      { ...ports, routing, router, reader, timestamps, commits: this.undated, holds },
       this.options,
     );
     this.registration = new Registration(ports, { service: 'txn-coordinator', ...identity });

@@ -30,6 +30,13 @@ export function authorizeOneShot({ conditions, then, else: otherwise }: Required
   for (const { key } of conditions) permit.checkKey('read', Buffer.from(key));
   for (const operation of [...then, ...otherwise]) {
     if ('get' in operation) permit.checkKey('read', Buffer.from(operation.get));
+    else if ('increment' in operation) authorizeIncrement(Buffer.from(operation.increment), permit);
     else permit.checkKey('write', Buffer.from('put' in operation ? operation.put : operation.delete));
   }
+}
+
+/** Checks both rights to a key, because a failed increment reveals something about the value. */
+export function authorizeIncrement(key: Buffer, permit: Permit): void {
+  permit.checkKey('write', key);
+  permit.checkKey('read', key);
 }

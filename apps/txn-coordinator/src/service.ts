@@ -28,7 +28,7 @@ export function coordinatorService(
         const timeoutUs = Math.min(remainingMs * 1_000, EXECUTE_US_MAX);
         const at = BigInt(request.readTs);
         const { value: result, ts } = await (at === 0n
-          ? transactions.run(work, { timeoutUs, owner: permit.user?.name })
+          ? transactions.run(work, { timeoutUs, owner: permit.user?.name, mayClaim: (claim) => permit.mayClaim(claim) })
           : transactions.read(work, at, { timeoutUs }));
         const values = result.gets.map(({ value }) => (value === undefined ? {} : { value }));
         return { succeeded: result.succeeded, values, ts: ts.toString() };
@@ -43,8 +43,8 @@ export function coordinatorService(
     },
     Get: {
       admits: ['store-user'],
-      handle: async ({ transaction, key }, _context, permit) => {
-        const value = await thin.get(permit, transaction, key);
+      handle: async ({ transaction, key, lock }, _context, permit) => {
+        const value = await thin.get(permit, transaction, key, { lock });
         return value === undefined ? {} : { value };
       },
     },
@@ -59,6 +59,13 @@ export function coordinatorService(
       admits: ['store-user'],
       handle: ({ transaction, key }, _context, permit) => {
         thin.delete(permit, transaction, key);
+        return {};
+      },
+    },
+    Increment: {
+      admits: ['store-user'],
+      handle: async ({ transaction, key, by }, _context, permit) => {
+        await thin.increment(permit, transaction, key, Number(by));
         return {};
       },
     },
@@ -95,9 +102,10 @@ function conditionFromWire({ key, equals, exists }: txnV1.Condition__Output, ind
 
 function operationsFromWire(operations: readonly txnV1.Operation__Output[], field: string): Operation[] {
   return operations.map((operation, index) => {
-    if (operation.get !== undefined) return { get: operation.get };
+    if (operation.get !== undefined) return { get: operation.get, lock: operation.lock };
+    if (operation.increment) return { increment: operation.increment.key, by: Number(operation.increment.by) };
     if (operation.delete !== undefined) return { delete: operation.delete };
     if (operation.put) return { put: operation.put.key, value: operation.put.value };
-    throw new SynodError('invalid-argument', `${field}[${index}] needs one of get, put and delete`);
+    throw new SynodError('invalid-argument', `${field}[${index}] needs one of get, put, delete and increment`);
   });
 }

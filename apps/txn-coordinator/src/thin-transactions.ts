@@ -1,21 +1,24 @@
 import { ownedTxnId, type Permit } from '@synod/access';
 import {
+  anchorKeyOf,
   type AttemptOutcome,
   BufferedTransaction,
   formatHandle,
   parseHandle,
   type Routing,
+  type ShardRouter,
   type SnapshotHold,
   type SnapshotHolds,
   type SnapshotReader,
   type TimestampClient,
+  TransactionClaims,
 } from '@synod/routing';
-import type { Footprint, Write } from '@synod/messages';
-import { type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
+import type { Footprint } from '@synod/messages';
+import { type Call, callWithin, type Cancel, type Clock, type Random, SynodError, type Timers } from '@synod/runtime';
 import { datedTxnId, type Timestamp, type TxnHandle } from '@synod/two-phase-commit';
 import type { Commits } from './commits';
 import type { CoordinatorOptions } from './options';
-import { authorizeOutcome } from './request-access';
+import { authorizeIncrement, authorizeOutcome } from './request-access';
 
 /** Result of a commit for a thin client such as grpcurl. */
 export interface ThinCommit {
@@ -31,6 +34,7 @@ interface Session {
   readonly owner: string | undefined;
   readonly transaction: BufferedTransaction;
   readonly hold: SnapshotHold;
+  readonly claims: TransactionClaims;
   usedUs: number;
   /**
    * Read and write sets, frozen at the first commit request. Retries of the commit reuse these sets, and ignore reads that finished later.
@@ -56,6 +60,7 @@ export class ThinTransactions {
       readonly timers: Timers;
       readonly random: Random;
       readonly routing: Routing;
+      readonly router: ShardRouter;
       readonly reader: SnapshotReader;
       readonly holds: SnapshotHolds;
       readonly timestamps: TimestampClient;
@@ -78,11 +83,14 @@ export class ThinTransactions {
     // Check after the wait, or concurrent calls would all find room.
     this.checkRoom(owner);
     const id = ownedTxnId(datedTxnId(readTs, this.parts.random.bytes(4).toString('hex')), owner);
-    const transaction = new BufferedTransaction(this.parts.reader, readTs, { timeoutUs: READ_TIMEOUT_US });
+    const waitLimits = (): Call => callWithin(this.parts.clock, READ_TIMEOUT_US);
+    const claims = new TransactionClaims(this.parts, readTs, waitLimits);
+    const transaction = new BufferedTransaction(this.parts.reader, readTs, { timeoutUs: READ_TIMEOUT_US }, claims);
     this.sessions.set(id, {
       id,
       owner,
       transaction,
+      claims,
       hold: this.parts.holds.hold(readTs),
       usedUs: this.parts.clock.monotonicUs(),
       sealed: undefined,
@@ -92,9 +100,9 @@ export class ThinTransactions {
     return { name: `${this.nodeId}/${id}`, readTs };
   }
 
-  get(permit: Permit, name: string, key: Buffer): Promise<Buffer | undefined> {
+  get(permit: Permit, name: string, key: Buffer, { lock = false } = {}): Promise<Buffer | undefined> {
     permit.checkKey('read', key);
-    return this.open(permit, name).transaction.get(key);
+    return this.open(permit, name).transaction.get(key, { lock: lock && permit.mayClaim({ key, shared: false }) });
   }
 
   put(permit: Permit, name: string, key: Buffer, value: Buffer): void {
@@ -105,6 +113,12 @@ export class ThinTransactions {
   delete(permit: Permit, name: string, key: Buffer): void {
     permit.checkKey('write', key);
     this.open(permit, name).transaction.delete(key);
+  }
+
+  async increment(permit: Permit, name: string, key: Buffer, by: number): Promise<void> {
+    authorizeIncrement(key, permit);
+    await this.parts.router.require('increments-in-transactions', 'an increment in a transaction', {});
+    this.open(permit, name).transaction.increment(key, by);
   }
 
   /**
@@ -150,14 +164,14 @@ export class ThinTransactions {
   }
 
   private async commitNow(permit: Permit, session: Session, footprint: Footprint): Promise<ThinCommit> {
-    const { id, transaction, hold } = session;
-    const [smallest] = footprint.writes;
-    if (smallest === undefined) {
+    const { id, transaction, hold, claims } = session;
+    if (footprint.writes.length === 0) {
+      claims.release();
       hold.release();
       return { commitTs: transaction.readTs, txn: undefined };
     }
-    const txn = { id, anchor: this.anchorOf(smallest) };
-    const attempt = { txn, attempt: 1, priority: transaction.readTs };
+    const txn = { id, anchor: this.parts.routing.shardOf(anchorKeyOf(footprint.writes)) };
+    const attempt = { txn, attempt: 1, priority: hold.ts };
     const commit = async (): Promise<AttemptOutcome> => {
       // The user may have lost a right since the write was buffered.
       permit.checkFootprint(footprint);
@@ -170,18 +184,16 @@ export class ThinTransactions {
       throw session.unknown ?? error;
     });
     hold.release();
+    claims.release(outcome.state === 'committed' ? footprint : undefined);
     if (outcome.state === 'committed') return { commitTs: outcome.commitTs, txn };
     const advice = conflict ? 'begin again' : 'nothing was written';
     throw new SynodError(conflict ? 'conflict' : 'unavailable', `${formatHandle(txn)} aborted: ${reason}; ${advice}`);
   }
 
-  private drop({ id, hold }: Session): void {
+  private drop({ id, hold, claims }: Session): void {
+    claims.release();
     hold.release();
     this.sessions.delete(id);
-  }
-
-  private anchorOf(smallest: Write): number {
-    return this.parts.routing.shardOf(smallest.key);
   }
 
   private open(permit: Permit, name: string): Session {

@@ -27,7 +27,7 @@ class Bench {
     for (const shard of this.cluster.shards) {
       const handle = shard.handle.bind(shard);
       shard.handle = (request) => {
-        if ('attempt' in request && beganBefore(request.attempt.txn, this.horizon, cutoverTs))
+        if ('writes' in request && beganBefore(request.attempt.txn, this.horizon, cutoverTs))
           return { kind: 'conflict', reason: 'too old', final: false };
         if ('txn' in request && beganBefore(request.txn, this.horizon, cutoverTs))
           throw new SynodError('expired', 'forgotten');

@@ -59,6 +59,9 @@ export const STORE_VERSIONS = [
       'comparison-after-upgrade',
       'begins-in-current-layout',
       'transaction-aliases',
+      'lists',
+      'increments-in-transactions',
+      'claims',
     ],
   },
 ] as const;

@@ -1,6 +1,7 @@
 import { buffer } from 'node:stream/consumers';
 import { UsageError } from '@synod/service-kit';
 import { Command, InvalidArgumentError } from 'commander';
+import type { Entries, Key, KeyValue } from '@synod/sdk';
 import { SynodError } from '@synod/runtime';
 import { ConditionError } from '../failure';
 import { escapeBytes } from '../format';
@@ -16,6 +17,10 @@ interface WriteOptions extends EndpointOptions {
 interface ScanOptions extends EndpointOptions {
   readonly limit?: number;
   readonly json?: boolean;
+  readonly reverse?: boolean;
+  readonly keysOnly?: boolean;
+  readonly after?: string;
+  readonly printCursor?: boolean;
 }
 
 const VALUE_HELP = 'the value, or - to read it from standard input';
@@ -52,6 +57,10 @@ export function kvCommand(): Command {
     .description('Print all keys with a prefix and their values, in byte order, from one snapshot.')
     .argument('<prefix>')
     .option('--limit <count>', 'maximum number of keys', atLeast(1))
+    .option('--print-cursor', 'if more keys follow, print a cursor to standard error; the default on a terminal')
+    .option('--after <cursor>', 'continue after the page that printed this cursor')
+    .option('--reverse', 'from the last key to the first')
+    .option('--keys-only', 'without the values')
     .option('--json', 'one JSON object for each key, with key and value in base64')
     .action(scan);
   return kv;
@@ -96,18 +105,20 @@ async function append(key: string, value: string, options: WriteOptions): Promis
 }
 
 async function scan(prefix: string, options: ScanOptions): Promise<void> {
-  const most = options.limit ?? Infinity;
+  const { limit, reverse, keysOnly, after, printCursor = process.stderr.isTTY } = options;
   await withClient(options, async (client) => {
-    let count = 0;
-    for await (const entry of client.kv.entries(prefix)) {
-      const [key, value] = [Buffer.from(entry.keyBytes), Buffer.from(entry.bytes)];
-      if (count++ >= most) return;
-      process.stdout.write(
-        options.json === true
-          ? `${JSON.stringify({ key: key.toString('base64'), value: value.toString('base64') })}\n`
-          : `${escapeBytes(key)}\t${escapeBytes(value)}\n`,
+    const entries: Entries<Key & Partial<KeyValue>> = client.kv.entries(prefix, { limit, reverse, keysOnly, after });
+    for await (const { keyBytes, bytes } of entries) {
+      const fields = (bytes === undefined ? [keyBytes] : [keyBytes, bytes]).map((field) => Buffer.from(field));
+      const [key, value] = fields.map((field) =>
+        options.json === true ? field.toString('base64') : escapeBytes(field),
       );
+      const line =
+        options.json === true ? JSON.stringify({ key, value }) : value === undefined ? key : `${key}\t${value}`;
+      process.stdout.write(`${line}\n`);
     }
+    if (printCursor && entries.cursor !== undefined)
+      process.stderr.write(`More keys follow: --after ${entries.cursor}\n`);
   });
 }
 

@@ -11,7 +11,7 @@ export function txnCommand(): Command {
   return withEndpoints(new Command('txn'))
     .summary('Run a script as one transaction.')
     .description(
-      'Run a script as one transaction, and print the values that it gets. Each line has one of the forms get "k", put "k" "v" and del "k". Keys and values are JSON strings.',
+      'Run a script as one transaction, and print the values that it gets. Each line has one of the forms get "k", put "k" "v", del "k" and incr "k" [amount]. Keys and values are JSON strings.',
     )
     .argument('[file]', 'script, or - for standard input', '-')
     .action(async (file: string, options: EndpointOptions) => {
@@ -37,6 +37,9 @@ function run(client: Client, steps: readonly Step[]): Promise<{ key: Buffer; val
           break;
         case 'put':
           transaction.put(step.key, step.value);
+          break;
+        case 'incr':
+          transaction.increment(step.key, step.by);
           break;
         case 'del':
           transaction.delete(step.key);

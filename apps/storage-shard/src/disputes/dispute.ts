@@ -103,7 +103,7 @@ export class Dispute {
   }
 
   /** @throws {SynodError} `disputed` if the attempt has read or wants to write a disputed key */
-  checkWork({ attempt, reads, writes, ranges = [] }: Work<Value>): void {
+  checkWork({ attempt, reads, writes, ranges = [] }: Work<unknown>): void {
     this.checkKeys([...reads, ...writes].map(({ key }) => key));
     for (const { start, end } of ranges) this.checkSpan(start, end);
     this.checkTxn(attempt.txn);

@@ -59,7 +59,11 @@ export class Leadership {
    * @throws {SynodError} `not-leader` if the replica lost leadership in the meantime, even if it has been elected again
    */
   assertStill(term: Term): void {
-    if (!this.leading || this.term !== term) throw this.notLeader();
+    if (!this.isStill(term)) throw this.notLeader();
+  }
+
+  isStill(term: Term): boolean {
+    return this.leading && this.term === term;
   }
 
   /**

@@ -3,6 +3,7 @@ import { mutationBytes, type StorageRequest, type StorageResponse } from '@synod
 import { LOGICAL_BITS } from '@synod/metadata';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
+import type { ShardClaims } from '../claims/shard-claims';
 import type { ShardCommand } from '../state/commands';
 import { keyText } from '../state/key-text';
 import type { SessionRefusal } from '../state/sessions';
@@ -24,6 +25,7 @@ export class ShardMutations {
     private readonly state: ShardStateMachine,
     private readonly sequencer: Sequencer,
     private readonly waits: LockWaits,
+    private readonly claims: ShardClaims,
     private readonly options: ShardHostOptions,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
   ) {
@@ -46,7 +48,8 @@ export class ShardMutations {
 
   private waitAndRun(request: Mutate): Promise<StorageResponse> {
     const keys = request.mutations.map(({ key }) => keyText(key));
-    return request.wait ? this.afterLocks(keys, () => this.run(request, keys)) : this.run(request, keys);
+    if (!request.wait) return this.run(request, keys);
+    return this.claims.betweenTurns(keys, () => this.afterLocks(keys, () => this.run(request, keys)));
   }
 
   /** Waits until the keys are unlocked or the time limit passes, then runs `write`. */
@@ -68,7 +71,7 @@ export class ShardMutations {
       keys,
       timestampCount: mutations.length,
       bytes: mutations.reduce((sum, mutation) => sum + mutationBytes(mutation), 0),
-      stamp: (firstTs) => this.commandOf(request, firstTs),
+      stamp: (firstTs) => this.commandOf(request, keys, firstTs),
     });
     if (result.kind === 'mutated') return result;
     if (result.kind !== 'session-refused') throw new Error(`a mutate was answered as ${result.kind}`);
@@ -76,12 +79,14 @@ export class ShardMutations {
     throw errorOf(result.refusal, request);
   }
 
-  private commandOf(batch: Mutate, firstTs: Timestamp): ShardCommand {
+  private commandOf(batch: Mutate, keys: readonly Key[], firstTs: Timestamp): ShardCommand {
     // A session from the future would still look new after the shard has forgotten it.
     if (batch.session >= firstTs) {
       throw new SynodError('invalid-argument', `session is ${batch.session}: the oracle has only reached ${firstTs}`);
     }
-    return { kind: 'mutate', batch, firstTs, sessionFloor: firstTs - this.retention };
+    // The refusal must be logged: a repeat of the batch has to get the same answer. A later claim leads to a snapshot above `firstTs`.
+    const claimed = this.claims.among(keys);
+    return { kind: 'mutate', batch, firstTs, sessionFloor: firstTs - this.retention, claimed };
   }
 
   /** Waits a limited time for transactions to release these keys. A mutation holds no locks, so its wait cannot cause a deadlock. */

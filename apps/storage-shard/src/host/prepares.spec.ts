@@ -123,6 +123,7 @@ describe('the queue of a contended key', () => {
     expect(await prepare({ txn: 'second', priority: bench.now(), reads })).toEqual({
       kind: 'conflict',
       reason: 'an older write waits for key "0/a"',
+      key: Buffer.from('0/a'),
       final: false,
     });
     await bench.ask(abortOf('first'));

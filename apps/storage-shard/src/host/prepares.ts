@@ -1,8 +1,9 @@
-import type { StorageRequest, StorageResponse } from '@synod/messages';
+import { counterError, type StorageRequest, type StorageResponse } from '@synod/messages';
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import {
   covers,
   isFinal,
+  type Key,
   type PrepareOutcome,
   type Refusal,
   type ShardId,
@@ -11,8 +12,9 @@ import {
   waitOrDie,
   type Work,
 } from '@synod/two-phase-commit';
-import { keyText, printableKey } from '../state/key-text';
-import type { Value } from '../state/row-codec';
+import type { ShardClaims } from '../claims/shard-claims';
+import { keyBytes, keyText, printableKey } from '../state/key-text';
+import type { Update } from '../state/row-codec';
 import type { ShardResult, ShardStateMachine } from '../state/shard-state-machine';
 import type { Place } from './key-queues';
 import type { LazyResolves } from './lazy-resolves';
@@ -34,6 +36,7 @@ export class ShardPrepares {
     private readonly sequencer: Sequencer,
     private readonly flow: WriteFlow,
     private readonly waits: LockWaits,
+    private readonly claims: ShardClaims,
     private readonly resolves: LazyResolves,
     private readonly recovery: Recovery,
     private readonly options: ShardHostOptions,
@@ -75,7 +78,8 @@ export class ShardPrepares {
     for (const range of request.ranges) {
       if (await isUnchanged(this.state.rows, range)) continue;
       this.ports.probes.sometimes('phantom-detected');
-      return conflict(`the range from ${printableKey(keyText(range.start))} has changed since it was read`);
+      const start = keyText(range.start);
+      return conflict(`the range from ${printableKey(start)} has changed since it was read`, start);
     }
     this.leadership.assertStill(term);
     return undefined;
@@ -100,7 +104,7 @@ export class ShardPrepares {
    */
   private async inTurn(
     request: Prepare,
-    work: Work<Value>,
+    work: Work<Update>,
     propose: () => Promise<PrepareOutcome>,
   ): Promise<StorageResponse> {
     const { clock, probes } = this.ports;
@@ -112,16 +116,20 @@ export class ShardPrepares {
         this.state.dispute?.checkWork(work);
         // A refusal or a repeat is answered from the applied state, without a log entry.
         const known = validate(this.state.rows, work);
+        // A vote never waits for a claim: the claim's holder may be reading a key that this attempt has locked elsewhere.
+        const claimed = known === undefined ? this.claims.blocking(work) : undefined;
+        if (claimed !== undefined)
+          return conflict(`an older transaction has claimed key ${printableKey(claimed)}`, claimed);
         const ahead = known === undefined ? queues.ahead(place) : undefined;
         if (ahead !== undefined) {
           if (!request.alone || clock.monotonicUs() >= giveUpUs)
-            return conflict(`an older write waits for key ${printableKey(ahead.key)}`);
+            return conflict(`an older write waits for key ${printableKey(ahead.key)}`, ahead.key);
           probes.sometimes('queued-behind-older');
           queues.enter(place);
           await this.waits.sleep(ahead.place);
           continue;
         }
-        const outcome = known ?? (await propose());
+        const outcome = known ?? (await this.claims.during(work, propose()));
         if (outcome.kind !== 'refused' || clock.monotonicUs() >= giveUpUs) return responseTo(outcome);
         if (!(await this.overcome(outcome.refusal, request, place))) return responseTo(outcome);
       }
@@ -130,7 +138,7 @@ export class ShardPrepares {
     }
   }
 
-  private placeOf({ attempt, reads, writes, ranges = [] }: Work<Value>): Place {
+  private placeOf({ attempt, reads, writes, ranges = [] }: Work<Update>): Place {
     const keys = [...reads, ...writes].map(({ key }) => key);
     const scanned = ranges.flatMap((range) => this.waits.queues.keys().filter((key) => covers(range, key)));
     return { priority: attempt.priority, keys: keys.concat(scanned) };
@@ -140,7 +148,7 @@ export class ShardPrepares {
    * Writes the locks of a transaction attempt to the log. This step needs no timestamp, because the commit timestamp is chosen only after
    * this shard has voted. For the same reason, the step does not have to block concurrent reads.
    */
-  private async lock(work: Work<Value>): Promise<PrepareOutcome> {
+  private async lock(work: Work<Update>): Promise<PrepareOutcome> {
     const result = await new Promise<ShardResult>((resolve, reject) => {
       this.flow.schedule(bytesOf(work), () => this.leadership.propose({ kind: 'prepare', work }).then(resolve, reject));
     });
@@ -148,7 +156,7 @@ export class ShardPrepares {
   }
 
   private async commit(
-    work: Work<Value>,
+    work: Work<Update>,
     afterTs: Timestamp,
     otherShards?: readonly ShardId[],
   ): Promise<PrepareOutcome> {
@@ -160,6 +168,7 @@ export class ShardPrepares {
         // A migrated shard does not know its highest timestamp yet, so also compare with the versions that were read.
         const seenTs = work.reads.reduce((highest, { version }) => (version > highest ? version : highest), afterTs);
         if (commitTs <= seenTs) throw oracleBehind(seenTs); // Invariant `commit-ts-after-votes`.
+        this.claims.stamped(work);
         return { kind: 'commit-one-phase', work, commitTs, ...(otherShards && { otherShards }) };
       },
     });
@@ -190,24 +199,28 @@ export class ShardPrepares {
 
 function outcomeIn(result: ShardResult): PrepareOutcome {
   if (result.kind === 'prepared' || result.kind === 'decided' || result.kind === 'refused') return result;
+  if (result.kind === 'bad-increment') throw counterError(keyBytes(result.key), result.fault);
   throw new Error(`a request for a vote was answered as ${result.kind}`);
 }
 
-function conflict(reason: string): StorageResponse {
-  return { kind: 'conflict', reason, final: false };
+function conflict(reason: string, key: Key): StorageResponse {
+  return { kind: 'conflict', reason, final: false, key: keyBytes(key) };
 }
 
-function bytesOf({ reads, writes }: Work<Value>): number {
+function bytesOf({ reads, writes }: Work<Update>): number {
   const read = reads.reduce((sum, { key }) => sum + key.length, 0);
-  return writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), read);
+  return writes.reduce(
+    (sum, { key, value }) => sum + key.length + (typeof value === 'object' ? value.length : 0),
+    read,
+  );
 }
 
-function workOf({ attempt, reads, ranges, writes }: Prepare): Work<Value> {
+function workOf({ attempt, reads, ranges, writes }: Prepare): Work<Update> {
   return {
     attempt,
     reads: reads.map(({ key, version }) => ({ key: keyText(key), version })),
     ranges: ranges.map(({ start, end }) => ({ start: keyText(start), end: keyText(end) })),
-    writes: writes.map(({ key, value }) => ({ key: keyText(key), value })),
+    writes: writes.map(({ key, value, by }) => ({ key: keyText(key), value: by ?? value })),
   };
 }
 
@@ -217,8 +230,11 @@ function responseTo(outcome: PrepareOutcome): StorageResponse {
       return { kind: 'prepared', prepTs: outcome.prepTs };
     case 'decided':
       return { kind: 'record', record: outcome.record };
-    case 'refused':
-      return { kind: 'conflict', reason: reasonOf(outcome.refusal), final: isFinal(outcome.refusal) };
+    case 'refused': {
+      const { refusal } = outcome;
+      const cause = 'key' in refusal && { key: keyBytes(refusal.key) };
+      return { kind: 'conflict', reason: reasonOf(refusal), final: isFinal(refusal), ...cause };
+    }
   }
 }
 

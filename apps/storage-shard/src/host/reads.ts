@@ -1,6 +1,7 @@
 import {
   isJobRowKey,
   packRows,
+  SCAN_ROWS_MAX,
   type StorageRequest,
   type StorageResponse,
   TRANSACTION_BYTES_MAX,
@@ -8,8 +9,11 @@ import {
 import { type Clock, type Probes, SynodError } from '@synod/runtime';
 import type { ScanPage, Version } from '@synod/store';
 import { type Key, type Lock, type Timestamp } from '@synod/two-phase-commit';
+import type { ShardClaims } from '../claims/shard-claims';
+import type { Dispute } from '../disputes/dispute';
 import { snapshotExpired } from '../forgetting/floor-requests';
 import { keyText, printableKey } from '../state/key-text';
+import type { ShardRowsReader } from '../state/shard-rows';
 import type { ShardStateMachine } from '../state/shard-state-machine';
 import type { Leadership } from './leadership';
 import type { LockWaits } from './lock-waits';
@@ -19,6 +23,20 @@ import type { ReadBudget } from './read-budget';
 import type { Sequencer } from './sequencer';
 
 type Request<K extends StorageRequest['kind']> = StorageRequest & { kind: K };
+
+/** Steps that one shard takes around the read of a page. They run in this order, and from `begin` on again if `finish` returns false. */
+export interface RangeRead {
+  /** Waits until the shard has applied every write that the read must see. */
+  catchUp(): Promise<void>;
+  /** Reports whether this replica has led without a break since the read arrived. */
+  isLed(): boolean;
+  /** Returns the rows. The caller must take its snapshot with no `await` in between. */
+  begin(): ShardRowsReader;
+  /** Checks the part `[from, to)` of the range, which the page covers. Returns false if undecided transactions may change that part. */
+  finish(from: Buffer, to: Buffer | undefined): boolean;
+  /** Waits for the transactions that `finish` has found. */
+  awaitIntents(): Promise<void>;
+}
 
 /**
  * Serves reads on the shard's leader. Invariant `reads-see-stamped-writes`: if a write requested its timestamp before a read arrived, the
@@ -30,6 +48,7 @@ export class ShardReads {
     private readonly leadership: Leadership,
     private readonly sequencer: Sequencer,
     private readonly waits: LockWaits,
+    private readonly claims: ShardClaims,
     private readonly budget: ReadBudget,
     private readonly options: ShardHostOptions,
     private readonly ports: { readonly clock: Clock; readonly probes: Probes },
@@ -61,7 +80,7 @@ export class ShardReads {
     await this.waitForIntents(names, readTs);
     this.state.dispute?.checkKeys(names);
     let bytes = 0;
-    const values: Version[] = [];
+    const values: (Version & { claimed?: true })[] = [];
     for (const key of keys) {
       this.budget.check();
       // Wait only for old versions. Otherwise concurrent reads would each spend a part of the budget, and none would finish.
@@ -75,7 +94,7 @@ export class ShardReads {
       if (bytes > TRANSACTION_BYTES_MAX)
         throw new SynodError('invalid-argument', `keys hold more than ${TRANSACTION_BYTES_MAX} bytes: read fewer`);
       this.checkRetained(readTs);
-      values.push(found);
+      values.push(this.claims.isClaimed(names[values.length] as Key) ? { ...found, claimed: true } : found);
     }
     this.state.dispute?.checkKeys(names);
     return { kind: 'read', values };
@@ -94,7 +113,6 @@ export class ShardReads {
     const stop = end.length === 0 ? undefined : end;
     for (let from = start; ;) {
       const page = await this.page(from, stop, limit, readTs);
-      this.checkRetained(readTs);
       this.budget.check();
       for (const { value } of page.entries) this.budget.spend(value);
       const { entries, resume } = page;
@@ -113,22 +131,57 @@ export class ShardReads {
     return { kind: 'surveyed', pieces };
   }
 
+  /**
+   * Starts the read of a page of `[start, end)`.
+   * @param checkPresent throws if this replica's rows may have been erased
+   * @throws {SynodError} `not-leader`
+   */
+  range(
+    start: Buffer,
+    end: Buffer | undefined,
+    readTs: Timestamp,
+    checkPresent: () => void = () => undefined,
+  ): RangeRead {
+    const term = this.leadership.current();
+    let undecided: Key[] = [];
+    let dispute: Dispute | undefined;
+    return {
+      catchUp: () => this.catchUp((latched) => keysIn(latched, start, end).length > 0),
+      isLed: () => this.leadership.isStill(term),
+      begin: () => {
+        this.leadership.assertStill(term);
+        // List the intents before reading. The page would miss a transaction that commits during the read.
+        undecided = [...this.state.locks.keysWithIntents()].filter((key) => this.intentAtOrBelow(key, readTs));
+        // The page is a snapshot, so a dispute that is settled during the read still counts.
+        ({ dispute } = this.state);
+        return this.state.rows;
+      },
+      finish: (from, to) => {
+        checkPresent();
+        (dispute ?? this.state.dispute)?.checkRange(from, to);
+        this.checkRetained(readTs);
+        // Intents beyond this page do not block it.
+        if (undecided.length > 0) undecided = keysIn(undecided, from, to);
+        return undecided.length === 0;
+      },
+      awaitIntents: () => this.waitForIntents(undecided, readTs),
+    };
+  }
+
   private async page(start: Buffer, end: Buffer | undefined, limit: number, readTs: Timestamp): Promise<ScanPage> {
-    await this.catchUp((latched) => keysIn(latched, start, end).length > 0);
+    const read = this.range(start, end, readTs);
+    await read.catchUp();
     for (;;) {
-      // List the intents before reading. The page would miss a transaction that commits during the read.
-      const undecided = [...this.state.locks.keysWithIntents()].filter((key) => this.intentAtOrBelow(key, readTs));
-      // The page is a snapshot, so a dispute that is settled during the read still counts.
-      const { dispute } = this.state;
-      const page = await this.state.rows.page(start, end, readTs, limit).catch((error: unknown) => {
-        dispute?.checkRange(start, end);
-        throw error;
-      });
-      (dispute ?? this.state.dispute)?.checkRange(start, page.resume ?? end);
-      // Intents beyond this page do not block it.
-      const locked = keysIn(undecided, start, page.resume ?? end);
-      if (locked.length === 0) return page;
-      await this.waitForIntents(locked, readTs);
+      const page = await read
+        .begin()
+        .page(start, end, readTs, limit)
+        .catch((error: unknown) => {
+          // A disputed row may be unreadable.
+          read.finish(start, end);
+          throw error;
+        });
+      if (read.finish(start, page.resume ?? end)) return page;
+      await read.awaitIntents();
     }
   }
 
@@ -196,6 +249,11 @@ function mayCommitBelow(lock: Lock, readTs: Timestamp): boolean {
 function keysIn(keys: Iterable<Key>, start: Buffer, end: Buffer | undefined): Key[] {
   const [from, to] = [keyText(start), end === undefined ? undefined : keyText(end)];
   return [...keys].filter((key) => key >= from && (to === undefined || key < to));
+}
+
+export function checkRowLimit(limit: number): void {
+  if (limit < 1 || limit > SCAN_ROWS_MAX)
+    throw new SynodError('invalid-argument', `limit is ${limit}: 1 to ${SCAN_ROWS_MAX}`);
 }
 
 function inDoubtTooLong(key: Key): SynodError {

@@ -3,12 +3,12 @@ import { unreachable } from '@synod/invariant';
 import {
   checkAttemptNumber,
   checkBatchLength,
+  checkClaims,
   checkHandle,
   checkKey,
   checkMutations,
   checkTimestamp,
   checkTransaction,
-  SCAN_ROWS_MAX,
   type StorageRequest,
   type StorageResponse,
   TRANSACTION_KEYS_MAX,
@@ -24,6 +24,7 @@ import {
   type TxnHandle,
   txnName,
 } from '@synod/two-phase-commit';
+import { ShardClaims } from '../claims/shard-claims';
 import { DisputeKeeper } from '../disputes/dispute-keeper';
 import { KeyExpiry } from '../expiry/key-expiry';
 import { DigestingMachine } from '../health/digesting-machine';
@@ -40,7 +41,7 @@ import { DEFAULT_SHARD_OPTIONS, type ShardHostOptions } from './options';
 import type { ShardRouter, TimestampSource } from './ports';
 import { ShardPrepares } from './prepares';
 import type { ReadBudget } from './read-budget';
-import { ShardReads } from './reads';
+import { checkRowLimit, type RangeRead, ShardReads } from './reads';
 import { Recovery } from './recovery';
 import { ReplicaReads } from './replica-reads';
 import { Sequencer } from './sequencer';
@@ -94,6 +95,7 @@ export class ShardHost {
   private readonly recovery: Recovery;
   private readonly resolves: LazyResolves;
   private readonly waits: LockWaits;
+  private readonly claims: ShardClaims;
   private readonly floors: FloorRequests;
   private readonly reads: ShardReads;
   private readonly mutations: ShardMutations;
@@ -118,12 +120,13 @@ export class ShardHost {
     this.recovery = new Recovery(leadership, inDoubt, router, options, ports);
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     this.waits = new LockWaits(state.locks, leadership, this.recovery, this.resolves, ports.timers, options.waitersMax);
-    const { sequencer, recovery, waits } = this;
+    this.claims = new ShardClaims(state.locks, leadership, this.waits, this.resolves, options, ports);
+    const { sequencer, recovery, waits, claims } = this;
     this.floors = new FloorRequests(state, leadership, timestamps, parts.retentionMs);
     this.collector = new ShardCollector(state, leadership, parts.flow, options, ports);
-    this.reads = new ShardReads(state, leadership, sequencer, waits, parts.readBudget, options, ports);
+    this.reads = new ShardReads(state, leadership, sequencer, waits, claims, parts.readBudget, options, ports);
     this.replicaReads = new ReplicaReads(shard, state, leadership, router, parts.readBudget, ports);
-    this.mutations = new ShardMutations(state, sequencer, waits, options, ports);
+    this.mutations = new ShardMutations(state, sequencer, waits, claims, options, ports);
     this.expiry = new KeyExpiry(state, sequencer, this.mutations, timestamps, ports);
     this.prepares = new ShardPrepares(
       state,
@@ -131,6 +134,7 @@ export class ShardHost {
       sequencer,
       parts.flow,
       waits,
+      claims,
       this.resolves,
       recovery,
       options,
@@ -167,6 +171,7 @@ export class ShardHost {
     // Everything that belongs to the old leadership is invalid now. Waiting requests fail, because another leader may already serve.
     this.sequencer.releaseLatch();
     this.inDoubt.clear();
+    this.claims.clear();
     this.disputes.isComplete = false;
     if (leads) for (const { lock } of this.stateMachine.locks.all()) this.inDoubt.add(lock);
     this.waits.wakeAll();
@@ -193,6 +198,7 @@ export class ShardHost {
       case 'digest':
       case 'expel':
       case 'ping':
+      case 'list':
         throw new Error(`the node answers ${request.kind} itself`);
       case 'show-dispute':
         return { kind: 'dispute', ...(await this.disputes.page(request.start)) };
@@ -239,6 +245,15 @@ export class ShardHost {
           return await this.prepares.prepare(request, otherShards);
         });
       }
+      case 'claim':
+        checkClaims(request);
+        request.claims.forEach(({ key }, index) => this.checkOwn(key, 'claims', index));
+        checkRangeTags(request.claims.flatMap(({ key, end }) => (end === undefined ? [] : { start: key, end })));
+        return { kind: 'claimed', granted: await this.claims.claim(request) };
+      case 'release':
+        this.leadership.current();
+        this.claims.release(request);
+        return { kind: 'released' };
       case 'hold':
         return this.floors.hold(request);
       case 'raise-floor': {
@@ -255,6 +270,14 @@ export class ShardHost {
       default:
         return unreachable(request);
     }
+  }
+
+  /**
+   * Starts this shard's part in a list.
+   * @throws {SynodError} `not-leader`
+   */
+  rangeRead(start: Buffer, end: Buffer | undefined, readTs: Timestamp): RangeRead {
+    return this.reads.range(start, end, readTs, () => this.checkNotRetired());
   }
 
   /**
@@ -333,6 +356,9 @@ export class ShardHost {
     }
     const resolved = this.resolves.resolve(txn, outcome);
     if (!this.waits.isEmpty) this.resolves.flush();
+    // The next transaction takes its snapshot while the outcome is logged.
+    const lock = this.stateMachine.locks.prepared(txn)?.lock;
+    if (lock !== undefined && lock.attempt <= outcome.attempt) this.claims.ended(lock);
     if ((await resolved).kind === 'resolved') return { kind: 'resolved' };
     throw new SynodError(
       'invalid-argument',
@@ -367,6 +393,7 @@ export class ShardHost {
       case 'released':
         this.inDoubt.remove(event.lock.txn);
         this.waits.wake(event.lock);
+        this.claims.ended(event.lock);
         return;
       default:
         unreachable(event);
@@ -389,9 +416,6 @@ export class ShardHost {
     });
   }
 
-  /**
-   * Rejects a transaction whose anchor shard does not exist. No shard could decide the transaction, so its locks would never be released.
-   */
   /** Returns the participants to keep in a decision record; undefined if they are unknown, or if the store version forbids the list. */
   private otherShardsOf(request: StorageRequest & { kind: 'commit-one-phase' }): readonly ShardId[] | undefined {
     const { shard, shardCount, listsParticipants } = this.parts;
@@ -405,6 +429,9 @@ export class ShardHost {
     return listsParticipants() ? otherShards : undefined;
   }
 
+  /**
+   * Rejects a transaction whose anchor shard does not exist. No shard could decide the transaction, so its locks would never be released.
+   */
   private checkAnchorExists(anchor: ShardId): void {
     const { shardCount } = this.parts;
     if (anchor >= shardCount)
@@ -415,9 +442,4 @@ export class ShardHost {
     if (anchor !== this.parts.shard)
       throw new SynodError('invalid-argument', `txn.anchor is ${anchor}: this is shard ${this.parts.shard}`);
   }
-}
-
-function checkRowLimit(limit: number): void {
-  if (limit < 1 || limit > SCAN_ROWS_MAX)
-    throw new SynodError('invalid-argument', `limit is ${limit}: 1 to ${SCAN_ROWS_MAX}`);
 }

@@ -2,7 +2,7 @@ import { unreachable } from '@synod/invariant';
 import type { FloorTarget, Mutation, MutationBatch } from '@synod/messages';
 import { ByteReader, ByteWriter } from '@synod/runtime';
 import type { VersionId } from '@synod/store';
-import type { Decision, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
+import type { Decision, Key, ShardId, Timestamp, TxnHandle, Work } from '@synod/two-phase-commit';
 import type { Hold } from '../forgetting/floor';
 import { keyBytes, keyText } from './key-text';
 import {
@@ -12,13 +12,16 @@ import {
   readHandle,
   readShards,
   readSpans,
+  readUpdate,
   readValue,
   writeAttempt,
   writeDecision,
   writeHandle,
   writeShards,
   writeSpans,
+  writeUpdate,
   writeValue,
+  type Update,
   type Value,
 } from './row-codec';
 
@@ -45,6 +48,8 @@ export type ShardCommand =
       readonly firstTs: Timestamp;
       /** Timestamp below which idle sessions expire. The leader writes this timestamp into the log, so that replicas need no clock. */
       readonly sessionFloor: Timestamp;
+      /** Keys that a transaction has claimed at the leader. Their mutations are answered with `locked`. Needs store version 4. */
+      readonly claimed?: readonly Key[] | undefined;
     }
   /** Deletes those of `keys` that have expired by the timestamp `ts`. */
   | { readonly kind: 'expire'; readonly keys: readonly Buffer[]; readonly ts: Timestamp }
@@ -53,12 +58,12 @@ export type ShardCommand =
   | ({ readonly kind: 'hold' } & Hold)
   | ({ readonly kind: 'raise-floor' } & FloorTarget)
   | ({ readonly kind: 'collect' } & Garbage)
-  | { readonly kind: 'prepare'; readonly work: Work<Value> }
+  | { readonly kind: 'prepare'; readonly work: Work<Update> }
   /** Legacy prepare command, which carries a timestamp from the oracle. Only logs written by earlier releases contain it. */
-  | { readonly kind: 'stamped-prepare'; readonly work: Work<Value>; readonly prepTs: Timestamp }
+  | { readonly kind: 'stamped-prepare'; readonly work: Work<Update>; readonly prepTs: Timestamp }
   | {
       readonly kind: 'commit-one-phase';
-      readonly work: Work<Value>;
+      readonly work: Work<Update>;
       readonly commitTs: Timestamp;
       /** All participants except the anchor. Absent before store version 4. */
       readonly otherShards?: readonly ShardId[];
@@ -91,6 +96,8 @@ const OWNED_MUTATE_KIND = 11;
 const CUTOVER_KIND = 24;
 /** Tag of a `commit-one-phase` command whose last field lists the other participants (store version 4). */
 const LISTED_COMMIT_KIND = 31;
+/** Tag of the list of claimed keys, which precedes an encoded `mutate` command (store version 4). */
+const CLAIMED_KIND = 40;
 /** Tag of the digest command, which changes no row. `DigestingMachine` handles the command. */
 export const DIGEST_KIND = 19;
 /** Type bytes of the commands in the log format of release 0.1. */
@@ -119,10 +126,26 @@ export function isResolve(command: Uint8Array): boolean {
 
 /** Returns the part of an encoded `mutate` command that contains the mutations. */
 export function encodedMutationsOf(command: Uint8Array): Uint8Array {
-  return command.subarray(MUTATIONS_OFFSET);
+  const listBytes =
+    command[0] === CLAIMED_KIND
+      ? encodeClaimed(readClaimed(new ByteReader(command.subarray(1), 'shard command'))).length
+      : 0;
+  return command.subarray(listBytes + MUTATIONS_OFFSET);
+}
+
+function encodeClaimed(keys: readonly Key[]): Buffer {
+  const to = new ByteWriter().byte(CLAIMED_KIND).varint(keys.length);
+  for (const key of keys) to.blob(keyBytes(key));
+  return to.finish();
+}
+
+function readClaimed(from: ByteReader): Key[] {
+  return Array.from({ length: from.varint() }, () => keyText(from.blob()));
 }
 
 export function encodeCommand(command: ShardCommand): Buffer {
+  if (command.kind === 'mutate' && command.claimed !== undefined)
+    return Buffer.concat([encodeClaimed(command.claimed), encodeCommand({ ...command, claimed: undefined })]);
   const to = new ByteWriter().byte(tagOf(command));
   switch (command.kind) {
     case 'mutate': {
@@ -204,6 +227,11 @@ function readCommand(from: ByteReader): ShardCommand {
       for (let left = from.varint(); left > 0; left--) mutations.push(readMutation(from));
       const owner = kind === OWNED_MUTATE_KIND ? from.int64() : undefined;
       return { kind: 'mutate', batch: { session, owner, sequence, mutations }, firstTs, sessionFloor };
+    }
+    case CLAIMED_KIND: {
+      const [claimed, command] = [readClaimed(from), readCommand(from)];
+      if (command.kind !== 'mutate') throw laterRelease('shard command', kind);
+      return { ...command, claimed };
     }
     case KIND.expire: {
       const ts = from.int64();
@@ -308,18 +336,18 @@ function readVersionId(from: ByteReader): VersionId {
   return { key, version, kind };
 }
 
-function writeWork(to: ByteWriter, work: Work<Value>): void {
+function writeWork(to: ByteWriter, work: Work<Update>): void {
   writeAttempt(to, work.attempt);
   to.uint32(work.reads.length);
   for (const { key, version } of work.reads) to.uint16(key.length).raw(keyBytes(key)).int64(version);
   to.uint32(work.writes.length);
-  for (const { key, value } of work.writes) writeValue(to.uint16(key.length).raw(keyBytes(key)), value);
+  for (const { key, value } of work.writes) writeUpdate(to.uint16(key.length).raw(keyBytes(key)), value);
 }
 
-function readWork(from: ByteReader): Work<Value> {
+function readWork(from: ByteReader): Work<Update> {
   const attempt = readAttempt(from);
   const key = (): string => keyText(from.raw(from.uint16()));
   const reads = Array.from({ length: from.uint32() }, () => ({ key: key(), version: from.int64() }));
-  const writes = Array.from({ length: from.uint32() }, () => ({ key: key(), value: readValue(from) }));
+  const writes = Array.from({ length: from.uint32() }, () => ({ key: key(), value: readUpdate(from) }));
   return { attempt, reads, writes };
 }

@@ -1,4 +1,4 @@
-import { type Mutation, type MutationResult, VALUE_BYTES_MAX } from '@synod/messages';
+import { addToCounter, type Mutation, type MutationResult, VALUE_BYTES_MAX } from '@synod/messages';
 import { LOGICAL_BITS } from '@synod/metadata';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import { keyText } from './key-text';
@@ -11,7 +11,6 @@ import type { ShardRowsWriter } from './shard-rows';
  * whole value before it rewrites the value.
  */
 const READ_BYTES_MAX = 4 << 20;
-const INTEGER = /^(0|-?[1-9]\d*)$/;
 const WRITTEN: MutationResult = { outcome: 'written', number: 0 };
 
 interface KeyState {
@@ -26,6 +25,7 @@ interface Evaluated extends KeyState {
 
 /**
  * Applies mutations in order, each at its own timestamp. Later mutations see earlier writes. Puts are blind writes.
+ * @param claimed keys to treat as locked
  * @returns one result per executed mutation; never empty
  */
 export function mutate(
@@ -33,6 +33,7 @@ export function mutate(
   locks: LockTable,
   mutations: readonly Mutation[],
   firstTs: Timestamp,
+  claimed?: ReadonlySet<Key>,
 ): MutationResult[] {
   const results: MutationResult[] = [];
   // Values that this batch has read and updated. Many increments of one key need only one read.
@@ -40,6 +41,7 @@ export function mutate(
   let readBytes = 0;
   const run = (mutation: Mutation, ts: Timestamp): Evaluated => {
     if (!locks.isEmpty && locks.blocksWrite(keyText(mutation.key)) !== undefined) return refused('locked', undefined);
+    if (claimed?.has(keyText(mutation.key))) return refused('locked', undefined);
     if (mutation.kind === 'put') {
       if (current.size > 0) current.delete(keyText(mutation.key));
       return { result: WRITTEN, value: mutation.value, deadline: deadlineOf(mutation, ts) };
@@ -78,10 +80,8 @@ function evaluate(mutation: Exclude<Mutation, { kind: 'put' }>, before: Value): 
       return matches ? { result: WRITTEN, value } : refused('mismatch', before);
     }
     case 'increment': {
-      const text = before?.toString('latin1') ?? '0';
-      if (!INTEGER.test(text)) return refused('not-an-integer', before);
-      const number = Number(text) + mutation.by;
-      if (!Number.isSafeInteger(Number(text)) || !Number.isSafeInteger(number)) return refused('too-large', before);
+      const number = addToCounter(before, mutation.by);
+      if (typeof number === 'string') return refused(number, before);
       return { result: { outcome: 'written', number }, value: Buffer.from(String(number), 'latin1') };
     }
     case 'append': {

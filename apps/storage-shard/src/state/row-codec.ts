@@ -17,6 +17,8 @@ import type { Session } from './sessions';
 const TXN_ID_BYTES = 16;
 /** Flag bit indicating that an encoded mutation result includes a numeric value. */
 const HAS_NUMBER = 0x80;
+/** Tag of an increment, in the place of a value's tag. */
+const INCREMENT_KIND = 2;
 
 /** Watermark timestamps of a shard. They never decrease. */
 export interface Watermarks {
@@ -26,6 +28,9 @@ export interface Watermarks {
 
 /** Value that a transaction writes; undefined deletes the key. */
 export type Value = Buffer | undefined;
+
+/** Change that a transaction makes to a key: a new value, or a number to add to the key's integer. */
+export type Update = Value | number;
 
 /** Transaction decision record, as stored by the anchor shard. */
 export interface StoredDecision {
@@ -96,10 +101,24 @@ export function writeValue(to: ByteWriter, value: Value): void {
 }
 
 export function readValue(from: ByteReader): Value {
-  const kind = from.byte();
+  return readValueOfKind(from, from.byte());
+}
+
+function readValueOfKind(from: ByteReader, kind: number): Value {
   if (kind === 0) return undefined;
   if (kind === 1) return from.raw(from.uint32());
   throw laterRelease('value', kind);
+}
+
+/** Encodes a value as `writeValue` does. An increment needs store version 4. */
+export function writeUpdate(to: ByteWriter, update: Update): void {
+  if (typeof update === 'number') to.byte(INCREMENT_KIND).int64(BigInt(update));
+  else writeValue(to, update);
+}
+
+export function readUpdate(from: ByteReader): Update {
+  const kind = from.byte();
+  return kind === INCREMENT_KIND ? Number(from.int64()) : readValueOfKind(from, kind);
 }
 
 function writeLock(to: ByteWriter, lock: Lock): void {
@@ -111,16 +130,18 @@ function readLock(from: ByteReader): Lock {
   return { ...readAttempt(from), prepTs: from.int64() };
 }
 
-export function encodeIntent(lock: Lock, value: Value): Buffer {
+/** @param deadline expiry timestamp of the value; needs store version 4 */
+export function encodeIntent(lock: Lock, value: Value, deadline?: Timestamp): Buffer {
   const to = new ByteWriter();
   writeLock(to, lock);
   writeValue(to, value);
+  if (deadline !== undefined) to.int64(deadline);
   return to.finish();
 }
 
-export function decodeIntent(row: Uint8Array): { lock: Lock; value: Value } {
+export function decodeIntent(row: Uint8Array): { lock: Lock; value: Value; deadline: Timestamp | undefined } {
   const from = new ByteReader(row, 'write intent');
-  const intent = { lock: readLock(from), value: readValue(from) };
+  const intent = { lock: readLock(from), value: readValue(from), deadline: from.isAtEnd ? undefined : from.int64() };
   from.end();
   return intent;
 }

@@ -1,6 +1,8 @@
 import { invariant } from '@synod/invariant';
 import {
   type GarbagePage,
+  mergedPage,
+  type MergedPageOptions,
   type Piece,
   type ScanPage,
   type SurveyOptions,
@@ -262,6 +264,12 @@ export class ShardRowsReader extends ShardRows {
     return this.keys.versions.page(this.store, { start, end, timestamp: ts, limit, bytesMax: PAGE_BYTES_MAX });
   }
 
+  /** Returns a page of the keys of this shard and of other shards in the same store, merged into one order. */
+  pageWith(others: readonly ShardRowsReader[], options: Omit<MergedPageOptions, 'bytesMax'>): Promise<ScanPage> {
+    const sources = [this, ...others].map(({ keys }) => keys.versions);
+    return mergedPage(this.store, sources, { ...options, bytesMax: PAGE_BYTES_MAX });
+  }
+
   /** Divides a key range into pieces of similar size. */
   survey(options: SurveyOptions): Promise<Piece[]> {
     return this.keys.versions.survey(this.store, options);
@@ -326,8 +334,8 @@ export class ShardRowsWriter extends ShardRows {
     super(transaction, keys, memory);
   }
 
-  putIntent(key: Key, lock: Lock, value: Value): void {
-    this.transaction.put(this.keys.intent(key), encodeIntent(lock, value));
+  putIntent(key: Key, lock: Lock, value: Value, deadline?: Timestamp): void {
+    this.transaction.put(this.keys.intent(key), encodeIntent(lock, value, deadline));
   }
 
   dropIntent(key: Key): void {
@@ -365,7 +373,8 @@ export class ShardRowsWriter extends ShardRows {
     const intent = this.transaction.get(this.keys.intent(key));
     invariant(intent !== undefined, 'prepared-keeps-its-intents');
     this.dropIntent(key);
-    this.putVersion(keyBytes(key), commitTs, decodeIntent(intent).value);
+    const { value, deadline } = decodeIntent(intent);
+    this.putVersion(keyBytes(key), commitTs, value, deadline);
   }
 
   putVersion(key: Uint8Array, commitTs: Timestamp, value: Value, deadline?: Timestamp): void {

@@ -32,10 +32,11 @@ import {
   type RowWrite,
   type ShardCommand,
 } from './commands';
+import { type BadIncrement, evaluateIncrements, type Stored } from './increments';
 import { keyBytes, keyText } from './key-text';
 import type { Prepared } from './lock-table';
 import { mutate } from './mutate';
-import { decodePrepared, decodeSession, type Value } from './row-codec';
+import { decodePrepared, decodeSession } from './row-codec';
 import { type Session, type SessionRefusal, Sessions } from './sessions';
 import { RowKeys, ROWS, ShardMemory, ShardRowsReader, ShardRowsWriter } from './shard-rows';
 
@@ -45,6 +46,7 @@ const COLLECTED_SESSIONS_MAX = 1_024;
 /** Result of applying a command. The proposer of the command receives it. */
 export type ShardResult =
   | PrepareOutcome
+  | BadIncrement
   | { readonly kind: 'digesting' }
   /** Result of a `decide` command: the decision that the shard has stored. */
   | { readonly kind: 'record'; readonly record: Decision }
@@ -164,25 +166,34 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
       case 'stamped-prepare': {
         const prepTs = command.kind === 'prepare' ? this.highest : command.prepTs;
         const { outcome, changes } = prepare(rows, command.work, prepTs);
-        this.change(rows, changes, []);
+        const evaluated = evaluateIncrements(rows, changes);
+        if (!Array.isArray(evaluated)) return evaluated;
+        this.change(rows, evaluated, []);
         return outcome;
       }
       case 'commit-one-phase': {
         const { outcome, changes } = commitOnePhase(rows, command.work, command.commitTs);
-        this.change(rows, changes, command.otherShards ?? [this.shard]);
-        return outcome;
+        const evaluated = evaluateIncrements(rows, changes);
+        if (Array.isArray(evaluated)) {
+          this.change(rows, evaluated, command.otherShards ?? [this.shard]);
+          return outcome;
+        }
+        // Invariant `unlogged-refusal-is-final`: a late copy of the request must not commit after the key has become a counter.
+        const { txn, attempt } = command.work.attempt;
+        this.change(rows, decide<Stored>(rows, this.shard, txn, { state: 'aborted', attempt }, []).changes, []);
+        return evaluated;
       }
       case 'decide': {
         const { txn, proposal, participants } = command;
         if (this.isForgotten(txn)) return { kind: 'forgotten' };
-        const { outcome, changes } = decide<Value>(rows, this.shard, txn, proposal, participants);
+        const { outcome, changes } = decide<Stored>(rows, this.shard, txn, proposal, participants);
         this.change(rows, changes, participants);
         return { kind: 'record', record: outcome };
       }
       case 'resolve':
         if (this.isForgotten(command.txn)) return { kind: 'resolved' };
         if (contradicts(rows.participation(command.txn), command.outcome)) return { kind: 'contradicted' };
-        this.change(rows, resolve<Value>(rows, command.txn, command.outcome), []);
+        this.change(rows, resolve<Stored>(rows, command.txn, command.outcome), []);
         return { kind: 'resolved' };
       case 'hold':
         rows.putLimits(withHold(this.limits, { readTs: command.readTs, untilTs: command.untilTs }));
@@ -260,7 +271,8 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
     for (const expired of this.sessions.collect(sessionFloor)) rows.dropSession(expired);
     let session = this.sessions.admit({ id, owner }, sequence, checksum, mutations.length);
     if (session === 'new') {
-      session = { id, owner, sequence, checksum, firstTs, results: mutate(rows, this.locks, mutations, firstTs) };
+      const results = mutate(rows, this.locks, mutations, firstTs, command.claimed && new Set(command.claimed));
+      session = { id, owner, sequence, checksum, firstTs, results };
       this.sessions.record(session);
       rows.putSession(session);
     }
@@ -323,7 +335,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
   }
 
   /** Writes the changes that a step of two-phase commit has produced. */
-  private change(rows: ShardRowsWriter, changes: readonly Change<Value>[], participants: readonly ShardId[]): void {
+  private change(rows: ShardRowsWriter, changes: readonly Change<Stored>[], participants: readonly ShardId[]): void {
     for (const change of changes) {
       switch (change.kind) {
         case 'participation':
@@ -334,7 +346,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
           rows.putDecision(change.txn, { record: change.record, participants });
           break;
         case 'put-intent':
-          rows.putIntent(change.key, change.lock, change.value);
+          rows.putIntent(change.key, change.lock, change.value.value, change.value.deadline);
           break;
         case 'drop-intent':
           rows.dropIntent(change.key);
@@ -343,7 +355,7 @@ export class ShardStateMachine implements StateMachine<ShardResult> {
           rows.commitIntent(change.key, change.commitTs);
           break;
         case 'put-version':
-          rows.putVersion(keyBytes(change.key), change.commitTs, change.value);
+          rows.putVersion(keyBytes(change.key), change.commitTs, change.value.value, change.value.deadline);
           break;
         default:
           unreachable(change);

@@ -28,7 +28,7 @@ export interface TxnHandle {
   readonly id: TxnId;
   /**
    * Anchor shard, which stores the transaction's only decision record (invariant `one-record-per-transaction`). The first commit attempt
-   * picks the shard of its smallest written key. Later attempts keep the same anchor.
+   * picks the shard of a key that it writes. Later attempts keep the same anchor.
    */
   readonly anchor: ShardId;
 }

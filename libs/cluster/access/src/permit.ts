@@ -1,4 +1,4 @@
-import { type Footprint, isJobRowKey, jobRowKey } from '@synod/messages';
+import { type Claim, type Footprint, isJobRowKey, jobRowKey } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { TxnHandle } from '@synod/two-phase-commit';
 import { ownedTxnId } from './ownership';
@@ -53,7 +53,18 @@ export class Permit {
     if (this.user === undefined) return;
     for (const { key } of reads) this.checkKey('read', key);
     for (const { start, end } of ranges) this.checkScan(start, end);
-    for (const { key } of writes) this.checkKey('write', key);
+    for (const { key, by } of writes) {
+      this.checkKey('write', key);
+      // A failed increment reveals something about the value.
+      if (by !== undefined) this.checkKey('read', key);
+    }
+  }
+
+  /** Reports whether the user may write every key of a claim. Other claims would let a reader hold up writers. */
+  mayClaim({ key, end }: Claim): boolean {
+    if (this.user === undefined) return true;
+    const rights = isJobRowKey(key) ? this.jobRights() : this.user.rights;
+    return end === undefined ? rights.allows('write', key) : rights.allowsScan(key, end, 'write');
   }
 
   /**

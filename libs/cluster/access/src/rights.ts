@@ -85,9 +85,9 @@ export class Rights {
     return this.prefixes[use].length > 0;
   }
 
-  /** Reports whether the range `[start, end)` lies within one readable prefix. An empty `end` means that the range has no end. */
-  allowsScan(start: Uint8Array, end: Uint8Array): boolean {
-    return this.prefixes.read.some((prefix) => {
+  /** Reports whether the range `[start, end)` lies within one prefix that allows `use`. An empty `end` means that the range has no end. */
+  allowsScan(start: Uint8Array, end: Uint8Array, use: KeyUse = 'read'): boolean {
+    return this.prefixes[use].some((prefix) => {
       if (!startsWith(start, prefix)) return false;
       const limit = prefixEnd(prefix);
       return limit === undefined || (end.length > 0 && compareBytes(end, limit) <= 0);

@@ -58,6 +58,8 @@ const SYNONYMS = new Map([
     (it) => [it, 'ttlMs'] as const,
   ),
   ['deadline', 'timeoutMs'],
+  ...['cursor', 'startafter'].map((it) => [it, 'after'] as const),
+  ...['desc', 'descending'].map((it) => [it, 'reverse'] as const),
   ['abortsignal', 'signal'],
   ['maxattempt', 'attemptsMax'],
   ...['host', 'url', 'address'].map((it) => [it, 'endpoints'] as const),

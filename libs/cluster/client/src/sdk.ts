@@ -3,12 +3,22 @@ export { connect } from './connect';
 export { SynodError, type ErrorKind } from '@synod/runtime';
 export type { Bytes, CallOptions } from './api/options';
 export type { ClientMetrics, ClusterStatus, ConnectOptions, NodeStatus, Synod } from './api/synod';
-export type { GetOptions, KeyRange, KeyValue, KeyValues, WriteOptions } from './api/key-values';
+export type {
+  Entries,
+  GetOptions,
+  Key,
+  KeyRange,
+  KeyValue,
+  KeyValues,
+  ListOptions,
+  WriteOptions,
+} from './api/key-values';
 export type {
   Condition,
   OneShot,
   OneShotResult,
   Operation,
+  ReadOptions,
   Snapshot,
   SnapshotOptions,
   Transaction,

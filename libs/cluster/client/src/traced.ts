@@ -1,7 +1,9 @@
 import { failureName, type Span } from '@synod/runtime';
 import { hasApplicationProvider, openTracing, type Tracing } from '@synod/tracing';
-import type { KeyValue } from './api/key-values';
+import type { KeyRange, KeyValue, ListOptions } from './api/key-values';
+import type { Bytes } from './api/options';
 import type { Synod } from './api/synod';
+import { withCursor } from './store/entries';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
@@ -55,7 +57,10 @@ export function traced(synod: Synod, tracing: Tracing): Synod {
     ...methods('', synod, ['transaction', 'snapshot', 'execute', 'status']),
     kv: {
       ...methods('kv.', synod.kv),
-      entries: (...args) => entries(synod.kv.entries(...args)[Symbol.asyncIterator]()),
+      entries: (range?: KeyRange | Bytes, options?: ListOptions) => {
+        const plain = synod.kv.entries(range, options as undefined);
+        return withCursor(entries(plain[Symbol.asyncIterator]()), () => plain.cursor);
+      },
     },
     locks: methods('locks.', synod.locks),
     coordination: methods('coordination.', synod.coordination),

@@ -17,11 +17,13 @@ export { noSpace } from './no-space';
 export type { Bytes } from './limits';
 export { DirectClient, type Mutated } from './key-value/direct-client';
 export { RecentReader } from './key-value/recent-reader';
+export { cursorAfter, keyOfCursor, type ListOrder } from './key-value/cursor';
 export { scanShards } from './key-value/scan';
 export {
   checkRangeTags,
   checkScanBounds,
   limitOf,
+  rangeAfter,
   rangeOf,
   type RangeOptions,
   type ScanRange,
@@ -31,6 +33,12 @@ export {
 export { SnapshotReader, type VersionedValue } from './transactions/snapshot-reader';
 export { BufferedTransaction, type Transaction } from './transactions/transaction';
 export { type Condition, oneShot, type OneShot, type Operation } from './transactions/one-shot';
-export { type Committed, TransactionClient, type TransactionOptions } from './transactions/transaction-client';
+export { TransactionClaims } from './transactions/transaction-claims';
+export {
+  anchorKeyOf,
+  type Committed,
+  TransactionClient,
+  type TransactionOptions,
+} from './transactions/transaction-client';
 export type { AttemptOutcome } from './transactions/committer';
 export { formatHandle, OutcomeUnknownError, parseHandle } from './transactions/outcome-unknown-error';

@@ -44,12 +44,16 @@ export interface PageOptions {
   readonly limit: number;
   /** Timestamp at which to read; by default the present. */
   readonly readTs?: Timestamp | undefined;
+  /** Whether to read from the last key to the first. */
+  readonly reverse?: boolean | undefined;
+  /** Whether the values may be left out. */
+  readonly keysOnly?: boolean | undefined;
   /** Returns the call that fetches the next page. */
   readonly nextCall?: () => Call;
 }
 
 export interface ScanPage {
-  /** Rows, sorted by key in byte order. */
+  /** Rows in the order of the scan. */
   readonly rows: readonly Row[];
   readonly more: boolean;
   readonly readTs: Timestamp;
@@ -98,12 +102,18 @@ export class StoreClient<C extends Coordination = Coordination> {
   /** Yields the pages of a key range from one snapshot. Protects the snapshot from garbage collection until the iteration ends or aborts. */
   async *pages(
     range: ScanRange,
-    { limit, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
+    { limit, reverse, keysOnly, readTs: asked, nextCall = () => UNLIMITED }: PageOptions,
   ): AsyncGenerator<ScanPage> {
     let call = nextCall();
     const { shardCount } = await this.router.ready({ call, timeoutUs: SCAN_TIMEOUT_US });
     const readTs = await readTimestamp(this.timestamps, asked, 'readTs', call);
-    const scan = new MergedScan(this.router, shardCount, range, { limit, readTs, timeoutUs: SCAN_TIMEOUT_US });
+    const scan = new MergedScan(this.router, shardCount, range, {
+      limit,
+      reverse,
+      keysOnly,
+      readTs,
+      timeoutUs: SCAN_TIMEOUT_US,
+    });
     const hold = this.holds.hold(readTs);
     const cancelAbort = onAbort(call.signal, () => hold.release());
     try {

@@ -8,6 +8,7 @@ import type { TimestampRequest, TimestampResponse } from './oracle';
 import type { StorageRequest, StorageResponse } from './storage';
 
 const TS = (1n << 62n) + 5n;
+const KEY = Buffer.from('k');
 const txn = { id: '0123456789abcdef0123456789abcdef', anchor: 63 };
 const attempt = { txn, attempt: 2, priority: TS };
 const committed = { state: 'committed', attempt: 2, commitTs: TS } as const;
@@ -24,6 +25,8 @@ const work = {
   writes: [
     { key: Buffer.from('k'), value: Buffer.alloc(0) },
     { key: Buffer.from('gone'), value: undefined },
+    { key: Buffer.from('counter'), value: undefined, by: -Number.MAX_SAFE_INTEGER },
+    { key: Buffer.from('same'), value: undefined, by: 0 },
   ],
 };
 const error = { kind: 'error', error: { kind: 'not-leader', message: 'ask n2', hint: 'n2:1' } } as const;
@@ -40,6 +43,30 @@ const storageRequests: StorageRequest[] = [
   },
   { kind: 'scan', shard: 1, start: Buffer.from('a'), end: Buffer.from('b'), limit: 10, readTs: TS, packed: true },
   { kind: 'scan', shard: 1, start: Buffer.from('a'), end: Buffer.from('b'), limit: 10, readTs: TS },
+  {
+    kind: 'list',
+    shard: 1,
+    otherShards: [0, 9],
+    start: KEY,
+    end: Buffer.alloc(0),
+    limit: 10,
+    readTs: TS,
+    reverse: true,
+    keysOnly: true,
+  },
+  {
+    kind: 'claim',
+    shard: 1,
+    priority: TS,
+    attempt: 2,
+    claims: [
+      { key: KEY, shared: true },
+      { key: KEY, end: KEY, shared: false },
+    ],
+    leaseMs: 9,
+    wait: true,
+  },
+  { kind: 'release', shard: 1, priority: TS, attempt: 2 },
   { kind: 'prepare', ...work },
   { kind: 'commit-one-phase', afterTs: TS, ...work },
   { kind: 'commit-one-phase', afterTs: TS, otherShards: [0, 9], ...work },
@@ -56,10 +83,23 @@ const storageResponses: StorageResponse[] = [
     kind: 'read',
     values: [
       { value: Buffer.alloc(0), version: TS },
-      { value: undefined, version: 0n },
+      { value: undefined, version: 0n, claimed: true },
     ],
   },
   { kind: 'scan', rows: [{ key: Buffer.from('k'), value: Buffer.from('v'), version: TS }], more: true },
+  {
+    kind: 'listed',
+    rows: [
+      { key: KEY, value: KEY, version: TS, deadline: TS + 1n },
+      { key: KEY, value: Buffer.alloc(0), version: 1n },
+    ],
+    resume: KEY,
+    skippedShards: [0],
+  },
+  { kind: 'listed', rows: [], resume: undefined, skippedShards: [] },
+  { kind: 'claimed', granted: true },
+  { kind: 'released' },
+  { kind: 'conflict', reason: 'k has changed', final: false, key: KEY },
   { kind: 'prepared', prepTs: TS },
   { kind: 'conflict', reason: 'k is locked', final: true },
   { kind: 'record', record: { state: 'none' } },
@@ -82,7 +122,7 @@ const coordinatorRequests: CoordinatorRequest[] = [
 const coordinatorResponses: CoordinatorResponse[] = [
   { kind: 'begun', readTs: TS },
   { kind: 'outcome', outcome: committed, conflict: false, reason: '' },
-  { kind: 'outcome', outcome: aborted, conflict: true, reason: 'locked' },
+  { kind: 'outcome', outcome: aborted, conflict: true, reason: 'locked', key: KEY },
   error,
 ];
 

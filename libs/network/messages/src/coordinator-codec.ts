@@ -84,7 +84,12 @@ function responseToWire({ id, body }: Numbered<CoordinatorResponse | ErrorRespon
     case 'outcome':
       return {
         id,
-        outcome: { record: recordToWire(body.outcome), conflict: body.conflict, reason: body.reason },
+        outcome: {
+          record: recordToWire(body.outcome),
+          conflict: body.conflict,
+          reason: body.reason,
+          ...(body.key && { key: body.key }),
+        },
       };
     case 'error':
       return { id, error: errorToWire(body.error) };
@@ -96,8 +101,8 @@ function responseFromWire(message: txnV1.Response__Output): CoordinatorResponse 
     case 'begun':
       return { kind: 'begun', readTs: BigInt(required(message.begun, 'begun').readTs) };
     case 'outcome': {
-      const { record, conflict, reason } = required(message.outcome, 'outcome');
-      return { kind: 'outcome', outcome: outcomeFromWire(record), conflict, reason };
+      const { record, conflict, reason, key } = required(message.outcome, 'outcome');
+      return { kind: 'outcome', outcome: outcomeFromWire(record), conflict, reason, ...(key.length > 0 && { key }) };
     }
     case 'error':
       return { kind: 'error', error: errorFromWire(message.error) };

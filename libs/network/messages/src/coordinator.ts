@@ -14,5 +14,12 @@ export type CoordinatorRequest =
 export type CoordinatorResponse =
   | { readonly kind: 'begun'; readonly readTs: Timestamp }
   /** Outcome of a transaction. If `conflict` is true, another transaction caused the abort. The client can then start the next attempt. */
-  | { readonly kind: 'outcome'; readonly outcome: Decision; readonly conflict: boolean; readonly reason: string }
+  | {
+      readonly kind: 'outcome';
+      readonly outcome: Decision;
+      readonly conflict: boolean;
+      readonly reason: string;
+      /** Key that caused the conflict, or the start of the range that did. */
+      readonly key?: Buffer | undefined;
+    }
   | { readonly kind: 'error'; readonly error: RemoteError };

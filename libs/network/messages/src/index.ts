@@ -53,6 +53,9 @@ export {
 // Requests that services send to each other, and their codecs.
 export type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
 export { FLOOR_SHARD, type FloorReport, type FloorTarget } from './storage';
+export type { ListRequest, ListResult } from './list';
+export { checkClaims, type Claim, CLAIM_LEASE_MS_MAX, type Claimant, type ClaimRequest } from './claim';
+export { addToCounter, counterError, type CounterFault } from './counter';
 export { packRows, rowBounds } from './packed-rows';
 export { isJobRowKey, jobRowKey } from './job-rows';
 export type { TimestampRequest, TimestampResponse } from './oracle';

@@ -126,7 +126,8 @@ export function checkTransaction(transaction: Footprint & { readonly attempt: Tx
   reads.forEach(({ version }, index) => checkTimestamp(version, `reads[${index}].version`));
   let bytes = 0;
   for (const { key } of reads) bytes += key.length;
-  writes.forEach(({ key, value }, index) => {
+  writes.forEach(({ key, value, by }, index) => {
+    if (by !== undefined) checkInteger(by, `writes[${index}].increment.by`);
     if (value !== undefined) checkValue(value, `writes[${index}].value`);
     bytes += key.length + (value?.length ?? 0);
   });

@@ -3,7 +3,9 @@ import { required } from './required';
 import type { storageV1 } from './gen/types';
 import { unreachable } from '@synod/invariant';
 import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
+import { claimFromWire, claimToWire } from './claim';
 import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
+import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
 import { wireInt64 } from './wire-int64';
 import type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
@@ -104,6 +106,12 @@ function requestToWire({ id, body }: Numbered<StorageRequest>): storageV1.Reques
       const { shard, start, end, limit, pieceBytes } = body;
       return { id, survey: { shard, start, end, limit, pieceBytes } };
     }
+    case 'list':
+      return { id, list: listToWire(body) };
+    case 'claim':
+      return { id, claim: claimToWire(body) };
+    case 'release':
+      return { id, release: { shard: body.shard, priority: wireInt64(body.priority), attempt: body.attempt } };
     case 'prepare':
       return { id, prepare: workToWire(body) };
     case 'commit-one-phase':
@@ -192,6 +200,14 @@ function requestFromWire(message: storageV1.Request__Output): StorageRequest {
       const survey = required(message.survey, 'survey');
       return { kind: 'survey', ...survey, pieceBytes: Number(survey.pieceBytes) };
     }
+    case 'list':
+      return { kind: 'list', ...listFromWire(required(message.list, 'list')) };
+    case 'claim':
+      return { kind: 'claim', ...claimFromWire(required(message.claim, 'claim')) };
+    case 'release': {
+      const { shard, priority, attempt } = required(message.release, 'release');
+      return { kind: 'release', shard, priority: BigInt(priority), attempt };
+    }
     case 'prepare':
       return { kind: 'prepare', ...workFromWire(required(message.prepare, 'prepare')) };
     case 'commitOnePhase': {
@@ -274,17 +290,30 @@ function responseToWire({ id, body }: Numbered<StorageResponse | ErrorResponse>)
     case 'mutated':
       return { id, mutated: { firstTs: wireInt64(body.firstTs), results: body.results.map(resultToWire) } };
     case 'read':
-      return { id, read: { values: body.values.map(valueToWire) } };
+      return {
+        id,
+        read: {
+          values: body.values.map((found) =>
+            found.claimed ? { ...valueToWire(found), claimed: true } : valueToWire(found),
+          ),
+        },
+      };
     case 'scan':
       return { id, scan: { rows: body.rows.map(rowToWire), more: body.more } };
     case 'packed':
       return { id, packed: { rows: body.rows, ...(body.resume && { resume: body.resume }) } };
     case 'surveyed':
       return { id, surveyed: { pieces: [...body.pieces] } };
+    case 'listed':
+      return { id, listed: listedToWire(body) };
+    case 'claimed':
+      return { id, claimed: { granted: body.granted } };
+    case 'released':
+      return { id, released: {} };
     case 'prepared':
       return { id, prepared: { prepTs: wireInt64(body.prepTs) } };
     case 'conflict':
-      return { id, conflict: { reason: body.reason, final: body.final } };
+      return { id, conflict: { reason: body.reason, final: body.final, ...(body.key && { key: body.key }) } };
     case 'record':
       return { id, record: recordToWire(body.record) };
     case 'resolved':
@@ -353,10 +382,18 @@ function responseBodyFromWire(message: storageV1.Response__Output): StorageRespo
       const { pieces } = required(message.surveyed, 'surveyed');
       return { kind: 'surveyed', pieces: pieces.map(({ start, bytes }) => ({ start, bytes: Number(bytes) })) };
     }
+    case 'listed':
+      return { kind: 'listed', ...listedFromWire(required(message.listed, 'listed')) };
+    case 'claimed':
+      return { kind: 'claimed', granted: required(message.claimed, 'claimed').granted };
+    case 'released':
+      return { kind: 'released' };
     case 'prepared':
       return { kind: 'prepared', prepTs: BigInt(required(message.prepared, 'prepared').prepTs) };
-    case 'conflict':
-      return { kind: 'conflict', ...required(message.conflict, 'conflict') };
+    case 'conflict': {
+      const { reason, final, key } = required(message.conflict, 'conflict');
+      return { kind: 'conflict', reason, final, ...(key.length > 0 && { key }) };
+    }
     case 'record':
       return { kind: 'record', record: recordFromWire(message.record) };
     case 'resolved':
@@ -380,8 +417,9 @@ function newestFromWire(message: storageV1.ReadValue__Output): NewestValue {
   return message.locked ? 'locked' : valueFromWire(message);
 }
 
-function valueFromWire({ value, version }: storageV1.ReadValue__Output): Exclude<NewestValue, 'locked'> {
-  return { value, version: BigInt(version) };
+function valueFromWire({ value, version, claimed }: storageV1.ReadValue__Output): Exclude<NewestValue, 'locked'> {
+  const found = { value, version: BigInt(version) };
+  return claimed ? Object.assign(found, { claimed }) : found;
 }
 
 export function rowToWire({ key, value, version, deadline }: Row): storageV1.Row {

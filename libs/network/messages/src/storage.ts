@@ -1,6 +1,8 @@
 import type { RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, ShardId, Timestamp, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
+import type { Claimant, ClaimRequest } from './claim';
 import type { DisputePage, Ruling, StoredRows } from './dispute';
+import type { ListRequest, ListResult } from './list';
 import type { BatchResult, MutationBatch } from './mutation';
 import type { Footprint } from './transaction';
 
@@ -123,6 +125,11 @@ export type StorageRequest =
       readonly limit: number;
       readonly pieceBytes: number;
     }
+  | ({ readonly kind: 'list' } & ListRequest)
+  /** Queues a transaction for contended keys. */
+  | ({ readonly kind: 'claim' } & ClaimRequest)
+  /** Ends the claims of a transaction's attempts up to the given one. */
+  | ({ readonly kind: 'release'; readonly shard: ShardId } & Claimant)
   /** Phase 1 of two-phase commit at one shard: validates the reads, takes the locks and logs the writes. */
   | ({ readonly kind: 'prepare' } & VoteRequest)
   /**
@@ -175,13 +182,21 @@ export type StorageResponse =
   | ({ readonly kind: 'mutated' } & BatchResult)
   /**
    * Values and versions of the requested keys, in the order of the request. `value` is undefined if the key does not exist. `version` has
-   * the same meaning as in `ReadVersion`.
+   * the same meaning as in `ReadVersion`. `claimed` means that a transaction has its turn at the key.
    */
   | {
       readonly kind: 'read';
-      readonly values: readonly { readonly value: Buffer | undefined; readonly version: Timestamp }[];
+      readonly values: readonly {
+        readonly value: Buffer | undefined;
+        readonly version: Timestamp;
+        readonly claimed?: true;
+      }[];
     }
   | { readonly kind: 'scan'; readonly rows: readonly Row[]; readonly more: boolean }
+  | ({ readonly kind: 'listed' } & ListResult)
+  /** Answer to a `claim`. If `granted` is false, another transaction still holds one of the keys. */
+  | { readonly kind: 'claimed'; readonly granted: boolean }
+  | { readonly kind: 'released' }
   /**
    * Page of a scan in the format of `packRows`. `resume` is the key at which the next page starts. An empty page does not mean that the
    * scan is finished.
@@ -198,9 +213,9 @@ export type StorageResponse =
   | { readonly kind: 'prepared'; readonly prepTs: Timestamp }
   /**
    * Vote of a shard to abort, because a key has changed or is locked. If `final` is false, a duplicate of the same request may still
-   * succeed.
+   * succeed. `key` is the key that caused the conflict, or the start of the range that did.
    */
-  | { readonly kind: 'conflict'; readonly reason: string; readonly final: boolean }
+  | { readonly kind: 'conflict'; readonly reason: string; readonly final: boolean; readonly key?: Buffer }
   /** Current decision record of a transaction. */
   | { readonly kind: 'record'; readonly record: DecisionRecord }
   | { readonly kind: 'resolved' }

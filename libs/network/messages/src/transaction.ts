@@ -7,10 +7,12 @@ export interface ReadVersion {
   readonly version: Timestamp;
 }
 
-/** New value that a transaction writes to a key. If `value` is undefined, the transaction deletes the key. */
+/** Change that a transaction makes to a key. Without `value` and `by`, the transaction deletes the key. */
 export interface Write {
   readonly key: Buffer;
   readonly value: Buffer | undefined;
+  /** Amount to add to the key's integer at the commit. An increment has no `value`. */
+  readonly by?: number;
 }
 
 /** Range of keys that a transaction has scanned. The transaction can commit only if the range still has the same rows. */

@@ -2,7 +2,7 @@ import { required } from './required';
 import type { storageV1 } from './gen/types';
 import type { ErrorKind, Numbered, RemoteError } from '@synod/runtime';
 import type { Decision, DecisionRecord, TxnAttempt, TxnHandle } from '@synod/two-phase-commit';
-import type { Footprint } from './transaction';
+import type { Footprint, Write } from './transaction';
 import { wireInt64 } from './wire-int64';
 
 // The functions in this file convert between domain values and the messages in protos/synod/storage/v1/storage.proto.
@@ -25,8 +25,17 @@ export function footprintToWire({ reads, ranges, writes }: Footprint): Pick<stor
   return {
     reads: reads.map(({ key, version }) => ({ key, version: wireInt64(version) })),
     ranges: ranges.map((range) => ({ ...range, readTs: wireInt64(range.readTs) })),
-    writes: writes.map(({ key, value }) => (value === undefined ? { key } : { key, value })),
+    writes: writes.map(writeToWire),
   };
+}
+
+function writeToWire({ key, value, by }: Write): storageV1.Write {
+  if (by !== undefined) return { increment: { key, by } };
+  return value === undefined ? { key } : { key, value };
+}
+
+function writeFromWire({ key, value, increment }: storageV1.Write__Output): Write {
+  return increment ? { key: increment.key, value: undefined, by: Number(increment.by) } : { key, value };
 }
 
 export function footprintFromWire(message: Pick<storageV1.PrepareRequest__Output, keyof Footprint>): Footprint {
@@ -38,7 +47,7 @@ export function footprintFromWire(message: Pick<storageV1.PrepareRequest__Output
       readTs: BigInt(readTs),
       rowCount,
     })),
-    writes: message.writes.map(({ key, value }) => ({ key, value })),
+    writes: message.writes.map(writeFromWire),
   };
 }
 

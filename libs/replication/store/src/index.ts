@@ -15,3 +15,4 @@ export {
   type Version,
 } from './mvcc/versions';
 export type { Piece } from './mvcc/pieces';
+export { mergedPage, type MergedPageOptions } from './mvcc/merged-page';

@@ -1,10 +1,14 @@
 import type { Bytes, CallOptions } from './options';
 
-/** Key with its value. */
-export interface KeyValue {
+/** Key without its value. */
+export interface Key {
   /** Key as text. Bytes that are not UTF-8 appear as `\uFFFD`; use `keyBytes` for such keys. */
   readonly key: string;
   readonly keyBytes: Uint8Array;
+}
+
+/** Key with its value. */
+export interface KeyValue extends Key {
   /** Value as text. Bytes that are not UTF-8 appear as `\uFFFD`; use `bytes` for such values. */
   readonly value: string;
   readonly bytes: Uint8Array;
@@ -18,6 +22,39 @@ export interface KeyRange {
   readonly start?: Bytes;
   /** Exclusive end of the key range. */
   readonly end?: Bytes;
+}
+
+/** Options that select a page of a range. */
+export interface ListOptions {
+  /** Maximum number of entries; by default all. The store reads about as many keys, whatever the range holds. */
+  readonly limit?: number | undefined;
+  /** Whether to go from the last key to the first. */
+  readonly reverse?: boolean | undefined;
+  /**
+   * `cursor` of the previous page; undefined, null or empty for the first page. Any other text, and a cursor of another range or direction,
+   * fails with `invalid-argument`.
+   */
+  readonly after?: string | null | undefined;
+  /** Whether to leave out the values. */
+  readonly keysOnly?: boolean | undefined;
+}
+
+/**
+ * Entries of a range, to be read once with `for await` or `toArray`.
+ * @example
+ * ```ts
+ * const page = synod.kv.entries({ prefix: 'notes/' }, { limit: 20, reverse: true });
+ * console.log(await page.toArray());
+ * if (page.cursor) console.log(await synod.kv.entries({ prefix: 'notes/' }, { limit: 20, reverse: true, after: page.cursor }).toArray());
+ * ```
+ */
+export interface Entries<T> extends AsyncIterable<T> {
+  /**
+   * Position behind the last entry that was read, for the option `after`; undefined if no entries follow. The text is safe in a URL, works
+   * in any process, and does not expire. It contains the key, unencrypted.
+   */
+  readonly cursor: string | undefined;
+  toArray(): Promise<T[]>;
 }
 
 /** Options for reading one key. */
@@ -106,5 +143,10 @@ export interface KeyValues {
    * wait for further pairs, not the whole iteration.
    * @param range range or prefix; all keys by default
    */
-  entries(range?: KeyRange | Bytes, options?: CallOptions): AsyncIterable<KeyValue>;
+  entries(
+    range?: KeyRange | Bytes,
+    options?: ListOptions & CallOptions & { readonly keysOnly?: false },
+  ): Entries<KeyValue>;
+  /** Yields the keys of a range. With `keysOnly`, their values are not read. */
+  entries(range: KeyRange | Bytes | undefined, options: ListOptions & CallOptions): Entries<Key>;
 }

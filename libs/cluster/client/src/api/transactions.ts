@@ -1,4 +1,4 @@
-import type { KeyRange, KeyValue } from './key-values';
+import type { Entries, Key, KeyRange, KeyValue, ListOptions } from './key-values';
 import type { Bytes, CallOptions } from './options';
 
 /** Read-only view of the store at one moment. After the transaction has ended, all calls fail with `failed-precondition`. */
@@ -16,21 +16,44 @@ export interface Snapshot {
    * The iteration shows the writes that the transaction had made when the iteration began, and none of its later writes.
    * @param range range or prefix; all keys by default
    */
-  entries(range?: KeyRange | Bytes): AsyncIterable<KeyValue>;
+  entries(range?: KeyRange | Bytes, options?: ListOptions & { readonly keysOnly?: false }): Entries<KeyValue>;
+  /** Yields the keys of a range. With `keysOnly`, their values are not read. */
+  entries(range: KeyRange | Bytes | undefined, options: ListOptions): Entries<Key>;
+}
+
+/** Options for reading one key in a transaction. */
+export interface ReadOptions {
+  /**
+   * Whether to wait for a turn at the key, and to keep other writers away until the commit, for about a second at most. The function then
+   * rarely runs twice, even on a popular key. Lock before other reads, and ask for several keys together with `Promise.all`.
+   * The read may move `timestamp` forward, if all earlier reads still hold there.
+   */
+  readonly lock?: boolean | undefined;
 }
 
 /** Running transaction. Reads see one snapshot and the transaction's own writes. The writes take effect together, or not at all. */
 export interface Transaction extends Snapshot {
+  /** Returns a value as text; undefined if the key does not exist. Concurrent reads are batched. */
+  get(key: Bytes, options?: ReadOptions): Promise<string | undefined>;
+  getBytes(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined>;
+  getJson<T = unknown>(key: Bytes, options?: ReadOptions): Promise<T | undefined>;
   /** Buffers a write, which takes effect when the transaction commits. */
   put(key: Bytes, value: Bytes): void;
   putJson(key: Bytes, value: unknown): void;
   /** Deletes a key when the transaction commits. */
   delete(key: Bytes): void;
+  /**
+   * Adds to a counter when the transaction commits. The key is not read, so concurrent increments do not make the function run again.
+   * A missing key counts as 0, and an expiry time stays. If the value or the sum is no safe integer, the transaction fails with
+   * `failed-precondition` and writes nothing.
+   * @param by integer to add, 1 by default; may be negative
+   */
+  increment(key: Bytes, by?: number): void;
 }
 
 /** Options of `Synod.transaction`. */
 export interface TransactionOptions extends CallOptions {
-  /** Maximum number of transaction attempts; 100 by default. */
+  /** Maximum number of runs of the function; 100 by default. */
   readonly attemptsMax?: number;
 }
 
@@ -49,7 +72,10 @@ export type Condition =
 
 /** Read or write of one key in a one-shot transaction. */
 export type Operation =
-  { readonly get: Bytes } | { readonly put: Bytes; readonly value: Bytes } | { readonly delete: Bytes };
+  | ({ readonly get: Bytes } & ReadOptions)
+  | { readonly put: Bytes; readonly value: Bytes }
+  | { readonly delete: Bytes }
+  | { readonly increment: Bytes; readonly by?: number };
 
 /** Transaction described as a plain object, for `Synod.execute`. */
 export interface OneShot {

@@ -63,12 +63,12 @@ export class KeyValueClient {
   }
 
   async scan(options: ScanOptions = {}): Promise<ScanPage> {
-    return this.store.firstPage(rangeOf(options), { limit: limitOf(options), readTs: options.readTs });
+    return this.store.firstPage(rangeOf(options), { ...options, limit: limitOf(options) });
   }
 
   async *rows(options: Omit<ScanOptions, 'limit'> & { readonly pageRows?: number } = {}): AsyncGenerator<Row> {
     const limit = limitOf(options.pageRows === undefined ? {} : { limit: options.pageRows });
-    for await (const { rows } of this.store.pages(rangeOf(options), { limit, readTs: options.readTs })) yield* rows;
+    for await (const { rows } of this.store.pages(rangeOf(options), { ...options, limit })) yield* rows;
   }
 
   private mutate(mutation: Mutation): Promise<Mutated> {

@@ -7,15 +7,17 @@ import { bytesOf, checkFields, invalid } from '../arguments';
 const FIELDS = ['prefix', 'start', 'end', 'signal', 'timeoutMs'];
 
 /** Options that an iteration would ignore with harm: it would yield other rows than the caller expects. */
-export const NOT_FOR_ENTRIES = ['prefix', 'start', 'end', 'at', 'limit', 'reverse', 'after'];
+export const NOT_FOR_ENTRIES = ['prefix', 'start', 'end', 'at'];
+export const LIST_OPTIONS = ['limit', 'reverse', 'after', 'keysOnly'];
 
 /**
  * Copies the range of an iteration at the time of the call. Returns a function that gives the range, or throws `invalid-argument`: an
  * iteration reports its errors when it is awaited. A mistake must never widen the range, because the loop may delete what it gets.
+ * @param options further fields, if the object holds the options too
  */
-export function captureRange(given: unknown = {}): () => ScanRange {
+export function captureRange(given: unknown = {}, options: readonly string[] = []): () => ScanRange {
   try {
-    const range = scanRangeOf(typeof given === 'string' || isUint8Array(given) ? { prefix: given } : given);
+    const range = scanRangeOf(typeof given === 'string' || isUint8Array(given) ? { prefix: given } : given, options);
     return () => range;
   } catch (error) {
     return () => {
@@ -24,8 +26,8 @@ export function captureRange(given: unknown = {}): () => ScanRange {
   }
 }
 
-function scanRangeOf(given: unknown): ScanRange {
-  checkFields(given, 'the range', FIELDS);
+function scanRangeOf(given: unknown, options: readonly string[]): ScanRange {
+  checkFields(given, 'the range', [...FIELDS, ...options]);
   const range = given as KeyRange;
   const bounds: { prefix?: Buffer; start?: Buffer; end?: Buffer } = {};
   for (const name of ['prefix', 'start', 'end'] as const) {

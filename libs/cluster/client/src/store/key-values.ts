@@ -1,11 +1,11 @@
 import { checkTtl, type Mutation } from '@synod/messages';
-import type { Mutated, ScanRange, StoreClient } from '@synod/routing';
-import type { GetOptions, KeyRange, KeyValue, KeyValues, WriteOptions } from '../api/key-values';
+import type { Mutated, StoreClient } from '@synod/routing';
+import type { Entries, GetOptions, KeyRange, KeyValue, KeyValues, ListOptions, WriteOptions } from '../api/key-values';
 import type { Bytes, CallOptions } from '../api/options';
 import { checkInteger } from '../arguments';
 import type { Calls } from '../calls';
-import { captureRange, NOT_FOR_ENTRIES } from './key-range';
-import { asBytes, asJson, asText, entryOf, keyOf, toJson, valueOf } from './values';
+import { entriesOf, type RowSource } from './entries';
+import { asBytes, asJson, asText, keyOf, toJson, valueOf } from './values';
 
 /** Options of other calls that these calls would ignore with harm. */
 const NOT_FOR_GETS = ['at'];
@@ -68,25 +68,18 @@ export class StoredKeyValues implements KeyValues {
     return (await this.mutate(mutation, options)).number;
   }
 
-  entries(range?: KeyRange | Bytes, options?: CallOptions): AsyncGenerator<KeyValue> {
-    const shared = typeof range === 'object' && !ArrayBuffer.isView(range) && (options ?? range) === range;
-    return this.iterate(captureRange(range), shared ? (range as CallOptions) : options, shared ? [] : NOT_FOR_ENTRIES);
-  }
-
-  private async *iterate(
-    range: () => ScanRange,
-    options: CallOptions | undefined,
-    refused: readonly string[],
-  ): AsyncGenerator<KeyValue> {
-    // The time limit applies to each page, because the time between pages is the caller's.
-    const nextCall = () => this.calls.begin(options, refused);
-    for await (const { rows } of this.store.pages(range(), { limit: this.pageRows, nextCall })) {
-      for (const { key, value } of rows) {
-        this.calls.checkOpen();
-        options?.signal?.throwIfAborted();
-        yield entryOf(key, value);
-      }
-    }
+  entries(range?: KeyRange | Bytes, options?: ListOptions & CallOptions): Entries<KeyValue> {
+    const { store, calls, pageRows } = this;
+    const source: RowSource = {
+      pageRows,
+      // The time limit applies to each page, because the time between pages is the caller's.
+      pages: (rest, paging, given) => store.pages(rest, { ...paging, nextCall: () => calls.begin(given) }),
+      check: (given) => {
+        calls.checkOpen();
+        (given as CallOptions | undefined)?.signal?.throwIfAborted();
+      },
+    };
+    return entriesOf(source, range, options);
   }
 
   private async read<T>(

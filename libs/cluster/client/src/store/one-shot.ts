@@ -1,6 +1,8 @@
 import type { Condition, OneShot, Operation } from '../api/transactions';
-import { checkFields, checkObject, invalid, wrong } from '../arguments';
+import { checkFields, checkInteger, checkObject, invalid, wrong } from '../arguments';
 import { keyOf, valueOf } from './values';
+
+const FURTHER_FIELDS = { get: ['lock'], put: ['value'], delete: [], increment: ['by'] } as const;
 
 /**
  * Checks a one-shot transaction, and returns a copy that shares nothing with the caller. Unknown fields are refused, because a misspelt
@@ -34,10 +36,14 @@ function copyCondition(given: unknown, name: string): Condition {
 
 function copyOperation(given: unknown, name: string): Operation {
   checkObject(given, name);
-  const kind = (['get', 'put', 'delete'] as const).find((each) => each in given);
-  if (kind === undefined) throw invalid(`${name} needs one of get, put and delete`);
-  checkFields(given, name, kind === 'put' ? [kind, 'value'] : [kind]);
+  const kind = (['get', 'put', 'delete', 'increment'] as const).find((each) => each in given);
+  if (kind === undefined) throw invalid(`${name} needs one of get, put, delete and increment`);
+  checkFields(given, name, [kind, ...FURTHER_FIELDS[kind]]);
   const key = keyOf(given[kind], `${name}.${kind}`);
   if (kind === 'put') return { put: key, value: valueOf(given['value'], `${name}.value`) };
-  return kind === 'get' ? { get: key } : { delete: key };
+  if (kind === 'delete') return { delete: key };
+  const { by = 1, lock = false } = given;
+  if (typeof lock !== 'boolean') throw wrong(lock, `${name}.lock`, 'true or false');
+  checkInteger(by, `${name}.by`, Number.MIN_SAFE_INTEGER);
+  return kind === 'get' ? { get: key, lock } : { increment: key, by: by as number };
 }

@@ -1,18 +1,25 @@
-import { type BufferedTransaction, oneShot, type ScanRange, type TransactionClient } from '@synod/routing';
+import {
+  type BufferedTransaction,
+  oneShot,
+  type RangeOptions,
+  type ScanRange,
+  type TransactionClient,
+} from '@synod/routing';
 import { SynodError } from '@synod/runtime';
-import type { KeyRange, KeyValue } from '../api/key-values';
+import type { Entries, KeyRange, KeyValue, ListOptions } from '../api/key-values';
 import type { Bytes } from '../api/options';
 import type {
   OneShot,
   OneShotResult,
+  ReadOptions,
   Snapshot,
   SnapshotOptions,
   Transaction,
   TransactionOptions,
 } from '../api/transactions';
-import { checkBigint, checkFunction, checkInteger } from '../arguments';
+import { checkBigint, checkFunction, checkInteger, wrong } from '../arguments';
 import { type Calls, checkOptions } from '../calls';
-import { captureRange, NOT_FOR_ENTRIES } from './key-range';
+import { entriesOf, type RowSource } from './entries';
 import { copyOneShot } from './one-shot';
 import { asBytes, asJson, asText, entryOf, keyOf, toJson, valueOf } from './values';
 
@@ -83,20 +90,20 @@ class OpenTransaction implements Transaction {
     return this.buffered.readTs;
   }
 
-  get(key: Bytes): Promise<string | undefined> {
-    return this.read(key, asText);
+  get(key: Bytes, options?: ReadOptions): Promise<string | undefined> {
+    return this.read(key, options, asText);
   }
 
-  getBytes(key: Bytes): Promise<Uint8Array | undefined> {
-    return this.read(key, asBytes);
+  getBytes(key: Bytes, options?: ReadOptions): Promise<Uint8Array | undefined> {
+    return this.read(key, options, asBytes);
   }
 
-  getJson<T>(key: Bytes): Promise<T | undefined> {
-    return this.read(key, asJson<T>);
+  getJson<T>(key: Bytes, options?: ReadOptions): Promise<T | undefined> {
+    return this.read(key, options, asJson<T>);
   }
 
-  entries(range?: KeyRange | Bytes, options?: unknown): AsyncGenerator<KeyValue> {
-    return this.iterate(captureRange(range), options);
+  entries(range?: KeyRange | Bytes, options?: ListOptions): Entries<KeyValue> {
+    return entriesOf({ pageRows: this.pageRows, pages: (rest, paging) => this.pages(rest, paging) }, range, options);
   }
 
   put(key: Bytes, value: Bytes, options?: unknown): void {
@@ -112,11 +119,23 @@ class OpenTransaction implements Transaction {
     this.buffered.write({ key: keyOf(key), value: undefined });
   }
 
-  private async read<T>(given: Bytes, convert: (key: Buffer, value: Buffer) => T): Promise<T | undefined> {
+  increment(key: Bytes, by = 1, options?: unknown): void {
+    if (options !== undefined) checkOptions(options, NOT_FOR_TRANSACTIONS);
+    checkInteger(by, 'the increment', Number.MIN_SAFE_INTEGER);
+    this.buffered.increment(keyOf(key), by);
+  }
+
+  private async read<T>(
+    given: Bytes,
+    options: unknown,
+    convert: (key: Buffer, value: Buffer) => T,
+  ): Promise<T | undefined> {
     const key = keyOf(given);
+    // `keys.map(tx.get, tx)` passes an index.
+    const reading = readOptionsOf(typeof options === 'number' ? undefined : options);
     this.reading++;
     try {
-      const value = await this.buffered.get(key).catch((error: unknown) => this.readAlone(key, error));
+      const value = await this.buffered.get(key, reading).catch((error: unknown) => this.readAlone(key, error));
       return value && convert(key, value);
     } finally {
       this.reading--;
@@ -131,17 +150,24 @@ class OpenTransaction implements Transaction {
     return value;
   }
 
-  private async *iterate(range: () => ScanRange, options: unknown): AsyncGenerator<KeyValue> {
-    if (options !== undefined) checkOptions(options, NOT_FOR_ENTRIES);
+  private async *pages(range: ScanRange, paging: Parameters<RowSource['pages']>[1]): ReturnType<RowSource['pages']> {
     // Every page shows the same writes. Otherwise a loop would see its own writes only beyond the end of a page.
     const own = this.buffered.writes();
-    let next: ScanRange & { after?: Buffer } = range();
-    for (;;) {
+    for (let next: RangeOptions = { start: range.start, end: range.end, ...paging }; ;) {
       this.reading++;
-      const page = await this.buffered.scan({ ...next, limit: this.pageRows }, own).finally(() => this.reading--);
-      for (const { key, value } of page.rows) yield entryOf(key, value);
-      if (page.after === undefined) return;
-      next = { ...next, after: page.after };
+      const { rows, after } = await this.buffered.scan(next, own).finally(() => this.reading--);
+      yield { rows, more: after !== undefined };
+      if (after === undefined) return;
+      // The transaction may have deleted many rows, so a short page is followed by longer ones.
+      next = { ...next, after, limit: Math.min(2 * (next.limit ?? 1), this.pageRows) };
     }
   }
+}
+
+function readOptionsOf(options: unknown): ReadOptions {
+  if (options === undefined) return {};
+  checkOptions(options, []);
+  const { lock = false } = options;
+  if (typeof lock !== 'boolean') throw wrong(lock, 'lock', 'true or false');
+  return { lock };
 }

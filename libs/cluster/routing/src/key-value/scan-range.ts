@@ -13,6 +13,10 @@ export interface RangeOptions {
   readonly end?: Bytes;
   /** Last key of the previous page. The scan continues after this key. */
   readonly after?: Bytes;
+  /** Whether to read from the last key to the first. */
+  readonly reverse?: boolean;
+  /** Whether the values may be left out. */
+  readonly keysOnly?: boolean;
   /** Maximum number of rows in this page; 1,000 by default, at most 10,000. A page also ends at 8 MiB. */
   readonly limit?: number;
 }
@@ -30,16 +34,26 @@ const LIMIT_DEFAULT = 1_000;
  * Converts the options of a scan into a key range.
  * @throws {SynodError} `invalid-argument` if there is a prefix together with a start or an end, or if a bound is too long
  */
-export function rangeOf({ prefix, start, end, after }: RangeOptions): ScanRange {
+export function rangeOf({ prefix, start, end, after, reverse = false }: RangeOptions): ScanRange {
   if (prefix !== undefined && (start !== undefined || end !== undefined)) {
     throw new SynodError('invalid-argument', 'a scan takes a prefix, or a start and an end, not both');
   }
   const from = Buffer.from(prefix ?? start ?? '');
-  const behind = after === undefined ? from : successor(Buffer.from(after));
   const stop = prefix === undefined ? Buffer.from(end ?? '') : (prefixEnd(Buffer.from(prefix)) ?? Buffer.alloc(0));
-  const range = { start: Buffer.compare(behind, from) > 0 ? behind : from, end: stop };
+  const whole = { start: from, end: stop };
+  const range = after === undefined ? whole : rangeAfter(whole, Buffer.from(after), { reverse });
   checkScanBounds(range);
   return range;
+}
+
+/** Returns the part of a range that follows a key in the direction of the read. */
+export function rangeAfter(
+  { start, end }: ScanRange,
+  key: Buffer,
+  { reverse }: { readonly reverse: boolean },
+): ScanRange {
+  if (reverse) return { start, end: end.length === 0 || key.compare(end) < 0 ? key : end };
+  return { start: key.compare(start) >= 0 ? successor(key) : start, end };
 }
 
 /**

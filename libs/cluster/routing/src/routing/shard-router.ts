@@ -1,6 +1,15 @@
 import { mutationBytes, storageProtocol, type StorageRequest, type StorageResponse } from '@synod/messages';
 import type { ClusterRecord } from '@synod/metadata';
-import { type Call, type Delivery, type ErrorResponse, orWithin, UNLIMITED, waitFor } from '@synod/runtime';
+import {
+  type Call,
+  type Delivery,
+  type ErrorResponse,
+  orWithin,
+  UNLIMITED,
+  type StoreFeature,
+  SynodError,
+  waitFor,
+} from '@synod/runtime';
 import type { ShardId } from '@synod/two-phase-commit';
 import type { ClientPorts } from '../ports';
 import type { Routing } from './routing';
@@ -28,7 +37,7 @@ export class ShardRouter {
 
   constructor(
     private readonly ports: ClientPorts,
-    private readonly routing: Routing,
+    readonly routing: Routing,
   ) {
     this.failover = new FailoverClient<StorageRequest, StorageResponse>(
       ports,
@@ -62,6 +71,29 @@ export class ShardRouter {
     );
   }
 
+  /** Reports whether the cluster has a feature. A negative answer of the cache is checked, because the cache may be stale. */
+  async supports(feature: StoreFeature, options: ShardRequestOptions): Promise<boolean> {
+    const { routing, ports, closed } = this;
+    if (routing.store.supports(feature)) return true;
+    await this.ready(options);
+    return waitFor(
+      { ...ports, closed },
+      this.callOf(options),
+      routing.store.readSupports(feature),
+      'the version of the store',
+    );
+  }
+
+  /**
+   * Checks that the cluster has a feature.
+   * @param name name of the feature in the error message
+   * @throws {SynodError} `failed-precondition` during an upgrade
+   */
+  async require(feature: StoreFeature, name: string, options: ShardRequestOptions): Promise<void> {
+    if (await this.supports(feature, options)) return;
+    throw new SynodError('failed-precondition', `${name} needs a finished upgrade; run "synod upgrade finalize"`);
+  }
+
   /** Signal that aborts in `close`. */
   get closed(): AbortSignal {
     return this.failover.closed;
@@ -92,7 +124,11 @@ function onlyReads(request: StorageRequest): boolean {
     case 'read-index':
     case 'read':
     case 'scan':
+    case 'list':
     case 'survey':
+    // A claim changes no data, so a lost answer leaves no outcome in doubt.
+    case 'claim':
+    case 'release':
     case 'status':
       return true;
     case 'mutate':

@@ -49,6 +49,10 @@ export class ShardDouble {
       case 'hold':
       case 'raise-floor':
         throw new SynodError('unimplemented', 'the double forgets nothing');
+      case 'list':
+      case 'claim':
+      case 'release':
+        throw new SynodError('unimplemented', 'the double has store version 1');
       case 'identify':
         return { kind: 'identity', user: undefined };
       case 'mutate':

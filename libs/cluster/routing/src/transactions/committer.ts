@@ -16,6 +16,8 @@ export interface AttemptOutcome {
   /** Whether the attempt was aborted because of another transaction. */
   readonly conflict: boolean;
   readonly reason: string;
+  /** Key that caused the conflict, or the start of the range that did; undefined if it is unknown. */
+  readonly key?: Buffer | undefined;
 }
 
 /** Time limit for the answer of one coordinator. Coordinators answer a commit within 5 s. */

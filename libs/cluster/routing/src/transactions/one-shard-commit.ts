@@ -19,11 +19,11 @@ export async function commitAtAnchor(
   const answer = await router.request(shard, request, { call });
   if (answer.kind !== 'conflict') return outcomeOf(decisionIn(answer), 'recovery aborted the transaction');
   const proposal = { state: 'aborted', attempt: attempt.attempt } as const;
-  if (answer.final) return outcomeOf(proposal, answer.reason);
+  if (answer.final) return outcomeOf(proposal, answer.reason, answer.key);
   // Invariant `unlogged-refusal-is-final`: a delayed copy of the request could still commit, so the abort needs a record.
   try {
     const decided = await router.request(shard, { kind: 'decide', shard, txn: attempt.txn, proposal }, { call });
-    return outcomeOf(decisionIn(decided), answer.reason);
+    return outcomeOf(decisionIn(decided), answer.reason, answer.key);
   } catch (error) {
     throw error instanceof SynodError ? new SynodError('outcome-unknown', error.message, { cause: error }) : error;
   }
@@ -34,7 +34,7 @@ function decisionIn(answer: StorageAnswer): Decision {
   throw new SynodError('outcome-unknown', `the anchor shard answered a commit with ${answer.kind}`);
 }
 
-function outcomeOf(outcome: Decision, abortReason: string): AttemptOutcome {
+function outcomeOf(outcome: Decision, abortReason: string, key?: Buffer): AttemptOutcome {
   const conflict = outcome.state === 'aborted';
-  return { outcome, conflict, reason: conflict ? abortReason : '' };
+  return { outcome, conflict, reason: conflict ? abortReason : '', ...(conflict && key && { key }) };
 }

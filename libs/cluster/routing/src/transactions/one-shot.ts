@@ -1,4 +1,4 @@
-import { checkKey, checkValue, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '@synod/messages';
+import { checkInteger, checkKey, checkValue, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '@synod/messages';
 import { SynodError } from '@synod/runtime';
 import type { Bytes } from '../limits';
 import type { Transaction } from './transaction';
@@ -7,7 +7,10 @@ export type Condition =
   { readonly key: Bytes; readonly equals: Bytes } | { readonly key: Bytes; readonly exists: boolean };
 
 export type Operation =
-  { readonly get: Bytes } | { readonly put: Bytes; readonly value: Bytes } | { readonly delete: Bytes };
+  | { readonly get: Bytes; readonly lock?: boolean | undefined }
+  | { readonly put: Bytes; readonly value: Bytes }
+  | { readonly delete: Bytes }
+  | { readonly increment: Bytes; readonly by?: number | undefined };
 
 /**
  * Transaction that is described as data, not as a function. It runs the operations in `then` if all conditions are true, and those in
@@ -68,8 +71,9 @@ function holds(condition: Condition, value: Buffer | undefined): boolean {
 }
 
 async function run(transaction: Transaction, operation: Operation): Promise<OneShotResult['gets']> {
-  if ('get' in operation) return [{ key: operation.get, value: await transaction.get(operation.get) }];
+  if ('get' in operation) return [{ key: operation.get, value: await transaction.get(operation.get, operation) }];
   if ('put' in operation) transaction.put(operation.put, operation.value);
+  else if ('increment' in operation) transaction.increment(operation.increment, operation.by ?? 1);
   else transaction.delete(operation.delete);
   return [];
 }
@@ -83,7 +87,11 @@ function checkCondition(condition: Condition, field: string): void {
 function checkOperation(operation: Operation, field: string): void {
   if ('get' in operation) return checkKey(Buffer.from(operation.get), `${field}.get`);
   if ('delete' in operation) return checkKey(Buffer.from(operation.delete), `${field}.delete`);
-  if (!('put' in operation)) throw invalid(`${field} needs one of get, put and delete`);
+  if ('increment' in operation) {
+    checkKey(Buffer.from(operation.increment), `${field}.increment`);
+    return checkInteger(operation.by ?? 1, `${field}.by`);
+  }
+  if (!('put' in operation)) throw invalid(`${field} needs one of get, put, delete and increment`);
   checkKey(Buffer.from(operation.put), `${field}.put`);
   checkValue(Buffer.from(operation.value), `${field}.value`);
 }

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/runtime';
 import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import type { Routing } from '../routing/routing';
 import { scanShards } from '../key-value/scan';
-import type { ScanRange } from '../key-value/scan-range';
+import type { RangeOptions, ScanRange } from '../key-value/scan-range';
 import type { ShardRequestOptions, ShardRouter } from '../routing/shard-router';
 
 /** Value of a key at a timestamp, with the timestamp of its last change. */
@@ -12,6 +12,8 @@ export interface VersionedValue {
   readonly value: Buffer | undefined;
   /** Commit timestamp of the value, or of the deletion; 0 if the key was never written. */
   readonly version: Timestamp;
+  /** True if a transaction has its turn at the key. */
+  readonly claimed?: true;
 }
 
 /** Reads keys from all shards at one timestamp. The result includes every transaction that committed at or below this timestamp. */
@@ -51,7 +53,7 @@ export class SnapshotReader {
     range: ScanRange,
     limit: number,
     readTs: Timestamp,
-    options: ShardRequestOptions,
+    options: ShardRequestOptions & Pick<RangeOptions, 'reverse' | 'keysOnly'>,
   ): Promise<{ rows: Row[]; more: boolean }> {
     const { shardCount } = await this.router.ready(options);
     return scanShards(this.router, shardCount, range, { ...options, limit, readTs });

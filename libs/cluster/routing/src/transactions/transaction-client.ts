@@ -1,6 +1,6 @@
 import { ownedTxnId } from '@synod/access';
 import { invariant } from '@synod/invariant';
-import { checkTransaction, type Footprint, type Write } from '@synod/messages';
+import { checkTransaction, type Claim, type Footprint, type Write } from '@synod/messages';
 import { Backoff, type Call, callWithin, orWithin, SynodError, UNLIMITED, waitFor } from '@synod/runtime';
 import { datedTxnId, type ShardId, type Timestamp, type TxnAttempt, type TxnHandle } from '@synod/two-phase-commit';
 import type { AttemptOutcome, Committer } from './committer';
@@ -14,10 +14,12 @@ import type { SnapshotHold, SnapshotHolds } from '../snapshot-holds';
 import type { SnapshotReader } from './snapshot-reader';
 import type { TimestampClient } from '../timestamp-client';
 import { BufferedTransaction } from './transaction';
+import { TransactionClaims } from './transaction-claims';
+import { contains } from '../key-value/scan-range';
 import { type Cost, Waves } from '../routing/waves';
 
 export interface TransactionOptions {
-  /** Maximum number of attempts; 100 by default. */
+  /** Maximum number of runs of the function; 100 by default. */
   readonly maxAttempts?: number | undefined;
   /** Call that runs the transaction. Its time limit replaces `timeoutUs` and `settleUs`, and also ends the wait for the function. */
   readonly call?: Call;
@@ -27,6 +29,8 @@ export interface TransactionOptions {
   readonly settleUs?: number;
   /** User for whom a coordinator runs the transaction. By default, the transaction belongs to the client's own user. */
   readonly owner?: string | undefined;
+  /** Reports whether `owner` has the right to a claim. */
+  readonly mayClaim?: (claim: Claim) => boolean;
 }
 
 /** Result of a committed transaction. */
@@ -66,13 +70,24 @@ interface Lineage {
   settled: number;
 }
 
+/** Result of one run of a transaction's function. */
+interface Run<T> {
+  readonly value: T;
+  readonly transaction: BufferedTransaction;
+  readonly footprint: Footprint;
+  /** Time that the function took. */
+  readonly workUs: number;
+}
+
+/** Whether a transaction has met contention. Others then wait for it, so it no longer waits for waves. */
+interface Pace {
+  isQueued: boolean;
+}
+
 /** Runs functions as transactions. Retries only if the previous attempt is known to have aborted. */
 export class TransactionClient {
   private readonly waves: Waves;
-  private readonly reader: Pick<SnapshotReader, 'read' | 'scan'> = {
-    read: (...args) => this.paced(() => this.parts.reader.read(...args)),
-    scan: (...args) => this.parts.reader.scan(...args),
-  };
+  /** Number of transactions that have met no contention. */
   private running = 0;
   /** Name of this client's user in a secure cluster. The client fetches the name from a storage node at its first commit. */
   private user: string | undefined;
@@ -101,14 +116,15 @@ export class TransactionClient {
     work: (transaction: BufferedTransaction) => Promise<T>,
     options: TransactionOptions = {},
   ): Promise<Committed<T>> {
+    const pace: Pace = { isQueued: false };
     this.running++;
     try {
       const { call = UNLIMITED, timeoutUs = DEFAULTS.timeoutUs } = options;
       const limited = orWithin(call, this.ports.clock, timeoutUs);
-      const beginTs = await this.nextTimestamp(call);
-      return await this.parts.holds.during(beginTs, (hold) => this.runAttempts(work, options, hold, limited));
+      const beginTs = await this.paced(pace, () => this.parts.timestamps.nextFor(call));
+      return await this.parts.holds.during(beginTs, (hold) => this.runAttempts(work, options, hold, limited, pace));
     } finally {
-      this.running--;
+      this.leaveWaves(pace);
     }
   }
 
@@ -117,9 +133,10 @@ export class TransactionClient {
     options: TransactionOptions,
     hold: SnapshotHold,
     limited: Call,
+    pace: Pace,
   ): Promise<Committed<T>> {
     const { call = UNLIMITED, maxAttempts = DEFAULTS.maxAttempts, settleUs = DEFAULTS.settleUs } = options;
-    const { closed } = this.parts.router;
+    const { routing, router, timestamps } = this.parts;
     const { clock, timers, random } = this.ports;
     const lineage: Lineage = {
       id: datedTxnId(hold.ts, random.bytes(4).toString('hex')),
@@ -128,35 +145,55 @@ export class TransactionClient {
       anchor: undefined,
       settled: 0,
     };
-    const backoff = new Backoff({ clock, timers, random, closed }, CONFLICT_PAUSE_MIN_US, CONFLICT_PAUSE_MAX_US);
-    for (let attempt = 1; ; attempt++) {
-      const readTs = attempt === 1 ? hold.ts : await this.nextTimestamp(call);
-      const { value, footprint } = await this.attempt(work, readTs, call, limited.deadlineUs - clock.monotonicUs());
-      const { writes } = footprint;
-      // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
-      if (writes.length === 0) return { value, ts: readTs, attempts: attempt, settled: lineage.settled };
-
-      if (hold.lost)
-        throw new SynodError(
-          'expired',
-          'the transaction has outlived its snapshot, and nothing was written; run it again',
-        );
-      const named = await this.name(lineage, attempt, writes, limited);
-      checkTransaction({ attempt: named, ...footprint });
-      const settling = (): Call => orWithin(call, clock, settleUs);
-      const ended = await this.paced(() => this.commit(lineage, named, footprint, limited, settling), 'costly');
-      if (ended.outcome.state === 'committed') {
-        // The owner may commit under the same id, so a foreign attempt is bad input and must not stop a coordinator.
-        if (lineage.owner !== undefined && ended.outcome.attempt !== attempt) throw idReused();
-        invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${lineage.id}: ${attempt}`);
-        return { value, ts: ended.outcome.commitTs, attempts: attempt, settled: lineage.settled, txn: named.txn };
+    const waitLimits = (): Call => (this.leaveWaves(pace), limited);
+    const claims = new TransactionClaims({ clock, routing, router, timestamps }, hold.ts, waitLimits, options.mayClaim);
+    const backoff = new Backoff(
+      { clock, timers, random, closed: router.closed },
+      CONFLICT_PAUSE_MIN_US,
+      CONFLICT_PAUSE_MAX_US,
+    );
+    const settling = (): Call => orWithin(call, clock, settleUs);
+    let run: Run<T> | undefined;
+    let committed: Footprint | undefined;
+    try {
+      for (let attempt = 1, runs = 0; ; attempt++) {
+        if (run === undefined) {
+          const readTs = ++runs === 1 ? hold.ts : await timestamps.nextFor(call);
+          run = await this.attempt(work, readTs, call, limited.deadlineUs - clock.monotonicUs(), pace, claims);
+        }
+        const { value, footprint, transaction } = run;
+        const done = { value, attempts: attempt };
+        // All reads come from one snapshot, so a transaction without writes is already serializable and needs no commit.
+        if (footprint.writes.length === 0) return { ...done, ts: transaction.readTs, settled: lineage.settled };
+        if (hold.lost) throw outlived();
+        const named = await this.name(lineage, attempt, footprint.writes, limited);
+        checkTransaction({ attempt: named, ...footprint });
+        // A hopeless commit would cost log entries, and its locks would delay the holders of the claims.
+        const contended = runs === 1 && runs < maxAttempts ? transaction.contendedKey() : undefined;
+        const ended = contended
+          ? withdrawn(attempt, contended)
+          : await this.paced(pace, () => this.commit(lineage, named, footprint, limited, settling), 'costly');
+        if (ended.outcome.state === 'committed') {
+          // The owner may commit under the same id, so a foreign attempt is bad input and must not stop a coordinator.
+          if (lineage.owner !== undefined && ended.outcome.attempt !== attempt) throw idReused();
+          invariant(ended.outcome.attempt === attempt, 'one-attempt-commits', () => `${lineage.id}: ${attempt}`);
+          committed = footprint;
+          return { ...done, ts: ended.outcome.commitTs, settled: lineage.settled, txn: named.txn };
+        }
+        const { key } = ended;
+        const queues = key !== undefined && claims.areSupported;
+        if (queues) claims.learn({ ...run, scanned: transaction.scanned, key, anchor: lineage.anchor });
+        if (!mayCommitAgain(footprint, key)) run = undefined;
+        if (run === undefined && runs >= maxAttempts) throw aborted(ended, attempt);
+        claims.release();
+        this.leaveWaves(pace);
+        // After the first conflict, the queue takes the place of a pause.
+        if (!queues || attempt > 1) await backoff.pause(limited);
+        await claims.queue();
+        if (clock.monotonicUs() >= limited.deadlineUs) throw aborted(ended, attempt);
       }
-      if (attempt >= maxAttempts) throw aborted(ended, attempt);
-      // Paused transactions do not make the client busy. Waves would only slow down the few that hold a contended key.
-      this.running--;
-      await backoff.pause(limited);
-      this.running++;
-      if (clock.monotonicUs() >= limited.deadlineUs) throw aborted(ended, attempt);
+    } finally {
+      claims.release(committed);
     }
   }
 
@@ -171,7 +208,9 @@ export class TransactionClient {
     { call = UNLIMITED, timeoutUs = DEFAULTS.timeoutUs }: Pick<TransactionOptions, 'call' | 'timeoutUs'> = {},
   ): Promise<Committed<T>> {
     const ts = await readTimestamp(this.parts.timestamps, at, 'the read timestamp', call);
-    const { value, footprint } = await this.parts.holds.during(ts, () => this.attempt(work, ts, call, timeoutUs));
+    const { value, footprint } = await this.parts.holds.during(ts, () =>
+      this.attempt(work, ts, call, timeoutUs, { isQueued: false }),
+    );
     if (footprint.writes.length === 0) return { value, ts, attempts: 1, settled: 0 };
     throw new SynodError('failed-precondition', 'a read-only transaction cannot write; nothing was written');
   }
@@ -190,26 +229,34 @@ export class TransactionClient {
     readTs: Timestamp,
     call: Call,
     timeoutUs: number,
-  ): Promise<{ value: T; footprint: Footprint }> {
-    const transaction = new BufferedTransaction(this.reader, readTs, { call, timeoutUs });
+    pace: Pace,
+    claims?: TransactionClaims,
+  ): Promise<Run<T>> {
+    const reader: Pick<SnapshotReader, 'read' | 'scan'> = {
+      read: (...args) => this.paced(pace, () => this.parts.reader.read(...args)),
+      scan: (...args) => this.parts.reader.scan(...args),
+    };
+    const transaction = new BufferedTransaction(reader, readTs, { call, timeoutUs }, claims);
     try {
       call.signal?.throwIfAborted();
       const { clock, timers } = this.ports;
       const ports = { clock, timers, closed: this.parts.router.closed };
+      const startUs = clock.monotonicUs();
       const value = await waitFor(ports, call, Promise.resolve(work(transaction)), "the transaction's function");
-      return { value, footprint: transaction.footprint() };
+      return { value, transaction, footprint: transaction.footprint(), workUs: clock.monotonicUs() - startUs };
     } finally {
       transaction.end();
     }
   }
 
-  private nextTimestamp(call: Call): Promise<Timestamp> {
-    return this.paced(() => this.parts.timestamps.nextFor(call));
+  private leaveWaves(pace: Pace): void {
+    if (!pace.isQueued) this.running--;
+    pace.isQueued = true;
   }
 
   /** Sends a request. If many transactions are running, delays the request and sends it in a batch with others. */
-  private paced<T>(send: () => Promise<T>, cost?: Cost): Promise<T> {
-    return this.running >= BUSY_TRANSACTIONS ? this.waves.join(send, cost) : send();
+  private paced<T>(pace: Pace, send: () => Promise<T>, cost?: Cost): Promise<T> {
+    return this.running >= BUSY_TRANSACTIONS && !pace.isQueued ? this.waves.join(send, cost) : send();
   }
 
   private staysAtAnchor({ anchor }: TxnHandle, { reads, ranges, writes }: Footprint): boolean {
@@ -219,8 +266,10 @@ export class TransactionClient {
 
   private async name(lineage: Lineage, attempt: number, writes: readonly Write[], call: Call): Promise<TxnAttempt> {
     await this.parts.router.ready({ call });
-    const [smallest] = writes as readonly [Write];
-    lineage.anchor ??= this.parts.routing.shardOf(smallest.key);
+    const increment = writes.find(({ by }) => by !== undefined);
+    if (increment)
+      await this.parts.router.require('increments-in-transactions', 'an increment in a transaction', { call });
+    lineage.anchor ??= this.parts.routing.shardOf(anchorKeyOf(writes));
     if (this.ports.tokens !== undefined) this.user ??= await this.identify(lineage.anchor, call);
     const id = ownedTxnId(lineage.id, lineage.owner ?? this.user);
     return { txn: { id, anchor: lineage.anchor }, attempt, priority: lineage.priority };
@@ -265,6 +314,35 @@ export class TransactionClient {
       throw new OutcomeUnknownError(attempt.txn, attempt.attempt, lost);
     }
   }
+}
+
+/**
+ * Returns the key whose shard becomes the anchor. An increment comes first: the anchor takes no lock, so many transactions can add to a
+ * popular counter in one log entry.
+ * @param writes at least one write, in key order
+ */
+export function anchorKeyOf(writes: readonly Write[]): Buffer {
+  const [smallest] = writes as readonly [Write];
+  return (writes.find(({ by }) => by !== undefined) ?? smallest).key;
+}
+
+/**
+ * Reports whether the next attempt can send the same footprint without running the function: the transaction has increments, and the
+ * conflict concerns nothing that it has read. The commit validates the reads again.
+ */
+function mayCommitAgain({ reads, ranges, writes }: Footprint, cause: Buffer | undefined): boolean {
+  if (cause === undefined || writes.every(({ by }) => by === undefined)) return false;
+  return !reads.some(({ key }) => key.equals(cause)) && !ranges.some((range) => contains(range, cause));
+}
+
+/** Returns the outcome of an attempt that was not sent to any shard. */
+function withdrawn(attempt: number, key: Buffer): AttemptOutcome {
+  const reason = `another transaction has claimed key ${JSON.stringify(key.toString())}`;
+  return { outcome: { state: 'aborted', attempt }, conflict: true, reason, key };
+}
+
+function outlived(): SynodError {
+  return new SynodError('expired', 'the transaction has outlived its snapshot, and nothing was written; run it again');
 }
 
 function idReused(): SynodError {

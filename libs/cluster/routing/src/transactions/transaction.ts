@@ -1,4 +1,7 @@
 import {
+  addToCounter,
+  checkInteger,
+  counterError,
   type Footprint,
   type ReadRange,
   type ReadVersion,
@@ -9,26 +12,35 @@ import {
 import { compareBytes, successor, SynodError } from '@synod/runtime';
 import type { Timestamp } from '@synod/two-phase-commit';
 import { keyBytes, valueBytes, type Bytes } from '../limits';
-import { checkRangeTags, contains, limitOf, rangeOf, type RangeOptions } from '../key-value/scan-range';
+import { checkRangeTags, contains, limitOf, rangeOf, type RangeOptions, type ScanRange } from '../key-value/scan-range';
 import type { ShardRequestOptions } from '../routing/shard-router';
 import type { SnapshotReader, VersionedValue } from './snapshot-reader';
+import type { TransactionClaims } from './transaction-claims';
 
 /** Page of a scan in a transaction. */
 export interface TransactionPage {
-  /** Rows in key order. */
+  /** Rows in the order of the scan. */
   readonly rows: readonly { readonly key: Buffer; readonly value: Buffer }[];
   /** Value of `after` for the next page; undefined if the range has no more rows. */
   readonly after: Buffer | undefined;
 }
 
+export interface ReadOptions {
+  /** Whether to wait for a turn at the key before reading it. */
+  readonly lock?: boolean | undefined;
+}
+
+/** Maximum number of tries to move the snapshot, which concurrent reads can prevent. */
+const MOVES_MAX = 3;
+
 /** Running transaction. The user's function receives it as an argument. */
 export interface Transaction {
-  /** Timestamp at which the transaction reads. */
+  /** Timestamp at which the transaction reads. A locking read may raise it; all earlier reads then hold at the new timestamp too. */
   readonly readTs: Timestamp;
   /** Returns the value of a key at `readTs`, or undefined if the key does not exist. The transaction sees its own writes. */
-  get(key: Bytes): Promise<Buffer | undefined>;
+  get(key: Bytes, options?: ReadOptions): Promise<Buffer | undefined>;
   /** Returns the values of several keys, in the order of the keys. */
-  getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]>;
+  getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(Buffer | undefined)[]>;
   /**
    * Returns one page of a range, including this transaction's own writes. These writes do not count towards the page's row limit. A
    * read-write transaction may only scan ranges whose keys all have the same hash tag.
@@ -37,6 +49,8 @@ export interface Transaction {
   /** Buffers a write in memory. The write takes effect when the transaction commits. */
   put(key: Bytes, value: Bytes): void;
   delete(key: Bytes): void;
+  /** Adds to a key's integer at the commit, without reading the key. */
+  increment(key: Bytes, by: number): void;
 }
 
 /**
@@ -52,22 +66,39 @@ export class BufferedTransaction implements Transaction {
   /** Reads that were requested together and have not been sent yet. */
   private round: { readonly keys: Buffer[]; readonly values: Promise<VersionedValue[]> } | undefined;
   private ended = false;
+  /** Ranges that the scans have asked for. */
+  readonly scanned: ScanRange[] = [];
+  /** Keys that were claimed when they were read. */
+  private readonly contended: Buffer[] = [];
+  /** Locking reads that were requested together and have not asked for their claims yet. */
+  private lockRound: { readonly keys: Buffer[]; readonly done: Promise<void> } | undefined;
+  private lastLock: Promise<unknown> | undefined;
+  private fetches = 0;
 
   constructor(
     private readonly reader: Pick<SnapshotReader, 'read' | 'scan'>,
-    readonly readTs: Timestamp,
+    public readTs: Timestamp,
     private readonly limits: ShardRequestOptions,
+    /** Absent in a read-only transaction, whose snapshot never moves. */
+    private readonly claims?: Pick<TransactionClaims, 'lock' | 'holds'>,
   ) {}
 
-  async get(key: Bytes): Promise<Buffer | undefined> {
+  async get(key: Bytes, options?: ReadOptions): Promise<Buffer | undefined> {
     this.checkOpen();
     const bytes = keyBytes(key);
     const text = name(bytes);
-    return (this.buffered.get(text) ?? (await (this.seen.get(text) ?? this.fetch(bytes, text)))).value;
+    const own = this.buffered.get(text);
+    if (own !== undefined && own.by === undefined) return own.value;
+    if (options?.lock === true && this.claims?.holds(bytes) === false) {
+      await this.lock(bytes, this.claims);
+      this.checkOpen();
+    }
+    const { value } = await (this.seen.get(text) ?? this.fetch(bytes, text));
+    return own === undefined ? value : applied(own, value);
   }
 
-  getMany(keys: readonly Bytes[]): Promise<(Buffer | undefined)[]> {
-    return Promise.all(keys.map((key) => this.get(key)));
+  getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(Buffer | undefined)[]> {
+    return Promise.all(keys.map((key) => this.get(key, options)));
   }
 
   /** @param own writes that the page shows. Pass the same `writes()` for all pages of an iteration. */
@@ -75,16 +106,25 @@ export class BufferedTransaction implements Transaction {
     this.checkOpen();
     const { readTs } = this;
     const range = rangeOf(options);
-    const { rows: stored, more } = await this.reader.scan(range, limitOf(options), readTs, this.limits);
+    const { reverse = false, keysOnly = false } = options;
+    this.scanned.push(range);
+    const { rows: stored, more } = await this.reader.scan(range, limitOf(options), readTs, {
+      ...this.limits,
+      reverse,
+      keysOnly,
+    });
     const after = more ? stored.at(-1)?.key : undefined;
     // Changes beyond this page are no conflict.
-    const read = { start: range.start, end: after === undefined ? range.end : successor(after) };
+    const read =
+      after === undefined ? range : reverse ? { ...range, start: after } : { ...range, end: successor(after) };
     this.ranges.push({ ...read, readTs, rowCount: stored.length });
-    const merged = new Map(
-      [...stored, ...own.filter(({ key }) => contains(read, key))].map((row) => [name(row.key), row]),
-    );
+    const merged = new Map<string, Write>(stored.map((row) => [name(row.key), row]));
+    for (const write of own.filter(({ key }) => contains(read, key))) {
+      const { key } = write;
+      merged.set(name(key), { key, value: applied(write, keysOnly ? undefined : merged.get(name(key))?.value) });
+    }
     const rows = [...merged.values()].flatMap(({ key, value }) => (value === undefined ? [] : [{ key, value }]));
-    return { rows: rows.sort(byKey), after };
+    return { rows: rows.sort((a, b) => (reverse ? byKey(b, a) : byKey(a, b))), after };
   }
 
   put(key: Bytes, value: Bytes): void {
@@ -93,6 +133,21 @@ export class BufferedTransaction implements Transaction {
 
   delete(key: Bytes): void {
     this.write({ key: keyBytes(key), value: undefined });
+  }
+
+  increment(key: Bytes, by: number): void {
+    checkInteger(by, 'the increment');
+    const write = { key: keyBytes(key), value: undefined, by };
+    const before = this.buffered.get(name(write.key));
+    if (before === undefined) return this.write(write);
+    if (before.by === undefined) return this.write({ key: write.key, value: applied(write, before.value) });
+    if (!Number.isSafeInteger(before.by + by)) throw counterError(write.key, 'too-large');
+    this.write({ ...write, by: before.by + by });
+  }
+
+  /** Returns a key that the transaction has read during another transaction's turn, and writes. Its commit would almost surely fail. */
+  contendedKey(): Buffer | undefined {
+    return this.contended.find((key) => this.buffered.has(name(key)) && this.claims?.holds(key) === false);
   }
 
   /** Returns the writes so far. */
@@ -118,12 +173,14 @@ export class BufferedTransaction implements Transaction {
   /** Reads a key from its shard. Reads that the caller starts together are batched into one request per shard. */
   private fetch(key: Buffer, text: string): Promise<VersionedValue> {
     this.checkRoomForKey();
+    this.fetches++;
     this.round ??= { keys: [], values: Promise.resolve().then(() => this.sendRound()) };
     const index = this.round.keys.push(key) - 1;
     const value = this.round.values.then(
       (values) => {
         const found = values[index] as VersionedValue;
         this.versions.set(text, { key, version: found.version });
+        if (found.claimed) this.contended.push(key);
         return found;
       },
       (error: unknown) => {
@@ -133,6 +190,47 @@ export class BufferedTransaction implements Transaction {
     );
     this.seen.set(text, value);
     return value;
+  }
+
+  /** Claims a key, and moves the snapshot behind the grant. Keys that the caller asks for together are claimed together, in order. */
+  private lock(key: Buffer, claims: Pick<TransactionClaims, 'lock'>): Promise<void> {
+    if (this.lockRound === undefined) {
+      const keys: Buffer[] = [];
+      const done = Promise.resolve(this.lastLock).then(async () => {
+        this.lockRound = undefined;
+        const ts = this.ended ? undefined : await claims.lock(keys);
+        if (ts !== undefined) await this.moveSnapshot(ts);
+      });
+      this.lockRound = { keys, done };
+      this.lastLock = done.catch(() => undefined);
+    }
+    this.lockRound.keys.push(key);
+    return this.lockRound.done;
+  }
+
+  /**
+   * Moves the snapshot to a later timestamp if every read so far has the same result there (invariant `one-snapshot-per-attempt`).
+   * Otherwise the attempt goes on with its old snapshot, and the commit finds out whether it must run again.
+   * Source: Riegel, Felber & Fetzer, "A Lazy Snapshot Algorithm with Eager Validation", DISC 2006.
+   */
+  private async moveSnapshot(ts: Timestamp): Promise<void> {
+    for (let move = 0; move < MOVES_MAX && this.scanned.length === 0; move++) {
+      const { fetches } = this;
+      await Promise.allSettled(this.seen.values());
+      const earlier = [...this.versions.values()];
+      const later =
+        earlier.length === 0
+          ? []
+          : await this.reader.read(
+              earlier.map(({ key }) => key),
+              ts,
+              this.limits,
+            );
+      if (earlier.some(({ version }, index) => later[index]?.version !== version)) return;
+      if (fetches !== this.fetches || this.scanned.length > 0 || this.ended) continue;
+      this.readTs = ts;
+      return;
+    }
   }
 
   private sendRound(): Promise<VersionedValue[]> {
@@ -175,6 +273,14 @@ export class BufferedTransaction implements Transaction {
 /** Converts a key into a string with one character for each byte. Different keys have different strings. */
 function name(key: Buffer): string {
   return key.toString('latin1');
+}
+
+/** Returns the value of a key after a write. */
+function applied({ key, value, by }: Write, before: Buffer | undefined): Buffer | undefined {
+  if (by === undefined) return value;
+  const sum = addToCounter(before, by);
+  if (typeof sum === 'string') throw counterError(key, sum);
+  return Buffer.from(String(sum));
 }
 
 function sizeOf(write: Write | undefined): number {

@@ -1,5 +1,6 @@
 import {
   ByteWriter,
+  type Entry,
   type PointReader,
   type PointSnapshot,
   type PointStore,
@@ -98,9 +99,9 @@ const HEADER_BYTES = TIMESTAMP_BYTES + 1;
  */
 const INLINE_BYTES_MAX = 512;
 /** Maximum number of keys that one page examines. Bounds the work for a range with many deleted keys. */
-const VISITS_MAX = 20_000;
+export const VISITS_MAX = 20_000;
 /** Cost of one read from a key's history, expressed as a number of examined keys. It counts toward the work limit of a page. */
-const HISTORY_VISITS = 20;
+export const HISTORY_VISITS = 20;
 /** Maximum bytes of large values to read for a size estimate. The remaining large values are assumed to have the mean size. */
 const SAMPLED_BYTES_MAX = 256 << 10;
 /**
@@ -220,6 +221,35 @@ export class Versions {
       }
       return { entries, resume: undefined };
     });
+  }
+
+  /** Returns the rows of the newest versions in a range, in order. `keyOf` and `versionAt` read such a row. */
+  newestRows(
+    snapshot: PointSnapshot,
+    start: Uint8Array,
+    end: Uint8Array | undefined,
+    reverse: boolean,
+  ): AsyncIterable<Entry> | Iterable<Entry> {
+    return snapshot.range({ ...this.keys.newestRange(start, end), reverse });
+  }
+
+  keyOf(newest: Entry): Buffer {
+    return this.keys.keyOfNewest(newest.key);
+  }
+
+  /**
+   * Returns the version that a key had at `timestamp`. Returns a promise only if the key has changed since.
+   * @param values source of the values that are stored apart from their rows
+   */
+  versionAt(
+    snapshot: PointSnapshot,
+    values: PointReader,
+    newest: Entry,
+    timestamp: bigint,
+  ): Version | Promise<Version | undefined> {
+    const key = this.keyOf(newest);
+    if (newest.value.readBigInt64BE() <= timestamp) return this.decode(values, key, newest.value);
+    return this.readHistory(snapshot, key, timestamp, values);
   }
 
   /** Yields the keys that were written or deleted after `timestamp`, in order. Reads the newest version of every key. */
@@ -350,14 +380,19 @@ export class Versions {
     return { head, storedBytes };
   }
 
-  private async readHistory(snapshot: PointSnapshot, key: Uint8Array, timestamp: bigint): Promise<Version | undefined> {
+  private async readHistory(
+    snapshot: PointSnapshot,
+    key: Uint8Array,
+    timestamp: bigint,
+    values: PointReader = snapshot,
+  ): Promise<Version | undefined> {
     const range = {
       start: this.keys.history(key, timestamp).finish(),
       end: this.keys.history(key, 0n).finish(),
       limit: 1,
     };
     for await (const { key: stored, value: row } of snapshot.range(range))
-      return this.decode(snapshot, key, row, this.keys.versionOfHistory(stored));
+      return this.decode(values, key, row, this.keys.versionOfHistory(stored));
     return undefined;
   }
 

@@ -1,0 +1,40 @@
+import { addToCounter, type CounterFault } from '@synod/messages';
+import type { Change, Key, Timestamp } from '@synod/two-phase-commit';
+import { keyBytes } from './key-text';
+import type { Update, Value } from './row-codec';
+import type { ShardRows } from './shard-rows';
+
+/** Value to store, with its expiry timestamp. */
+export interface Stored {
+  readonly value: Value;
+  readonly deadline?: Timestamp | undefined;
+}
+
+/** Result of a vote that had no effect, because the transaction increments a key that is no counter. */
+export interface BadIncrement {
+  readonly kind: 'bad-increment';
+  readonly key: Key;
+  readonly fault: CounterFault;
+}
+
+/**
+ * Replaces the increments among the changes of a vote with their sums. The sum stays right until the commit: the anchor writes it in the
+ * same step, and another participant locks the key with an intent.
+ */
+export function evaluateIncrements(
+  rows: ShardRows,
+  changes: readonly Change<Update>[],
+): Change<Stored>[] | BadIncrement {
+  const evaluated: Change<Stored>[] = [];
+  for (const change of changes) {
+    if (change.kind !== 'put-intent' && change.kind !== 'put-version') evaluated.push(change);
+    else if (typeof change.value !== 'number') evaluated.push({ ...change, value: { value: change.value } });
+    else {
+      const before = rows.newest(keyBytes(change.key));
+      const sum = addToCounter(before?.value, change.value);
+      if (typeof sum === 'string') return { kind: 'bad-increment', key: change.key, fault: sum };
+      evaluated.push({ ...change, value: { value: Buffer.from(String(sum), 'latin1'), deadline: before?.deadline } });
+    }
+  }
+  return evaluated;
+}

@@ -1,0 +1,79 @@
+import { cursorAfter, keyOfCursor, type ListOrder, rangeAfter, type ScanRange } from '@synod/routing';
+import type { Entries, Key, KeyValue, ListOptions } from '../api/key-values';
+import { checkInteger, checkSpelling, wrong } from '../arguments';
+import { checkOptions } from '../calls';
+import { captureRange, LIST_OPTIONS, NOT_FOR_ENTRIES } from './key-range';
+import { asBytes, entryOf } from './values';
+
+/** Rows of a range, as the store or a transaction has them. */
+export interface RowSource {
+  /** Maximum number of rows to fetch at a time. */
+  readonly pageRows: number;
+  pages(
+    range: ScanRange,
+    paging: { readonly limit: number; readonly reverse: boolean; readonly keysOnly: boolean },
+    options: unknown,
+  ): AsyncIterable<{
+    readonly rows: readonly { readonly key: Buffer; readonly value: Buffer }[];
+    readonly more: boolean;
+  }>;
+  /** Throws if the iteration must not yield another row. */
+  check?(options: unknown): void;
+}
+
+/** Implements `entries` of the store, of a snapshot and of a transaction. Reports wrong arguments when the iteration is awaited. */
+export function entriesOf(source: RowSource, range: unknown, given: unknown): Entries<KeyValue> {
+  const isShared = typeof range === 'object' && !ArrayBuffer.isView(range) && (given ?? range) === range;
+  const captured = captureRange(range, isShared ? LIST_OPTIONS : []);
+  const options = isShared ? range : given;
+  /** Position behind the last entry; undefined before the first entry, and null at the end of the range. */
+  let position: { readonly order: ListOrder; readonly key: Buffer } | undefined | null;
+
+  async function* iterate(): AsyncGenerator<Key | KeyValue> {
+    const whole = captured();
+    const { limit, reverse, keysOnly, after } = listOptionsOf(options, isShared ? [] : NOT_FOR_ENTRIES);
+    const order = { ...whole, reverse };
+    const rest = after === undefined ? order : rangeAfter(order, keyOfCursor(order, after, 'after'), order);
+    let left = limit;
+    for await (const { rows, more } of source.pages(
+      rest,
+      { limit: Math.min(limit, source.pageRows), reverse, keysOnly },
+      options,
+    )) {
+      for (const [index, { key, value }] of rows.entries()) {
+        source.check?.(options);
+        position = more || index + 1 < rows.length ? { order, key } : null;
+        yield keysOnly ? { key: key.toString(), keyBytes: asBytes(key, key) } : entryOf(key, value);
+        if (--left === 0) return;
+      }
+    }
+    position = null;
+  }
+
+  return withCursor(iterate() as AsyncGenerator<KeyValue>, () => {
+    if (position === undefined) return (options as ListOptions | undefined)?.after || undefined;
+    return position === null ? undefined : cursorAfter(position.order, position.key);
+  });
+}
+
+/** Adds the members of `Entries` to an iteration. */
+export function withCursor<T>(iteration: AsyncGenerator<T>, cursor: () => string | undefined): Entries<T> {
+  const toArray = async (): Promise<T[]> => {
+    const all: T[] = [];
+    for await (const entry of iteration) all.push(entry);
+    return all;
+  };
+  return Object.defineProperties(iteration, { cursor: { get: cursor }, toArray: { value: toArray } }) as Entries<T> &
+    AsyncGenerator<T>;
+}
+
+function listOptionsOf(options: unknown = {}, refused: readonly string[]) {
+  checkOptions(options, refused);
+  checkSpelling(options, LIST_OPTIONS);
+  const { limit = Infinity, reverse = false, keysOnly = false, after } = options;
+  if (limit !== Infinity) checkInteger(limit, 'limit', 1);
+  if (typeof reverse !== 'boolean') throw wrong(reverse, 'reverse', 'true or false');
+  if (typeof keysOnly !== 'boolean') throw wrong(keysOnly, 'keysOnly', 'true or false');
+  if (after != null && typeof after !== 'string') throw wrong(after, 'after', 'the cursor of the previous page');
+  return { limit: limit as number, reverse, keysOnly, after: after || undefined };
+}

@@ -1,0 +1,195 @@
+import { BATCH_OPERATIONS_MAX, type Claim, CLAIM_LEASE_MS_MAX, type Footprint } from '@synod/messages';
+import { type Call, type Clock, compareBytes, SynodError } from '@synod/runtime';
+import type { ShardId, Timestamp } from '@synod/two-phase-commit';
+import { contains, type ScanRange } from '../key-value/scan-range';
+import type { Routing } from '../routing/routing';
+import type { ShardRouter } from '../routing/shard-router';
+
+/** Attempt that has met a conflict. */
+export interface Conflicted {
+  readonly footprint: Footprint;
+  /** Ranges that the attempt has asked for. The footprint has only the parts that were read. */
+  readonly scanned: readonly ScanRange[];
+  /** Key that caused the conflict, or the start of the range that did. */
+  readonly key: Buffer;
+  readonly anchor: ShardId | undefined;
+  /** Time that the attempt's function took, with its waits for claims. */
+  readonly workUs: number;
+}
+
+interface Placed extends Claim {
+  readonly shard: ShardId;
+}
+
+/** Shortest lease. A transaction whose function is slow asks for twice the time that the function took. */
+const LEASE_MS_MIN = 1_000;
+/** Number of conflicts after which a transaction claims all that it has read, and shares no turn. */
+const CONFLICTS_BEFORE_ALL = 3;
+const RELEASE_TIMEOUT_US = 1_000_000;
+
+/**
+ * Claims of one transaction: its turns at contended keys. Invariant `claims-wait-in-order`: a transaction waits only for a claim that sorts
+ * after all its other claims, so waits never close a circle. A claim out of order is only tried.
+ * Source: Havender, "Avoiding Deadlock in Multitasking Systems", IBM Systems Journal, 1968.
+ */
+export class TransactionClaims {
+  private attempt = 1;
+  private conflicts = 0;
+  private leaseMs = LEASE_MS_MIN;
+  private waitedUs = 0;
+  /** Claims that the next attempt takes before it starts, by name. */
+  private readonly wanted = new Map<string, Claim>();
+  private readonly held = new Set<string>();
+  /** Shards at which this attempt may hold claims. */
+  private readonly asked = new Set<ShardId>();
+  private last: Placed | undefined;
+
+  constructor(
+    private readonly parts: {
+      readonly clock: Clock;
+      readonly routing: Routing;
+      readonly router: ShardRouter;
+      readonly timestamps: { nextFor(call: Call): Promise<Timestamp> };
+    },
+    private readonly priority: Timestamp,
+    /** Returns the limits of a wait that begins now. */
+    private readonly call: () => Call,
+    /** Reports whether the transaction's owner has the right to a claim. Shards trust a coordinator, so it must check this itself. */
+    private readonly mayClaim: (claim: Claim) => boolean = () => true,
+  ) {}
+
+  /** Whether the cluster has claims. Before the end of an upgrade, transactions only back off. */
+  get areSupported(): boolean {
+    return this.parts.routing.store.supports('claims');
+  }
+
+  holds(key: Buffer): boolean {
+    return this.held.has(nameOf({ key }));
+  }
+
+  /**
+   * Claims keys for a locking read. Later attempts claim them before they start.
+   * @returns a timestamp from after the grant; undefined if the claims were not granted
+   */
+  async lock(keys: readonly Buffer[]): Promise<Timestamp | undefined> {
+    const call = this.call();
+    const { router, routing, timestamps } = this.parts;
+    await router.ready({ call });
+    // A new client may not know the store version yet.
+    if (!(routing.store.ready ? this.areSupported : await router.supports('claims', { call }))) return undefined;
+    const claims = keys.map((key) => ({ key, shared: false }));
+    for (const claim of claims) this.want(claim);
+    return (await this.take(claims, call)) ? timestamps.nextFor(call) : undefined;
+  }
+
+  /** Notes the keys for which the next attempts must queue. */
+  learn({ footprint: { reads, writes }, scanned, key: cause, anchor, workUs }: Conflicted): void {
+    const wantsAll = ++this.conflicts >= CONFLICTS_BEFORE_ALL;
+    const functionMs = Math.ceil((workUs - this.waitedUs) / 1_000);
+    this.leaseMs = Math.min(CLAIM_LEASE_MS_MAX, Math.max(this.leaseMs, 2 * functionMs));
+    const read = new Set(reads.map(nameOf));
+    for (const { start, end } of scanned)
+      if (wantsAll || contains({ start, end }, cause)) this.want({ key: start, end, shared: false });
+    for (const { key } of reads) if (wantsAll || key.equals(cause)) this.want({ key, shared: false });
+    for (const { key, by } of writes) {
+      const isRead = read.has(nameOf({ key }));
+      // Only the anchor writes without a lock, so only there can several transactions write a key at once.
+      const shared = !wantsAll && !isRead && this.parts.routing.shardOf(key) === anchor;
+      if (isRead || by !== undefined || key.equals(cause)) this.want({ key, shared });
+    }
+  }
+
+  /** Waits for the turns of the next attempt. Ends early if a shard fails or the time is over. */
+  async queue(): Promise<void> {
+    if (this.wanted.size > 0) await this.take([...this.wanted.values()], this.call());
+    this.waitedUs = 0;
+  }
+
+  /**
+   * Ends the claims of the present attempt, without waiting for the shards. A lost request leaves a claim to its lease.
+   * @param committed footprint of the attempt if it has committed. Its shards have ended their claims themselves.
+   */
+  release(committed?: Footprint): void {
+    const { priority, asked } = this;
+    const attempt = this.attempt++;
+    if (asked.size === 0) return;
+    const { routing, router } = this.parts;
+    for (const { key } of [...(committed?.reads ?? []), ...(committed?.writes ?? [])])
+      asked.delete(routing.shardOf(key));
+    for (const shard of asked) {
+      const request = { kind: 'release', shard, priority, attempt } as const;
+      router.request(shard, request, { timeoutUs: RELEASE_TIMEOUT_US }).catch(() => undefined);
+    }
+    asked.clear();
+    this.held.clear();
+    this.last = undefined;
+  }
+
+  private want(claim: Claim): void {
+    const name = nameOf(claim);
+    const known = this.wanted.get(name);
+    if (known === undefined ? this.wanted.size < BATCH_OPERATIONS_MAX : known.shared) this.wanted.set(name, claim);
+  }
+
+  /** Takes claims shard after shard, and reports whether all were granted. */
+  private async take(claims: readonly Claim[], call: Call): Promise<boolean> {
+    const { clock, routing } = this.parts;
+    const { attempt } = this;
+    const startUs = clock.monotonicUs();
+    const left = claims
+      .filter(this.mayClaim)
+      .map((claim) => ({ ...claim, shard: routing.shardOf(claim.key) }))
+      .sort(inClaimOrder);
+    try {
+      for (let first = left[0]; first !== undefined; first = left[0]) {
+        const { shard } = first;
+        const batch = left.splice(
+          0,
+          Math.min(BATCH_OPERATIONS_MAX, left.findLastIndex((each) => each.shard === shard) + 1),
+        );
+        const wait = this.last === undefined || inClaimOrder(this.last, first) < 0;
+        if (!(await this.ask(shard, batch, wait, attempt, call))) return false;
+        for (const claim of batch) if (!claim.shared) this.held.add(nameOf(claim));
+      }
+      return true;
+    } catch (error) {
+      // The attempt can do without its claims. If the failure lasts, its next request reports it.
+      if (error instanceof SynodError) return false;
+      throw error;
+    } finally {
+      this.waitedUs += clock.monotonicUs() - startUs;
+    }
+  }
+
+  private async ask(
+    shard: ShardId,
+    claims: readonly Placed[],
+    wait: boolean,
+    attempt: number,
+    call: Call,
+  ): Promise<boolean> {
+    const { priority, leaseMs } = this;
+    const request = { kind: 'claim', shard, priority, attempt, claims, leaseMs, wait } as const;
+    while (attempt === this.attempt) {
+      this.asked.add(shard);
+      // A refused request may have taken some of its claims.
+      for (const claim of claims) if (this.last === undefined || inClaimOrder(this.last, claim) < 0) this.last = claim;
+      const answer = await this.parts.router.request(shard, request, { call });
+      if (answer.kind !== 'claimed')
+        throw new SynodError('corrupt', `shard ${shard} answered a claim with ${answer.kind}`);
+      if (answer.granted || !wait) return answer.granted && attempt === this.attempt;
+    }
+    return false;
+  }
+}
+
+const NO_END = Buffer.alloc(0);
+
+function inClaimOrder(a: Placed, b: Placed): number {
+  return a.shard - b.shard || compareBytes(a.key, b.key) || compareBytes(a.end ?? NO_END, b.end ?? NO_END);
+}
+
+/** Returns a string that names a claimed key or range. No byte is read as the separator. */
+function nameOf({ key, end }: Pick<Claim, 'key' | 'end'>): string {
+  return end === undefined ? key.toString('latin1') : `${key.toString('latin1')}\u0100${end.toString('latin1')}`;
+}

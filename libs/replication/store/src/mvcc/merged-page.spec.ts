@@ -1,0 +1,100 @@
+import type { Entry, KeyRange, PointStore } from '@synod/runtime';
+import { MemoryStore } from '@synod/runtime/testing';
+import fc from 'fast-check';
+import { mergedPage, type MergedPageOptions } from './merged-page';
+import { Versions } from './versions';
+
+const SOURCES = [1, 2, 3].map((prefix) => new Versions(Buffer.of(prefix)));
+const ALL: MergedPageOptions = {
+  start: Buffer.alloc(0),
+  end: undefined,
+  timestamp: 1n << 40n,
+  limit: 20,
+  bytesMax: 1 << 20,
+  reverse: false,
+  keysOnly: false,
+};
+
+const keyOf = (number: number): Buffer => Buffer.from(String(number).padStart(5, '0'));
+
+/** Writes each value at its position in the list, counted from 1. */
+function storeWith(writes: readonly (readonly [number, string | undefined])[]): MemoryStore {
+  const store = new MemoryStore();
+  store.transaction((transaction) =>
+    writes.forEach(([key, value], index) => {
+      SOURCES[key % 3]?.put(
+        transaction,
+        keyOf(key),
+        BigInt(index + 1),
+        value === undefined ? value : Buffer.from(value),
+      );
+    }),
+  );
+  return store;
+}
+
+/** Returns a view of a store that counts the rows that are read. */
+function counting(store: MemoryStore) {
+  const counts = { rows: 0, gets: 0 };
+  const snapshot = () => {
+    const inner = store.snapshot();
+    return {
+      get: (key: Uint8Array) => (counts.gets++, inner.get(key)),
+      release: () => inner.release(),
+      *range(range: KeyRange): Iterable<Entry> {
+        for (const entry of inner.range(range)) yield (counts.rows++, entry);
+      },
+    };
+  };
+  return { counts, store: { snapshot } as unknown as PointStore };
+}
+
+it('pages in both directions equal a sorted copy of the past, and the last page is known to be the last', async () => {
+  const write = fc.tuple(fc.nat(15), fc.option(fc.constantFrom('', 'a', 'b'.repeat(600)), { nil: undefined }));
+  const options = fc.record({
+    from: fc.nat(8),
+    to: fc.nat(16),
+    at: fc.nat(40),
+    limit: fc.integer({ min: 1, max: 5 }),
+    reverse: fc.boolean(),
+    keysOnly: fc.boolean(),
+  });
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(write, { maxLength: 40, size: 'max' }),
+      options,
+      async (writes, { from, to, at, ...rest }) => {
+        const expected = [...new Map(writes.slice(0, at))]
+          .filter(([key, value]) => key >= from && key < to && value !== undefined)
+          .sort(([a], [b]) => (rest.reverse ? b - a : a - b))
+          .map(([key, value]) => `${keyOf(key).toString()}=${rest.keysOnly ? '' : value}`);
+        const store = storeWith(writes);
+        const found: string[] = [];
+        for (let range = { start: keyOf(from), end: keyOf(to) }; ;) {
+          const { entries, resume } = await mergedPage(store, SOURCES, {
+            ...ALL,
+            ...rest,
+            ...range,
+            timestamp: BigInt(at),
+          });
+          found.push(...entries.map(({ key, value }) => `${key.toString()}=${value.toString()}`));
+          expect(resume !== undefined).toBe(found.length < expected.length);
+          if (resume === undefined) break;
+          range = rest.reverse ? { ...range, end: Buffer.concat([resume, Buffer.of(0)]) } : { ...range, start: resume };
+        }
+        expect(found).toEqual(expected);
+      },
+    ),
+  );
+});
+
+it.each([false, true])(
+  'a page reads its rows and one more of each source, whatever the range holds (reverse: %s)',
+  async (reverse) => {
+    const { store, counts } = counting(storeWith(Array.from({ length: 3_000 }, (_, key) => [key, 'x'.repeat(600)])));
+    await mergedPage(store, SOURCES, { ...ALL, reverse });
+    expect(counts).toEqual({ rows: 23, gets: 20 });
+    await mergedPage(store, SOURCES, { ...ALL, reverse, keysOnly: true });
+    expect(counts).toEqual({ rows: 46, gets: 20 });
+  },
+);

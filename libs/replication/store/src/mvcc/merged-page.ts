@@ -1,0 +1,72 @@
+import { compareBytes, type Entry, type PointReader, type PointStore, withSnapshot } from '@synod/runtime';
+import { HISTORY_VISITS, type PageOptions, type ScanEntry, type ScanPage, type Versions, VISITS_MAX } from './versions';
+
+export interface MergedPageOptions extends PageOptions {
+  /** Whether to read from the last key to the first. */
+  readonly reverse: boolean;
+  /** Whether to return empty values. Large values are then not read. */
+  readonly keysOnly: boolean;
+}
+
+/** Next row of one source. */
+interface Head {
+  readonly versions: Versions;
+  readonly rows: AsyncIterator<Entry> | Iterator<Entry>;
+  readonly row: Entry;
+  readonly key: Buffer;
+}
+
+const EMPTY = Buffer.alloc(0);
+const NO_VALUES: PointReader = { get: () => EMPTY };
+
+/**
+ * Returns one page of the keys that had a value at `timestamp` in any of the sources, in order. Reads the rows that it returns, the
+ * deletions between them, and one more row of each source. Writes after this call do not change the page.
+ * @param sources versions in `store` that have no key in common
+ * @returns a page whose `resume` is the first key of the next page, in either direction
+ */
+export function mergedPage(
+  store: PointStore,
+  sources: readonly Versions[],
+  options: MergedPageOptions,
+): Promise<ScanPage> {
+  const { start, end, timestamp, limit, bytesMax, reverse, keysOnly } = options;
+  const direction = reverse ? -1 : 1;
+  /** Heads of the sources that have rows left. The next key stands last. */
+  const heads: Head[] = [];
+  const advance = async (versions: Versions, rows: Head['rows']): Promise<void> => {
+    const next = await rows.next();
+    if (next.done === true) return;
+    const key = versions.keyOf(next.value);
+    const place = heads.findLastIndex((head) => direction * compareBytes(head.key, key) > 0) + 1;
+    heads.splice(place, 0, { versions, rows, row: next.value, key });
+  };
+  return withSnapshot(store, async (snapshot) => {
+    for (const versions of sources)
+      await advance(versions, iteratorOf(versions.newestRows(snapshot, start, end, reverse)));
+    const entries: ScanEntry[] = [];
+    let [bytes, visits] = [0, 0];
+    for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
+      const { versions, rows, row, key } = head;
+      if (visits >= VISITS_MAX) return { entries, resume: key };
+      // A full page still looks for the next live key, so that the last page of a range is known to be the last.
+      const isFull = entries.length >= limit || bytes >= bytesMax;
+      const version = versions.versionAt(snapshot, keysOnly || isFull ? NO_VALUES : snapshot, row, timestamp);
+      visits += version instanceof Promise ? HISTORY_VISITS : 1;
+      const found = version instanceof Promise ? await version : version;
+      if (found?.value !== undefined) {
+        if (isFull) return { entries, resume: key };
+        const value = keysOnly ? EMPTY : found.value;
+        entries.push({ key, value, version: found.version, deadline: found.deadline });
+        bytes += key.length + value.length;
+      }
+      await advance(versions, rows);
+    }
+    return { entries, resume: undefined };
+  });
+}
+
+/** Prefers the asynchronous iterator, which lets other work run during a long read. */
+function iteratorOf(rows: AsyncIterable<Entry> | Iterable<Entry>): Head['rows'] {
+  return Symbol.asyncIterator in rows ? rows[Symbol.asyncIterator]() : rows[Symbol.iterator]();
+}
