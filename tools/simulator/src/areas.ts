@@ -2,6 +2,7 @@ import { runBackupSeed } from './backup/backup-area';
 import { RESCUE_STATES } from './backup/rescue-run';
 import { runClusterSeed } from './cluster-area';
 import { runConsensusSeed } from './consensus/consensus-area';
+import { CONTENTION_STATES, contentionScenario } from './contention/contention-scenario';
 import { FORGETTING_STATES, forgettingScenario } from './forgetting/forgetting-scenario';
 import { elasticScenario } from './elastic/elastic-scenario';
 import { CLUSTER_STATES, CONSENSUS_STATES, ELASTIC_STATES, STORE_STATES } from './rare-states';
@@ -16,7 +17,17 @@ import { JOBS_STATES, runJobsSeed } from './jobs/jobs-area';
 
 /** Part of the system that a simulation tests. The simulator's README describes each area. */
 export type AreaName =
-  'cluster' | 'store' | 'elastic' | 'forgetting' | 'consensus' | 'healing' | 'users' | 'backup' | 'jobs' | 'sdk';
+  | 'cluster'
+  | 'store'
+  | 'contention'
+  | 'elastic'
+  | 'forgetting'
+  | 'consensus'
+  | 'healing'
+  | 'users'
+  | 'backup'
+  | 'jobs'
+  | 'sdk';
 
 /** Size of a run over all areas: `few` for `npm test`, `many` for `npm test -- all`, and `campaign`. */
 export const SIZES = ['few', 'many', 'campaign'] as const;
@@ -26,6 +37,7 @@ export type Size = (typeof SIZES)[number];
 export const SEEDS: Readonly<Record<AreaName, Readonly<Record<Size, number>>>> = {
   cluster: { few: 5, many: 200, campaign: 1_000 },
   store: { few: 10, many: 400, campaign: 1_000 },
+  contention: { few: 4, many: 120, campaign: 500 },
   elastic: { few: 3, many: 120, campaign: 1_000 },
   forgetting: { few: 2, many: 80, campaign: 1_000 },
   healing: { few: 5, many: 200, campaign: 1_000 },
@@ -50,6 +62,11 @@ export const AREAS: Readonly<Record<AreaName, Area>> = {
     runSeed: (options) => runClusterSeed(sometimesUpgraded(storeScenario(options.seed), options.seed), options),
     rareStates: [...STORE_STATES, ...UPGRADE_STATES],
     rareStatesFromSeeds: 200,
+  },
+  contention: {
+    runSeed: (options) => runClusterSeed(sometimesUpgraded(contentionScenario(options.seed), options.seed), options),
+    rareStates: CONTENTION_STATES,
+    rareStatesFromSeeds: 20,
   },
   backup: {
     runSeed: runBackupSeed,

@@ -1,4 +1,5 @@
 import { Draws } from '@synod/simulation';
+import { Ledger } from './contention/ledger';
 import { drawLogLimits } from './log-limits';
 import type { ClusterShape, SimulatedCluster } from './simulated-cluster';
 import { Bank } from './workload/bank';
@@ -48,6 +49,7 @@ export function clusterScenario(seed: number): Scenario {
       new ListAppend(context, 3),
       new CoordinationRegisters(context),
       new Bank(context),
+      new Ledger(context, 2),
       new Timestamps(context),
     ],
   };

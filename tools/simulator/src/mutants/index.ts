@@ -1,6 +1,7 @@
 import { BACKUP_MUTANTS } from './backup';
 import { CLUSTER_MUTANTS } from './cluster';
 import { CONSENSUS_MUTANTS } from './consensus';
+import { CONTENTION_MUTANTS } from './contention';
 import { ELASTIC_MUTANTS } from './elastic';
 import { FORGETTING_MUTANTS } from './forgetting';
 import { HEALING_MUTANTS } from './healing';
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS_MUTANTS,
   ...CLUSTER_MUTANTS,
   ...STORE_MUTANTS,
+  ...CONTENTION_MUTANTS,
   ...USERS_MUTANTS,
   ...HEALING_MUTANTS,
   ...ELASTIC_MUTANTS,
