@@ -178,15 +178,19 @@ it.each([false, true])(
   },
 );
 
-it('a transfer between two shards takes two reads, a prepare, a commit and a resolve, and claims nothing', async () => {
-  const { race, client, world, until } = await started();
+it('a transfer between two shards takes two reads, three log entries, and no claim', async () => {
+  const { race, client, cluster, world, until } = await started();
   await until(client.store.routing.ready());
   expect(client.store.routing.shardOf(Buffer.from('a'))).not.toBe(client.store.routing.shardOf(Buffer.from('b')));
-  const sent = requests();
+  const logged = (): number =>
+    (cluster.storage[0]?.host?.statuses() ?? []).reduce((sum, { status }) => sum + status.appliedThrough, 0);
+  await world.run(world.now + SECOND_US);
+  const [sent, before] = [requests(), logged()];
   await race(1, (transaction) => Promise.all([add(transaction, 'a', -1), add(transaction, 'b', 1)]));
   await world.run(world.now + SECOND_US);
   const kinds = ['read', 'prepare', 'commit-one-phase', 'resolve', 'decide', 'status', 'claim', 'release'] as const;
   expect(kinds.map((kind) => sent.of(kind).length)).toEqual([2, 1, 1, 1, 0, 0, 0, 0]);
+  expect(logged() - before).toBe(3);
 });
 
 it('before the end of an upgrade, new operations fail clearly or do without claims', async () => {

@@ -58,7 +58,7 @@ export const CONTENTION_MUTANTS: readonly Mutant[] = [
     file: 'libs/cluster/routing/src/transactions/transaction-client.ts',
     find: 'if (!mayCommitAgain(footprint, key)) run = undefined;',
     replace:
-      'run = footprint.writes.some(({ by }) => by) ? { ...run, footprint: { ...footprint, reads: [] } } : undefined;',
+      'run = footprint.writes.some(({ by }) => by) ? { ...run, footprint: { ...footprint, reads: [], ranges: [] } } : undefined;',
     killedBy: ['ledger-in-timestamp-order'],
     seed: 1,
   },
