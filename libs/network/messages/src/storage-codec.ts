@@ -6,6 +6,8 @@ import type { ErrorResponse, Numbered, RequestProtocol } from '@synod/runtime';
 import { claimFromWire, claimToWire } from './claim';
 import { disputeFromWire, disputeToWire, listingFromWire, listingToWire } from './dispute';
 import { listedFromWire, listedToWire, listFromWire, listToWire } from './list';
+import { withDirectCoding } from './direct-codec';
+import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
 import { mutationFromWire, mutationToWire, resultFromWire, resultToWire } from './mutation-codec';
 import { wireInt64 } from './wire-int64';
 import type { NewestValue, Row, StorageRequest, StorageResponse } from './storage';
@@ -28,6 +30,12 @@ export type StorageProtocol = RequestProtocol<StorageRequest, StorageResponse>;
 
 /** Returns the protocol (name and codecs) for requests to the shards of a storage node. */
 export function storageProtocol(): StorageProtocol {
+  const { name, up, down } = generatedStorageProtocol();
+  return { name, up: withDirectCoding(up, FREQUENT_REQUESTS), down: withDirectCoding(down, FREQUENT_RESPONSES) };
+}
+
+/** Returns the same protocol with the codecs that protobufjs generates, which know every message. */
+export function generatedStorageProtocol(): StorageProtocol {
   const up = messageCodec('synod.storage.v1.ExchangeRequest');
   const down = messageCodec('synod.storage.v1.ExchangeResponse');
   const toWire = withTraceparent(requestToWire);

@@ -2,6 +2,11 @@
 export const VARINT = 0;
 export const DELIMITED = 2;
 
+/** Maximum length of a name that is remembered, in bytes. */
+const NAME_BYTES_MAX = 64;
+/** Names that were read recently, by a hash of their bytes. */
+const names = new Array<string>(1 << 10).fill('');
+
 /**
  * Reader for hand-written protobuf decoders. Supports field numbers 1 to 15, which must be read in ascending order. The reader does not
  * skip unexpected fields, so a decoder must finish by checking `isAtEnd`. Methods throw a `RangeError` if the message is truncated.
@@ -36,6 +41,39 @@ export class WireReader {
     return this.takeTag(field, VARINT) ? this.varint() : 0;
   }
 
+  /** Reads an unsigned 64-bit integer. Returns 0 if the field is absent. */
+  bigint(field: number): bigint {
+    if (!this.takeTag(field, VARINT)) return 0n;
+    // The first four bytes have 28 bits, and the other six fit a number too.
+    let low = 0;
+    for (let shift = 0; shift < 28 && !this.isAtEnd; shift += 7) {
+      const byte = this.bytes[this.at++] ?? 0;
+      low |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return BigInt(low);
+    }
+    return BigInt.asUintN(64, (BigInt(this.varint()) << 28n) | BigInt(low));
+  }
+
+  /** Reads a field of type bytes, without a copy; undefined if the field is absent. */
+  view(field: number): Buffer | undefined {
+    return this.takeTag(field, DELIMITED) ? this.bytes.subarray(this.skipContent(field), this.at) : undefined;
+  }
+
+  /**
+   * Reads a text that many messages repeat, such as the id of a group; undefined if the field is absent. Returns the same string each
+   * time, so that no decoder runs and a map need not hash the text again.
+   */
+  name(field: number): string | undefined {
+    if (!this.takeTag(field, DELIMITED)) return undefined;
+    const start = this.skipContent(field);
+    const { bytes, at: end } = this;
+    if (end - start > NAME_BYTES_MAX) return bytes.toString(undefined, start, end);
+    let hash = 0;
+    for (let at = start; at < end; at++) hash = (hash * 31 + (bytes[at] ?? 0)) & (names.length - 1);
+    const known = names[hash] as string;
+    return isAsciiOf(known, bytes, start, end) ? known : (names[hash] = bytes.toString(undefined, start, end));
+  }
+
   /** Returns a reader for a nested message, a string or bytes; undefined if the field is absent. */
   delimited(field: number): WireReader | undefined {
     if (!this.takeTag(field, DELIMITED)) return undefined;
@@ -49,11 +87,6 @@ export class WireReader {
     const bounds: number[] = [];
     while (this.takeTag(field, DELIMITED)) bounds.push(this.skipContent(field) - first, this.at - first);
     return { bytes: new WireReader(this.bytes, first, this.at).copy(), bounds };
-  }
-
-  /** Returns all bytes of this reader as UTF-8 text. */
-  text(): string {
-    return this.bytes.toString(undefined, this.start, this.end);
   }
 
   /** Returns all bytes of this reader in a new buffer. */
@@ -90,4 +123,13 @@ export class WireReader {
     }
     throw new RangeError(`an integer has no end at byte ${this.at}`);
   }
+}
+
+function isAsciiOf(text: string, bytes: Buffer, start: number, end: number): boolean {
+  if (text.length !== end - start) return false;
+  for (let at = start; at < end; at++) {
+    const code = text.charCodeAt(at - start);
+    if (code >= 0x80 || code !== bytes[at]) return false;
+  }
+  return true;
 }

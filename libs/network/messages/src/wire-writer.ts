@@ -5,6 +5,10 @@ const FIRST_BYTES = 4_096;
 /** Maximum size of a buffer that is kept for the next message, in bytes. */
 const KEPT_BYTES_MAX = 4 << 20;
 const VARINT_BYTES_MAX = 10;
+/** Maximum length of a text that is copied in JavaScript, which is faster than a call of the native encoder. */
+const SHORT_TEXT_MAX = 64;
+/** Memory for splitting a bigint into halves. */
+const BITS = new DataView(new ArrayBuffer(8));
 
 type Int64 = number | string | protobuf.Long;
 
@@ -42,7 +46,14 @@ export class WireWriter {
 
   /** Writes an integer field, including its tag. */
   number(field: number, value: number): this {
-    return this.uint32(field * 8 + VARINT).int64(value);
+    this.uint32(field * 8 + VARINT);
+    return value === value >>> 0 ? this.uint32(value) : this.int64(value);
+  }
+
+  /** Writes a 64-bit integer field, including its tag. */
+  bigint(field: number, value: bigint): this {
+    BITS.setBigUint64(0, value);
+    return this.uint32(field * 8 + VARINT).varint(BITS.getInt32(4), BITS.getInt32(0));
   }
 
   /** Writes the tag for a nested message, a string or bytes. */
@@ -55,7 +66,9 @@ export class WireWriter {
   }
 
   uint32(value: number): this {
-    return this.varint(value | 0, 0);
+    if (value >>> 7 !== 0 || this.size === this.capacity) return this.varint(value | 0, 0);
+    this.buffer[this.size++] = value;
+    return this;
   }
 
   int32(value: number): this {
@@ -97,9 +110,10 @@ export class WireWriter {
   }
 
   string(value: string): this {
+    if (value.length <= SHORT_TEXT_MAX && this.ascii(value)) return this;
     const length = Buffer.byteLength(value);
     this.uint32(length).reserve(length);
-    // For a short text, the encoder in JavaScript is faster than the native one. The limit is that of protobufjs.
+    // The limit is that of protobufjs, whose encoder treats lone surrogates differently.
     if (value.length < 40) protobuf.util.utf8.write(value, this.buffer, this.size);
     else this.buffer.write(value, this.size);
     this.size += length;
@@ -125,6 +139,21 @@ export class WireWriter {
     }
     this.size = writeVarint(this.buffer, start - 1, length, 0) + length;
     return this;
+  }
+
+  /** Writes a short text with its length. Returns false, and writes nothing, unless the text is ASCII. */
+  private ascii(text: string): boolean {
+    const { length } = text;
+    this.reserve(1 + length);
+    const { buffer, size } = this;
+    for (let index = 0; index < length; index++) {
+      const code = text.charCodeAt(index);
+      if (code >= 0x80) return false;
+      buffer[size + 1 + index] = code;
+    }
+    buffer[size] = length;
+    this.size += 1 + length;
+    return true;
   }
 
   private varint(low: number, high: number): this {

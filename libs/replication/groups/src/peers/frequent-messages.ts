@@ -53,7 +53,7 @@ function writeBody(writer: WireWriter, message: FrequentBody): WireWriter {
 export function readFrequent(reader: WireReader): PeerMessage | undefined {
   const envelope = reader.delimited(GROUP_MESSAGE);
   if (envelope === undefined) return undefined;
-  const group = envelope.delimited(1)?.text() ?? '';
+  const group = envelope.name(1) ?? '';
   const from = envelope.number(2);
   const to = envelope.number(3);
   const field = envelope.nextField;

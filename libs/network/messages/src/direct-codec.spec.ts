@@ -1,0 +1,117 @@
+import type { Codec } from '@synod/runtime';
+import fc from 'fast-check';
+import { FREQUENT_REQUESTS, FREQUENT_RESPONSES } from './frequent-requests';
+import { generatedOracleProtocol, oracleProtocol } from './oracle-codec';
+import { generatedStorageProtocol, storageProtocol } from './storage-codec';
+import { WireReader } from './wire-reader';
+
+const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
+const uint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
+const bytes = fc.uint8Array({ maxLength: 200, size: 'max' }).map((array) => Buffer.from(array));
+const few = <T>(each: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(each, { maxLength: 3 });
+const kind = <K extends string>(name: K): fc.Arbitrary<K> => fc.constant(name);
+const rarely = <T>(each: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> =>
+  fc.oneof({ weight: 9, arbitrary: fc.constant(undefined) }, { weight: 1, arbitrary: each });
+const mostly = <A, B>(frequent: fc.Arbitrary<A>, rare: fc.Arbitrary<B>): fc.Arbitrary<A | B> =>
+  fc.oneof({ weight: 9, arbitrary: frequent }, { weight: 1, arbitrary: rare });
+
+const put = fc.record({ kind: kind('put'), key: bytes, value: mostly(bytes, fc.constant(undefined)) });
+const mutation = mostly(put, fc.record({ kind: kind('put'), key: bytes, value: bytes, ttlMs: uint32 }));
+const head = { shard: uint32, wait: fc.boolean() };
+const request = fc.oneof(
+  fc.record({ kind: kind('get'), ...head, keys: few(bytes) }),
+  fc.record({ kind: kind('mutate'), ...head, session: uint64, sequence: uint32, mutations: few(mutation) }),
+);
+const value = mostly(fc.record({ value: fc.option(bytes, { nil: undefined }), version: uint64 }), kind('locked'));
+const result = fc.record({ outcome: mostly(kind('written'), kind('mismatch')), number: fc.constant(0) });
+const error = fc.constant({ kind: 'error', error: { kind: 'overloaded', message: 'back off' } } as const);
+const response = fc.oneof(
+  fc.record({ kind: kind('got'), values: few(value) }),
+  fc.record({ kind: kind('mutated'), firstTs: uint64, results: few(result) }),
+);
+
+const requests = <T>(body: fc.Arbitrary<T>) =>
+  few(
+    fc.record({
+      id: uint32,
+      body,
+      clusterId: fc.option(fc.string({ unit: 'binary' }), { nil: undefined }),
+      traceparent: rarely(kind('00-1')),
+    }),
+  );
+const responses = <T>(body: fc.Arbitrary<T>) => few(fc.record({ id: uint32, body: mostly(body, error) }));
+
+/** Returns the decoded batch, or `rejected`. */
+function outcomeOf<T>(codec: Codec<T>, encoded: Uint8Array): T[] | 'rejected' {
+  try {
+    return codec.decode(encoded);
+  } catch {
+    return 'rejected';
+  }
+}
+
+function agreesWithGenerated<T>(
+  name: string,
+  direct: Codec<T>,
+  generated: Codec<T>,
+  batches: fc.Arbitrary<NoInfer<T>[]>,
+): void {
+  it(`hand-written and generated code read each other's ${name} alike`, () => {
+    fc.assert(
+      fc.property(batches, (batch) => {
+        const expected = generated.decode(generated.encode(batch));
+        expect(generated.decode(direct.encode(batch))).toEqual(expected);
+        expect(direct.decode(generated.encode(batch))).toEqual(expected);
+      }),
+    );
+  });
+
+  it(`hand-written code reads damaged ${name} as the generated code does, or rejects them`, () => {
+    fc.assert(
+      fc.property(batches, fc.nat(), fc.nat(255), (batch, at, byte) => {
+        const encoded = Buffer.from(direct.encode(batch));
+        encoded[at % encoded.length] = byte;
+        const outcome = outcomeOf(direct, encoded);
+        if (outcome !== 'rejected') expect(outcome).toEqual(outcomeOf(generated, encoded));
+      }),
+      { seed: 1, numRuns: 300 },
+    );
+  });
+}
+
+const [storage, generatedStorage] = [storageProtocol(), generatedStorageProtocol()];
+const [oracle, generatedOracle] = [oracleProtocol(), generatedOracleProtocol()];
+const timestamps = { kind: kind('timestamps'), count: uint32 };
+agreesWithGenerated('storage requests', storage.up, generatedStorage.up, requests(request));
+agreesWithGenerated('storage responses', storage.down, generatedStorage.down, responses(response));
+agreesWithGenerated('timestamp requests', oracle.up, generatedOracle.up, requests(fc.record(timestamps)));
+agreesWithGenerated(
+  'timestamps',
+  oracle.down,
+  generatedOracle.down,
+  responses(fc.record({ ...timestamps, first: uint64 })),
+);
+
+it('hand-written code reads the gets, puts and answers of a release that has only generated code', () => {
+  const key = Buffer.from('k');
+  const asked = generatedStorage.up.encode([
+    { id: 1, body: { kind: 'get', shard: 0, keys: [key], wait: false } },
+    {
+      id: 2,
+      body: {
+        kind: 'mutate',
+        shard: 1,
+        session: 5n,
+        sequence: 1,
+        mutations: [{ kind: 'put', key, value: key }],
+        wait: false,
+      },
+    },
+  ]);
+  const answered = generatedStorage.down.encode([
+    { id: 1, body: { kind: 'got', values: [{ value: key, version: 6n }] } },
+    { id: 2, body: { kind: 'mutated', firstTs: 7n, results: [{ outcome: 'written', number: 0 }] } },
+  ]);
+  expect(FREQUENT_REQUESTS.read(WireReader.of(asked))).toHaveLength(2);
+  expect(FREQUENT_RESPONSES.read(WireReader.of(answered))).toHaveLength(2);
+});

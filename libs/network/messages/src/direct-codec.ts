@@ -1,0 +1,62 @@
+import type { Codec } from '@synod/runtime';
+import { WireReader } from './wire-reader';
+import { WireWriter } from './wire-writer';
+
+/** Hand-written protobuf code for the frequent messages of a protocol. It builds no intermediate objects. */
+export interface DirectCoding<T> {
+  /** Reports whether `write` knows every field of the message. */
+  covers(message: T): boolean;
+  write(writer: WireWriter, batch: readonly T[]): void;
+  /** Returns undefined if the batch has a rare message, an unknown field, or fields out of order. */
+  read(reader: WireReader): T[] | undefined;
+}
+
+/** Field number of the repeated messages in a batch. */
+const MESSAGES = 1;
+
+const sharedWriter = new WireWriter();
+
+/** Returns a codec that uses `direct` for batches of frequent messages, and the generated codec for all other batches. */
+export function withDirectCoding<T>(generated: Codec<T>, direct: DirectCoding<T>): Codec<T> {
+  const covers = (message: T): boolean => direct.covers(message);
+  return {
+    encode: (batch) =>
+      batch.every(covers) ? sharedWriter.build(() => direct.write(sharedWriter, batch)) : generated.encode(batch),
+    decode: (bytes) => {
+      const reader = WireReader.of(bytes);
+      const batch = direct.read(reader);
+      return batch !== undefined && reader.isAtEnd ? batch : generated.decode(bytes);
+    },
+  };
+}
+
+export function writeMessages<T>(
+  writer: WireWriter,
+  batch: readonly T[],
+  write: (writer: WireWriter, message: T) => void,
+): void {
+  for (const message of batch) {
+    write(writer.delimited(MESSAGES).fork(), message);
+    writer.ldelim();
+  }
+}
+
+/** Reads the messages of a batch. Returns undefined if `read` does, or if `read` leaves a field unread. */
+export function readMessages<T>(reader: WireReader, read: (reader: WireReader) => T | undefined): T[] | undefined {
+  return readRepeated(reader, MESSAGES, read);
+}
+
+/** Reads a repeated field of messages. Returns undefined if `read` does, or if `read` leaves a field unread. */
+export function readRepeated<T>(
+  reader: WireReader,
+  field: number,
+  read: (reader: WireReader) => T | undefined,
+): T[] | undefined {
+  const messages: T[] = [];
+  for (let next = reader.delimited(field); next !== undefined; next = reader.delimited(field)) {
+    const message = read(next);
+    if (message === undefined || !next.isAtEnd) return undefined;
+    messages.push(message);
+  }
+  return messages;
+}
