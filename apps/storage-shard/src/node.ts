@@ -18,6 +18,7 @@ import { ReadBudget } from './host/read-budget';
 import { ShardHost } from './host/shard-host';
 import { WriteFlow } from './host/write-flow';
 import { listAtNode } from './lists/node-list';
+import { WriteRounds } from './host/write-rounds';
 import { LocalFirstRouter } from './local-first-router';
 import type { StorageNodeOptions } from './node-options';
 import { checkFeatures } from './older-formats/feature-gate';
@@ -52,6 +53,7 @@ export class StorageNode {
   private readonly registration: Registration;
   private readonly local: LocalFirstRouter;
   private readonly flow = new WriteFlow({ congestion: () => this.replicas.replication.backlog.congestion() });
+  private readonly rounds: WriteRounds;
   private readonly readBudget: ReadBudget;
   private hosting = false;
   private stopped = false;
@@ -64,6 +66,7 @@ export class StorageNode {
     this.router = new ShardRouter(ports, this.routing);
     this.direct = new DirectClient(ports, this.routing, this.router, this.timestamps);
     this.recent = new RecentReader(ports, this.routing, this.router, { cacheBytes: 0 });
+    this.rounds = new WriteRounds(this.timestamps, this.flow, ports);
     this.readBudget = new ReadBudget(ports.timers);
     this.tasks = new BackgroundTasks(ports.timers);
     const throttle = new Throttle(options, this.routing);
@@ -232,6 +235,7 @@ export class StorageNode {
       ports,
       timestamps: this.timestamps,
       flow: this.flow,
+      rounds: this.rounds,
       readBudget: this.readBudget,
       router: this.local,
       retentionMs: () =>

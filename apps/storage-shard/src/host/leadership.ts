@@ -1,7 +1,8 @@
-import type { Group, NodeId } from '@synod/groups';
+import type { BarrierResult, Group, NodeId, ProposeResult } from '@synod/groups';
 import { SynodError } from '@synod/runtime';
 import { encodeCommand, type ShardCommand } from '../state/commands';
 import type { ShardResult } from '../state/shard-state-machine';
+import { rejection } from './rejection';
 
 /** Counter that increases whenever this replica gains or loses leadership. */
 export type Term = number;
@@ -71,12 +72,8 @@ export class Leadership {
    * The caller must read the store immediately afterwards, with no `await` in between.
    * @throws {SynodError} `not-leader`, `overloaded`
    */
-  async barrier(): Promise<void> {
-    if (this.group === undefined) throw this.notLeader();
-    const result = await this.group.readBarrier();
-    if (result.kind === 'not-leader') throw this.notLeader(result.leader);
-    if (result.kind === 'overloaded') throw this.overloaded();
-    this.current();
+  barrier(): Promise<void> {
+    return this.group === undefined ? Promise.reject(this.notLeader()) : this.group.readBarrier().then(this.confirmed);
   }
 
   /**
@@ -84,23 +81,14 @@ export class Leadership {
    * @throws {SynodError} `not-leader` or `overloaded` if the command was not proposed; `outcome-unknown` if the command may still take
    * effect
    */
-  async propose(command: ShardCommand): Promise<ShardResult> {
-    if (this.group === undefined) throw this.notLeader();
-    if (this.paused && command.kind !== 'overwrite')
-      throw new SynodError('overloaded', `${this.name} is comparing its replicas; try again`);
-    const result = await this.group.propose(encodeCommand(this.proposing(command)));
-    switch (result.kind) {
-      case 'applied':
-        return result.result;
-      case 'not-leader':
-        throw this.notLeader(result.leader);
-      case 'overloaded':
-        throw this.overloaded();
-      case 'unknown':
-        throw new SynodError(
-          'outcome-unknown',
-          `${this.name} lost its leader after proposing; ask again, requests are idempotent`,
-        );
+  propose(command: ShardCommand): Promise<ShardResult> {
+    try {
+      if (this.group === undefined) throw this.notLeader();
+      if (this.paused && command.kind !== 'overwrite')
+        throw new SynodError('overloaded', `${this.name} is comparing its replicas; try again`);
+      return this.group.propose(encodeCommand(this.proposing(command))).then(this.resultOf);
+    } catch (error) {
+      return rejection(error);
     }
   }
 
@@ -120,6 +108,28 @@ export class Leadership {
     const hint = this.addressOf(leader);
     return new SynodError('not-leader', `${this.name} is led by ${leader}`, hint === undefined ? {} : { hint });
   }
+
+  private readonly confirmed = (result: BarrierResult): void => {
+    if (result.kind === 'not-leader') throw this.notLeader(result.leader);
+    if (result.kind === 'overloaded') throw this.overloaded();
+    this.current();
+  };
+
+  private readonly resultOf = (result: ProposeResult<ShardResult>): ShardResult => {
+    switch (result.kind) {
+      case 'applied':
+        return result.result;
+      case 'not-leader':
+        throw this.notLeader(result.leader);
+      case 'overloaded':
+        throw this.overloaded();
+      case 'unknown':
+        throw new SynodError(
+          'outcome-unknown',
+          `${this.name} lost its leader after proposing; ask again, requests are idempotent`,
+        );
+    }
+  };
 
   private overloaded(): SynodError {
     return new SynodError('overloaded', `${this.name} has as many proposals in flight as it may; back off`);

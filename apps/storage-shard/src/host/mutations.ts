@@ -41,7 +41,9 @@ export class ShardMutations {
     // Clients repeat a slow batch. Logging every copy would be safe, but would add work to a disk that is already too slow.
     if (earlier !== undefined)
       return isDeepStrictEqual(earlier.request, request) ? earlier.response : this.waitAndRun(request);
-    const response = this.waitAndRun(request).finally(() => this.running.delete(request.session));
+    const response = this.waitAndRun(request);
+    const forget = (): boolean => this.running.delete(request.session);
+    response.then(forget, forget);
     this.running.set(request.session, { request, response });
     return response;
   }

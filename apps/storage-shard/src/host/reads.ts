@@ -199,13 +199,12 @@ export class ShardReads {
    * Waits until this replica has applied every write that a read must see, including writes accepted by other leaders.
    * @param overlaps reports whether the read touches any key in the in-flight write batch
    */
-  private async catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean): Promise<void> {
+  private catchUp(overlaps: (latched: ReadonlySet<Key>) => boolean): Promise<void> {
     const { latch } = this.sequencer;
-    if (latch !== undefined && overlaps(latch.keys)) {
-      this.ports.probes.sometimes('read-met-latch');
-      await latch.released;
-    }
-    await this.leadership.barrier();
+    const barrier = (): Promise<void> => this.leadership.barrier();
+    if (latch === undefined || !overlaps(latch.keys)) return barrier();
+    this.ports.probes.sometimes('read-met-latch');
+    return latch.released.then(barrier);
   }
 
   /** Waits until these keys have no pending writes that could commit at or below `readTs`. */

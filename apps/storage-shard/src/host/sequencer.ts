@@ -1,10 +1,10 @@
-import { type Probes, SynodError, type Timers, type Traced, type Tracer } from '@synod/runtime';
+import { type Probes, SynodError, type Traced, type Tracer } from '@synod/runtime';
 import type { Key, Timestamp } from '@synod/two-phase-commit';
 import type { ShardCommand } from '../state/commands';
 import type { ShardResult } from '../state/shard-state-machine';
 import type { Leadership, Term } from './leadership';
-import type { TimestampSource } from './ports';
-import type { WriteFlow } from './write-flow';
+import { rejection } from './rejection';
+import type { ReadyShard, WriteBatch, WriteRounds } from './write-rounds';
 
 /** Pending write. The sequencer assigns its timestamps before proposing it to the log. */
 export interface UnstampedWrite {
@@ -32,6 +32,8 @@ export interface Latch {
 
 interface Queued extends Traced {
   readonly write: UnstampedWrite;
+  /** Number of timestamps that the shard has rejected as too low. */
+  stamps: number;
   readonly resolve: (result: ShardResult) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -43,19 +45,19 @@ const BATCH_TIMESTAMPS_MAX = 4_096;
 const STAMPS_MAX = 3;
 
 /**
- * Assigns timestamps to a shard's writes and proposes them, one batch at a time. Each batch needs one oracle request and one log entry. New
- * writes wait for the next batch, so log order equals timestamp order.
+ * Assigns timestamps to a shard's writes and proposes them, one batch at a time. Each batch is one log entry, and travels in a round of the
+ * node. New writes wait for the next batch, so log order equals timestamp order.
  */
-export class Sequencer {
+export class Sequencer implements ReadyShard {
   private readonly queue: Queued[] = [];
+  /** Whether the shard waits for a round or has a batch in flight. */
   private busy = false;
-  private held: (Latch & { readonly release: () => void }) | undefined;
+  private held: BatchLatch | undefined;
 
   constructor(
     private readonly leadership: Leadership,
-    private readonly timestamps: TimestampSource,
-    private readonly flow: WriteFlow,
-    private readonly ports: { readonly timers: Timers; readonly probes: Probes; readonly tracer?: Tracer | undefined },
+    private readonly rounds: WriteRounds,
+    private readonly ports: { readonly probes: Probes; readonly tracer?: Tracer | undefined },
   ) {}
 
   /**
@@ -70,16 +72,11 @@ export class Sequencer {
    * Assigns timestamps to a write and proposes it. Returns the result once the write is applied.
    * @throws {SynodError} `outcome-unknown` if the write may take effect. Any other kind means that the write had no effect.
    */
-  async submit(write: UnstampedWrite): Promise<ShardResult> {
-    for (let stamps = 1; ; stamps++) {
-      const result = await new Promise<ShardResult>((resolve, reject) => {
-        this.queue.push({ write, resolve, reject, span: this.ports.tracer?.active() });
-        this.runSoon();
-      });
-      if (result.kind !== 'stale-timestamp') return result;
-      this.ports.probes.sometimes('write-stamped-again');
-      if (stamps === STAMPS_MAX) throw oracleBehind(result.highestTs);
-    }
+  submit(write: UnstampedWrite): Promise<ShardResult> {
+    return new Promise((resolve, reject) => {
+      this.queue.push({ write, stamps: 0, resolve, reject, span: this.ports.tracer?.active() });
+      this.joinRound();
+    });
   }
 
   /** Wakes the reads blocked by the in-flight batch. */
@@ -88,64 +85,119 @@ export class Sequencer {
     this.held = undefined;
   }
 
-  private runSoon(): void {
+  takeBatch(): WriteBatch {
+    let bytes = 0;
+    let timestampCount = 0;
+    let count = 0;
+    while (count < this.queue.length && bytes < BATCH_BYTES_MAX && timestampCount < BATCH_TIMESTAMPS_MAX) {
+      const { write } = this.queue[count++] as Queued;
+      bytes += write.bytes;
+      timestampCount += write.timestampCount;
+    }
+    const writes = this.queue.splice(0, count);
+    let term: Term;
+    return {
+      writes,
+      bytes,
+      timestampCount,
+      latch: () => {
+        if (!this.leadership.leads) {
+          this.fail(writes, this.leadership.notLeader());
+          return false;
+        }
+        term = this.leadership.current();
+        this.held = new BatchLatch(writes);
+        return true;
+      },
+      propose: (firstTs, ended) => this.proposeBatch(writes, firstTs, term, ended),
+      fail: (error) => this.fail(writes, error),
+    };
+  }
+
+  private joinRound(): void {
     if (this.busy || this.queue.length === 0) return;
     this.busy = true;
-    this.ports.timers.after(0, () => {
-      const batch = this.takeBatch();
-      const bytes = batch.reduce((sum, { write }) => sum + write.bytes, 0);
-      // The batch waits before it latches its keys, so reads do not wait with it.
-      this.flow.schedule(bytes, () => this.ports.tracer?.shared(batch, () => this.run(batch)) ?? this.run(batch));
-    });
+    this.rounds.join(this);
   }
 
-  private takeBatch(): Queued[] {
-    let [bytes, timestamps] = [0, 0];
-    const last = this.queue.findIndex(({ write }) => {
-      bytes += write.bytes;
-      timestamps += write.timestampCount;
-      return bytes >= BATCH_BYTES_MAX || timestamps >= BATCH_TIMESTAMPS_MAX;
-    });
-    return this.queue.splice(0, last < 0 ? this.queue.length : last + 1);
-  }
-
-  private async run(batch: readonly Queued[]): Promise<void> {
-    try {
-      const term = this.leadership.current();
-      // Invariant `prep-ts-after-locks`: latch first. A read that finds no latch then has a lower timestamp than the batch.
-      this.acquireLatch(batch);
-      let ts = await this.timestamps.next(batch.reduce((sum, { write }) => sum + write.timestampCount, 0));
-      const proposals: Promise<void>[] = [];
-      for (const queued of batch) {
-        const traced = this.ports.tracer?.within(queued.span, this.propose.bind(this, queued, ts, term));
-        proposals.push(traced ?? this.propose(queued, ts, term));
-        ts += BigInt(queued.write.timestampCount);
-      }
-      await Promise.all(proposals);
-    } catch (error) {
-      for (const { reject } of batch) reject(error);
+  private proposeBatch(writes: readonly Queued[], firstTs: Timestamp, term: Term, ended: () => void): void {
+    let open = writes.length;
+    const writeEnded = (): void => {
+      if (--open > 0) return;
+      this.endBatch();
+      ended();
+    };
+    let ts = firstTs;
+    for (const queued of writes) {
+      this.propose(queued, ts, term).then(
+        (result) => {
+          this.applied(queued, result);
+          writeEnded();
+        },
+        (error: unknown) => {
+          queued.reject(error);
+          writeEnded();
+        },
+      );
+      ts += BigInt(queued.write.timestampCount);
     }
-    this.releaseLatch();
-    this.busy = false;
-    this.runSoon();
   }
 
-  private acquireLatch(batch: readonly Queued[]): void {
-    const keys = new Set<Key>();
-    for (const { write } of batch) for (const key of write.keys) keys.add(key);
-    let release!: () => void;
-    const released = new Promise<void>((resolve) => (release = resolve));
-    this.held = { keys, released, release };
-  }
-
-  private async propose({ write, resolve, reject }: Queued, ts: Timestamp, term: Term): Promise<void> {
+  private propose({ write, span }: Queued, ts: Timestamp, term: Term): Promise<ShardResult> {
+    const { leadership } = this;
+    const { tracer } = this.ports;
     try {
       // Invariant `proposed-in-its-term`: if another replica has led meanwhile, it may have served reads above this timestamp.
-      this.leadership.assertStill(term);
-      resolve(await this.leadership.propose(write.stamp(ts)));
+      leadership.assertStill(term);
+      const command = write.stamp(ts);
+      return tracer === undefined
+        ? leadership.propose(command)
+        : tracer.within(span, () => leadership.propose(command));
     } catch (error) {
-      reject(error);
+      return rejection(error);
     }
+  }
+
+  private applied(queued: Queued, result: ShardResult): void {
+    if (result.kind !== 'stale-timestamp') return queued.resolve(result);
+    this.ports.probes.sometimes('write-stamped-again');
+    if (++queued.stamps === STAMPS_MAX) queued.reject(oracleBehind(result.highestTs));
+    else this.queue.push(queued);
+  }
+
+  private fail(writes: readonly Queued[], error: unknown): void {
+    for (const { reject } of writes) reject(error);
+    this.endBatch();
+  }
+
+  private endBatch(): void {
+    this.releaseLatch();
+    this.busy = false;
+    this.joinRound();
+  }
+}
+
+/** Latch of one batch. Most latches meet no read, so the set of keys and the promise are made on demand. */
+class BatchLatch implements Latch {
+  private keySet: Set<Key> | undefined;
+  private promise: Promise<void> | undefined;
+  private resolve: (() => void) | undefined;
+  private isReleased = false;
+
+  constructor(private readonly writes: readonly Queued[]) {}
+
+  get keys(): ReadonlySet<Key> {
+    return (this.keySet ??= new Set(this.writes.flatMap(({ write }) => write.keys)));
+  }
+
+  get released(): Promise<void> {
+    if (this.isReleased) return Promise.resolve();
+    return (this.promise ??= new Promise((resolve) => (this.resolve = resolve)));
+  }
+
+  release(): void {
+    this.isReleased = true;
+    this.resolve?.();
   }
 }
 

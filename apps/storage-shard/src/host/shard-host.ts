@@ -43,9 +43,11 @@ import { ShardPrepares } from './prepares';
 import type { ReadBudget } from './read-budget';
 import { checkRowLimit, type RangeRead, ShardReads } from './reads';
 import { Recovery } from './recovery';
+import { rejection } from './rejection';
 import { ReplicaReads } from './replica-reads';
 import { Sequencer } from './sequencer';
 import type { WriteFlow } from './write-flow';
+import type { WriteRounds } from './write-rounds';
 
 /**
  * Margin (one second) by which a commit timestamp may exceed the shard's highest timestamp and still be trusted. A commit timestamp beyond
@@ -67,6 +69,7 @@ export interface ShardHostParts {
   };
   readonly timestamps: TimestampSource;
   readonly flow: WriteFlow;
+  readonly rounds: WriteRounds;
   readonly readBudget: ReadBudget;
   readonly router: ShardRouter;
   /** Returns the retention time. Returns undefined during an upgrade, when garbage collection is disabled. */
@@ -102,6 +105,7 @@ export class ShardHost {
   private readonly expiry: KeyExpiry;
   private readonly prepares: ShardPrepares;
   private writesInflight = 0;
+  private readonly writeEnded = (): void => void this.writesInflight--;
   private retired = false;
 
   constructor(private readonly parts: ShardHostParts) {
@@ -116,7 +120,7 @@ export class ShardHost {
     this.inDoubt = new InDoubt(ports.clock);
     const { stateMachine: state, leadership, inDoubt, options } = this;
     this.disputes = new DisputeKeeper(shard, state, this.digesting, leadership, ports);
-    this.sequencer = new Sequencer(leadership, timestamps, parts.flow, ports);
+    this.sequencer = new Sequencer(leadership, parts.rounds, ports);
     this.recovery = new Recovery(leadership, inDoubt, router, options, ports);
     this.resolves = new LazyResolves(leadership, ports.timers, options.resolveDelayUs);
     this.waits = new LockWaits(state.locks, leadership, this.recovery, this.resolves, ports.timers, options.waitersMax);
@@ -187,7 +191,15 @@ export class ShardHost {
    * Handles a request for this shard.
    * @throws {SynodError} if the request fails. A transaction conflict is a normal response, not an error.
    */
-  async handle(request: StorageRequest): Promise<StorageResponse> {
+  handle(request: StorageRequest): Promise<StorageResponse> {
+    try {
+      return Promise.resolve(this.dispatch(request));
+    } catch (error) {
+      return rejection(error);
+    }
+  }
+
+  private dispatch(request: StorageRequest): StorageResponse | Promise<StorageResponse> {
     switch (request.kind) {
       case 'get':
       case 'get-recent':
@@ -201,11 +213,10 @@ export class ShardHost {
       case 'list':
         throw new Error(`the node answers ${request.kind} itself`);
       case 'show-dispute':
-        return { kind: 'dispute', ...(await this.disputes.page(request.start)) };
+        return this.disputes.page(request.start).then((page) => ({ kind: 'dispute', ...page }));
       case 'settle-dispute':
         if (request.key !== undefined) this.checkKeys([request.key]);
-        await this.disputes.rule(request);
-        return { kind: 'settling' };
+        return this.disputes.rule(request).then(() => ({ kind: 'settling' }));
       case 'read-index':
         return this.replicaReads.readIndex();
       case 'mutate': {
@@ -249,18 +260,18 @@ export class ShardHost {
         checkClaims(request);
         request.claims.forEach(({ key }, index) => this.checkOwn(key, 'claims', index));
         checkRangeTags(request.claims.flatMap(({ key, end }) => (end === undefined ? [] : { start: key, end })));
-        return { kind: 'claimed', granted: await this.claims.claim(request) };
+        return this.claims.claim(request).then((granted) => ({ kind: 'claimed', granted }));
       case 'release':
         this.leadership.current();
         this.claims.release(request);
         return { kind: 'released' };
       case 'hold':
         return this.floors.hold(request);
-      case 'raise-floor': {
-        const report = await this.floors.raise(request);
-        this.collector.setClock(request.clockTs);
-        return report;
-      }
+      case 'raise-floor':
+        return this.floors.raise(request).then((report) => {
+          this.collector.setClock(request.clockTs);
+          return report;
+        });
       case 'decide':
         return this.decide(request);
       case 'status':
@@ -303,17 +314,15 @@ export class ShardHost {
   }
 
   /** Runs a write. Fails if this replica is not the leader or has too many writes in progress. */
-  private async admit(bytes: number, write: () => Promise<StorageResponse>): Promise<StorageResponse> {
+  private admit(bytes: number, write: () => Promise<StorageResponse>): Promise<StorageResponse> {
     this.leadership.current();
     if (this.writesInflight >= this.options.writesInflightMax) {
       throw new SynodError('overloaded', `${this.writesInflight} writes to this shard are in progress; back off`);
     }
+    const written = this.parts.flow.admit(bytes, write);
     this.writesInflight++;
-    try {
-      return await this.parts.flow.admit(bytes, write);
-    } finally {
-      this.writesInflight--;
-    }
+    written.then(this.writeEnded, this.writeEnded);
+    return written;
   }
 
   private async decide({ txn, proposal }: StorageRequest & { kind: 'decide' }): Promise<StorageResponse> {

@@ -31,19 +31,16 @@ export class WriteFlow {
    * Runs a client's write if the node has memory for the write.
    * @throws {SynodError} `overloaded`, without running the write
    */
-  async admit<T>(bytes: number, write: () => Promise<T>): Promise<T> {
+  admit<T>(bytes: number, write: () => Promise<T>): Promise<T> {
     if (this.admittedBytes + bytes > ADMITTED_BYTES_MAX) {
-      throw new SynodError(
-        'overloaded',
-        `writes of ${this.admittedBytes} bytes are in progress on this node; back off`,
-      );
+      const message = `writes of ${this.admittedBytes} bytes are in progress on this node; back off`;
+      return Promise.reject(new SynodError('overloaded', message));
     }
+    const written = write();
     this.admittedBytes += bytes;
-    try {
-      return await write();
-    } finally {
-      this.admittedBytes -= bytes;
-    }
+    const release = (): void => void (this.admittedBytes -= bytes);
+    written.then(release, release);
+    return written;
   }
 
   /**

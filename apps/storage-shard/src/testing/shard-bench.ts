@@ -6,6 +6,7 @@ import type { ShardId, Timestamp } from '@synod/two-phase-commit';
 import { ReadBudget } from '../host/read-budget';
 import { ShardHost } from '../host/shard-host';
 import { WriteFlow } from '../host/write-flow';
+import { WriteRounds } from '../host/write-rounds';
 import type { ShardHostOptions } from '../host/options';
 import { prefixOf } from '../shard-groups';
 import type { ShardResult } from '../state/shard-state-machine';
@@ -100,8 +101,11 @@ export class ShardBench {
     const group = new MemoryGroup<ShardResult>(`shard-${shard}`, this.time);
     const stores = [new MemoryStore(), new MemoryStore()] as const;
     const host = (nodeId: string, store: MemoryStore): ShardHost => {
+      const flow = new WriteFlow({ congestion: () => this.congestion });
+      const timestamps = { next: (count: number) => this.timestamp(count) };
       const made = new ShardHost({
-        flow: new WriteFlow({ congestion: () => this.congestion }),
+        flow,
+        rounds: new WriteRounds(timestamps, flow, { timers: this.time }),
         readBudget: new ReadBudget(this.time),
         shard,
         shardCount: this.shardCount,
@@ -112,7 +116,7 @@ export class ShardBench {
           log: silentLog,
           probes: { sometimes: (state) => (this.reached.add(state), noProbes.sometimes(state)) },
         },
-        timestamps: { next: (count) => this.timestamp(count) },
+        timestamps,
         router: { request: (to, request) => this.route(to, request) },
         retentionMs: () => this.retentionMs,
         listsParticipants: () => storeSupports(this.initialStoreVersion, 'listed-participants'),

@@ -7,8 +7,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     breaks:
       'A read is served only after a majority has confirmed the leader, in a round that began after the read arrived.',
     file: 'apps/storage-shard/src/host/reads.ts',
-    find: 'await this.leadership.barrier();',
-    replace: '',
+    find: '=> this.leadership.barrier();',
+    replace: '=> Promise.resolve();',
     killedBy: HISTORIES,
     seed: 2,
   },

@@ -125,9 +125,13 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     name: 'timestamps-prefetched',
     area: 'store',
     breaks: 'A batch requests its timestamps after it has latched its keys.',
-    file: 'apps/storage-shard/src/host/sequencer.ts',
-    find: 'const proposals: Promise<void>[] = [];',
-    replace: 'const proposals = []; [ts, this.spare] = [this.spare ?? ts, await this.timestamps.next(4096)];',
+    file: 'apps/storage-shard/src/host/write-rounds.ts',
+    find: 'if (tracer === undefined) return this.timestamps.next(count);',
+    replace: `if (tracer === undefined) return this.timestamps.next(4096).then((fresh) => {
+        const first = this.spare ?? fresh;
+        this.spare = fresh + 2048n;
+        return first;
+      });`,
     killedBy: HISTORIES,
     seed: 1,
   },
@@ -136,8 +140,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A latch lasts until its batch is applied or can never be applied.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
-    find: 'this.acquireLatch(batch);',
-    replace: 'this.acquireLatch(batch); this.ports.timers.after(5_000, this.held.release);',
+    find: 'this.held = new BatchLatch(writes);',
+    replace: 'const held = (this.held = new BatchLatch(writes)); this.ports.timers.after(5_000, () => held.release());',
     killedBy: HISTORIES,
     seed: 1,
   },
@@ -156,7 +160,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     area: 'store',
     breaks: 'A write is proposed only in the term in which it was stamped.',
     file: 'apps/storage-shard/src/host/sequencer.ts',
-    find: 'this.leadership.assertStill(term);',
+    find: 'leadership.assertStill(term);',
     replace: '',
     killedBy: HISTORIES,
     seed: 26,
