@@ -59,6 +59,10 @@ export class ByteWriter {
     return this;
   }
 
+  uint48(value: number): this {
+    return this.uint16(Math.floor(value / 2 ** 32)).uint32(value >>> 0);
+  }
+
   int64(value: bigint): this {
     this.reserve(8);
     this.scratch.view.setBigInt64(this.length, value);

@@ -95,10 +95,11 @@ export class Acceptor {
 
   /** Removes the votes of all instances up to `through` from memory. The store must already have applied these instances. */
   forget(through: Instance): void {
-    for (const [instance, { value }] of this.votes) {
+    // Most votes stay. A loop over the keys alone does not load them from memory.
+    for (const instance of this.votes.keys()) {
       if (instance > through) continue;
+      this.voteBytes_ -= valueBytes((this.votes.get(instance) as HeldVote).value);
       this.votes.delete(instance);
-      this.voteBytes_ -= valueBytes(value);
     }
   }
 

@@ -60,9 +60,9 @@ export function changeTo(configuration: Configuration): Value {
 
 /** Returns the new configuration if a value is a configuration change, and otherwise `undefined`. */
 export function changeIn<M extends ConfiguredMember = ConfiguredMember>(value: Value): Configuration<M> | undefined {
+  if (value.length !== 1) return undefined;
   const [command] = value;
-  if (command === undefined || value.length > 1 || !TAG.every((byte, index) => command[index] === byte))
-    return undefined;
+  if (command === undefined || !TAG.every((byte, index) => command[index] === byte)) return undefined;
   return JSON.parse(new TextDecoder().decode(command.subarray(TAG.length))) as Configuration<M>;
 }
 

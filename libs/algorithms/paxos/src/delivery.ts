@@ -1,7 +1,7 @@
 import type { Ballot } from './ballot';
 import { changeIn } from './configuration';
 import type { Delivery } from './effects';
-import { isFenced, fencingBallotOf } from './fencing';
+import { fencingBallotOf, isDeposed } from './fencing';
 import type { ChosenEntry } from './messages';
 
 const NO_COMMANDS: readonly never[] = Object.freeze([]);
@@ -13,8 +13,8 @@ const NO_COMMANDS: readonly never[] = Object.freeze([]);
  * @param term highest fencing ballot of all earlier entries
  */
 export function deliveryOf({ instance, value }: ChosenEntry, term: Ballot): Delivery {
-  if (isFenced(value, term)) return { instance, value, commands: NO_COMMANDS, term };
   const ballot = fencingBallotOf(value);
+  if (isDeposed(ballot, term)) return { instance, value, commands: NO_COMMANDS, term };
   const commands = changeIn(value) !== undefined ? NO_COMMANDS : value.slice(ballot === undefined ? 0 : 1);
   return { instance, value, commands, term: ballot ?? term };
 }

@@ -3,8 +3,8 @@ import type { Value } from './messages';
 import { packed } from './packed-value';
 
 /** Tag that precedes an 8-byte fencing ballot. It starts with a zero byte, which distinguishes it from client commands. */
-const TAG = [0x00, 0x66, 0x6e, 0x63];
-const BALLOT_BYTES = TAG.length + 8;
+const TAG = 0x00_66_6e_63;
+const BALLOT_BYTES = 12;
 
 /**
  * Prefixes client commands with their fencing ballot, which is the ballot in which they are first proposed. A later leader keeps this
@@ -12,9 +12,9 @@ const BALLOT_BYTES = TAG.length + 8;
  */
 export function withFencingBallot(commands: Value, { round, replica }: Ballot): Value {
   const prefix = new Uint8Array(BALLOT_BYTES);
-  prefix.set(TAG);
-  writeUint32(prefix, TAG.length, round);
-  writeUint32(prefix, TAG.length + 4, replica);
+  writeUint32(prefix, 0, TAG);
+  writeUint32(prefix, 4, round);
+  writeUint32(prefix, 8, replica);
   return packed([prefix, ...commands]);
 }
 
@@ -22,9 +22,10 @@ export function withFencingBallot(commands: Value, { round, replica }: Ballot): 
  * Returns the fencing ballot of a value, which is the ballot that first proposed the value. Returns `undefined` for no-ops, configuration
  * changes, and values from releases without fencing.
  */
-export function fencingBallotOf([prefix]: Value): Ballot | undefined {
-  if (prefix?.length !== BALLOT_BYTES || !TAG.every((byte, index) => prefix[index] === byte)) return undefined;
-  return { round: readUint32(prefix, TAG.length), replica: readUint32(prefix, TAG.length + 4) };
+export function fencingBallotOf(value: Value): Ballot | undefined {
+  const prefix = value.at(0);
+  if (prefix?.length !== BALLOT_BYTES || readUint32(prefix, 0) !== TAG) return undefined;
+  return { round: readUint32(prefix, 4), replica: readUint32(prefix, 8) };
 }
 
 /**
@@ -33,7 +34,11 @@ export function fencingBallotOf([prefix]: Value): Ballot | undefined {
  * @param term highest fencing ballot of all earlier entries
  */
 export function isFenced(value: Value, term: Ballot): boolean {
-  const ballot = fencingBallotOf(value);
+  return isDeposed(fencingBallotOf(value), term);
+}
+
+/** Reports whether a value with this fencing ballot is ignored; see `isFenced`. */
+export function isDeposed(ballot: Ballot | undefined, term: Ballot): boolean {
   return ballot !== undefined && compareBallots(ballot, term) < 0;
 }
 

@@ -24,4 +24,5 @@ export { survivingEntries, type SurvivingEntry } from './disaster-recovery';
 export { type Messaging, DEFAULT_LIMITS, type LeaseTerms, type ReplicaLimits, type ReplicaOptions } from './options';
 export { leaseTerms } from './leader-lease';
 export type { Delivery, Effects, Input, Settled } from './effects';
+export { NO_EFFECTS } from './outbox';
 export { RARE_STATES, type RareState } from './rare-states';

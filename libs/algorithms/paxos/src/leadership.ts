@@ -83,7 +83,7 @@ export class Leadership {
    */
   private urgentThrough: Instance;
   private readonly progress = new Map<ReplicaId, Instance>();
-  private readonly reads: ReadIndex;
+  readonly reads: ReadIndex;
   private readonly retryTimer: RetryTimer;
   /** Leadership transfer in progress. New client proposals wait until the transfer ends. */
   private pendingTransfer: LeadershipTransfer | undefined;
@@ -151,7 +151,7 @@ export class Leadership {
       this.awaitsMajority ||
       requests.hasProposals ||
       requests.hasReads ||
-      this.laggingMembers().length > 0
+      membership.current.others.some((id) => this.lags(id))
     );
   }
 
@@ -169,6 +169,14 @@ export class Leadership {
       this.retryTimer.recordProgress();
     }
     learner.watermarkAnnounced(this.ballot, this.quorumThrough);
+  }
+
+  /** Reports whether a vote may be counted later: it is this leader's own and completes no quorum, or its value is already delivered. */
+  voteCanWait(from: ReplicaId, instance: Instance): boolean {
+    const proposal = this.proposals.get(instance);
+    if (proposal === undefined) return !this.awaitsProgress && this.lags(from); // A lagging member causes ticks.
+    const { members, votes } = proposal;
+    return from === members.self && !members.isQuorum(members.with(votes, from));
   }
 
   progressReported(from: ReplicaId, chosenThrough: Instance): void {
@@ -294,14 +302,18 @@ export class Leadership {
 
   /** Whether the leader may delay announcing the last chosen instance, to piggyback the announcement on its next accept message. */
   private get announcementMayWait(): boolean {
-    const { messaging, requests, membership } = this.parts;
+    const { messaging } = this.parts;
     if (this.announcedThrough < 0) return false;
     if (this.proposals.size > 0) return true;
     if (messaging === 'eager' || this.announcedThrough < this.urgentThrough) return false;
-    // A follower's read, a leadership transfer, a queued removal of a voter and the end of a joint configuration all wait for followers to
-    // catch up.
-    if (membership.current.isJoint) return false;
-    return !this.reads.inFlight && this.pendingTransfer === undefined && !requests.hasProposals;
+    // A follower's read waits for that follower to catch up.
+    return !this.reads.inFlight && !this.awaitsProgress;
+  }
+
+  /** Whether a leadership transfer, a queued removal of a voter or the end of a joint configuration may wait for followers to catch up. */
+  private get awaitsProgress(): boolean {
+    const { requests, membership } = this.parts;
+    return this.pendingTransfer !== undefined || requests.hasProposals || membership.current.isJoint;
   }
 
   private get awaitsMajority(): boolean {
@@ -482,8 +494,11 @@ export class Leadership {
 
   /** Returns the members that have not confirmed delivering all instances that this leader has delivered. */
   private laggingMembers(): ReplicaId[] {
-    const { learner, membership } = this.parts;
-    return membership.current.others.filter((id) => (this.progress.get(id) ?? -1) < learner.chosenThrough);
+    return this.parts.membership.current.others.filter((id) => this.lags(id));
+  }
+
+  private lags(member: ReplicaId): boolean {
+    return (this.progress.get(member) ?? -1) < this.parts.learner.chosenThrough;
   }
 
   private reportRareStates(floor: Instance): void {

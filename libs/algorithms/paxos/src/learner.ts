@@ -251,8 +251,8 @@ export class Learner {
   }
 
   private deliver(instance: Instance, value: Value): void {
-    if (isFenced(value, this.term)) this.outbox.reached('paxos.value-fenced');
     const delivery = deliveryOf({ instance, value }, this.term);
+    if (delivery.commands.length === 0 && isFenced(value, this.term)) this.outbox.reached('paxos.value-fenced');
     this.term = delivery.term;
     this.outbox.chosen(delivery);
   }

@@ -7,7 +7,7 @@ import type { ReplicaRecord } from './records';
 const NONE: readonly never[] = Object.freeze([]);
 
 /** Result of every step that has no effects. The object is shared to save memory. */
-const NO_EFFECTS: Effects = Object.freeze({
+export const NO_EFFECTS: Effects = Object.freeze({
   sendNow: NONE,
   persist: NONE,
   send: NONE,

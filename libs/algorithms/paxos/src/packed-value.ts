@@ -20,6 +20,10 @@ export class PackedValue implements Iterable<Uint8Array> {
     for (let at = 0; at < bounds.length; at += 2) this.commandBytes += (bounds[at + 1] ?? 0) - (bounds[at] ?? 0);
   }
 
+  at(index: number): Uint8Array | undefined {
+    return index < this.length ? this.command(index) : undefined;
+  }
+
   /** Returns views of the commands from index `first` on. */
   slice(first = 0): Uint8Array[] {
     const commands: Uint8Array[] = [];

@@ -42,6 +42,10 @@ export class ReadIndex {
   private readsMissedRound = false;
   /** Last completed read-index round, used to find the members that answer fastest. Undefined if a tick occurred during that round. */
   private lastConfirmed: Round | undefined;
+  /** Member that the host wants a thrifty round to ask first. */
+  preferred: ReplicaId | undefined;
+  /** Member that completed the latest round; undefined unless that round asked all members. */
+  winner: ReplicaId | undefined;
 
   constructor(
     private readonly ballot: Ballot,
@@ -94,7 +98,6 @@ export class ReadIndex {
 
   private beginRound(chosenThrough: Instance, leaseAtUs: number | undefined): void {
     const asks = this.lease !== undefined && leaseAtUs !== undefined;
-    const { lastConfirmed } = this;
     const members = this.membership.current;
     const thrifty = !asks && (this.messaging === 'thrifty' || this.requests.hasOnlyQuorumReads);
     this.round = {
@@ -102,7 +105,7 @@ export class ReadIndex {
       tokens: this.requests.takeReads(),
       instance: chosenThrough,
       members,
-      asked: thrifty && lastConfirmed?.members === members ? lastConfirmed.confirmations : undefined,
+      asked: thrifty ? this.firstAsked(members) : undefined,
       confirmations: NO_ANSWERS,
       ticks: 0,
       holdUs: asks ? this.lease.holdUs : undefined,
@@ -110,6 +113,14 @@ export class ReadIndex {
     if (asks) this.lease.request(this.rounds, leaseAtUs);
     this.send(this.round);
     this.confirmed(this.membership.current.self, this.rounds); // A leader that had promised a higher ballot would have stepped down.
+  }
+
+  /** Returns the quorum that a thrifty round asks first; undefined to ask all members. */
+  private firstAsked(members: Members): Answers | undefined {
+    const { lastConfirmed, preferred = members.self } = this;
+    if (lastConfirmed?.members !== members) return undefined;
+    const pair = members.with(members.with(NO_ANSWERS, members.self), preferred);
+    return members.isQuorum(pair) ? pair : lastConfirmed.confirmations;
   }
 
   /**
@@ -124,6 +135,7 @@ export class ReadIndex {
     round.confirmations = round.members.with(round.confirmations, from);
     if (!round.members.isQuorum(round.confirmations)) return false;
     this.round = undefined;
+    this.winner = round.asked === undefined ? from : undefined;
     // After a tick, the members were not asked at the same time. The next round asks all members again.
     this.lastConfirmed = round.ticks === 0 ? round : undefined;
     for (const token of round.tokens) this.outbox.settle({ token, outcome: 'read-ready', instance: round.instance });

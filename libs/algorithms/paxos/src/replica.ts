@@ -137,6 +137,7 @@ export class Replica {
       case 'read':
         if (this.current.kind === 'follower') this.outbox.settle({ token: input.token, outcome: 'not-leader' });
         else this.requests.read(input.token);
+        if (this.current.kind === 'leading') this.current.reads.preferred = input.prefer;
         break;
       case 'quorum-read':
         if (this.current.kind === 'follower') this.outbox.settle({ token: input.token, outcome: 'not-leader' });
@@ -211,6 +212,11 @@ export class Replica {
     return this.current.kind === 'leading' ? this.current.progressOf(member) : undefined;
   }
 
+  /** Member that was the first to confirm this leader's latest reads; undefined unless the leader asked all members. */
+  get quickestMember(): ReplicaId | undefined {
+    return this.current.kind === 'leading' ? this.current.reads.winner : undefined;
+  }
+
   /** Last instance truncated from the in-memory log. Only chosen instances are truncated. */
   get truncatedThrough(): Instance {
     return this.learner.truncatedThrough;
@@ -238,6 +244,16 @@ export class Replica {
   get needsTicks(): boolean {
     if (this.isBehind || this.awaitsRebuild) return true;
     return this.current.kind === 'leading' ? this.current.needsTicks : this.current.kind !== 'follower';
+  }
+
+  /**
+   * Reports whether a message may wait for this replica's next input, because nothing waits for the message. Most votes complete no
+   * quorum. The host then saves a turn.
+   */
+  canWait(from: ReplicaId, message: Message): boolean {
+    if (message.kind !== 'accepted' || this.learner.knownThrough > this.chosenThrough) return false;
+    if (this.current.kind === 'follower') return from === this.members.self;
+    return this.leadershipIn(message.ballot)?.voteCanWait(from, message.instance) === true;
   }
 
   /** Sets the current time. Later inputs use this time to check leases. */

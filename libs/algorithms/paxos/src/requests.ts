@@ -55,7 +55,8 @@ export class Requests {
 
   /** Dequeues all waiting reads, so that they can share one read-index round. */
   takeReads(): readonly number[] {
-    return [...this.takeLeaseReads(), ...this.quorumReads.splice(0)];
+    const reads = this.takeLeaseReads();
+    return this.quorumReads.length === 0 ? reads : reads.concat(this.quorumReads.splice(0));
   }
 
   /** Removes and returns the waiting reads that the leader may answer under its lease, without asking a majority. */

@@ -14,7 +14,10 @@ export function valueBytes(value: Value): number {
 
 /** Returns the total size of a value's commands, in bytes. */
 export function commandBytes(value: Value): number {
-  return value instanceof PackedValue ? value.commandBytes : value.reduce((sum, { length }) => sum + length, 0);
+  if (value instanceof PackedValue) return value.commandBytes;
+  let bytes = 0;
+  for (let index = 0; index < value.length; index++) bytes += (value[index] as Uint8Array).length;
+  return bytes;
 }
 
 /** Reports whether two values contain the same commands, byte by byte. */

@@ -1,4 +1,13 @@
-import type { Delivery, Effects, Input, Instance, Replica, ReplicaId } from '@synod/paxos';
+import {
+  type Delivery,
+  type Effects,
+  type Input,
+  type Instance,
+  type Message,
+  NO_EFFECTS,
+  type Replica,
+  type ReplicaId,
+} from '@synod/paxos';
 import { invariant } from '@synod/invariant';
 import type { Clock, PointStore, PointTransaction, Traced } from '@synod/runtime';
 import { VALUE_BYTES_MAX } from './api';
@@ -17,9 +26,10 @@ import type {
 } from './api';
 import { ConfigurationDurability } from './configuration-durability';
 import { HostedGroupStatus } from './group-status';
-import { otherSlot, slotPrefix, type GroupState } from './disk/group-states';
+import { otherSlot, slotPrefix, stateKey, type GroupState } from './disk/group-states';
 import type { ReplicationObserver } from './options';
 import type { ReplicationSpans } from './replication-spans';
+import type { QuickestPeer } from './peers/quickest-peer';
 import { SuspendDetector } from './peers/suspend-detector';
 
 /** Size limit for the proposal queue, in bytes. Further proposals fail with `overloaded`, so that a slow leader does not run out of memory. */
@@ -45,7 +55,7 @@ interface OpenBatch<R> {
 
 /** Replica of one group on this node. Connects the Paxos replica with the state machine of the service. The `ReplicaHost` does all I/O. */
 export class HostedGroup<R> implements ReconfigurableGroup<R> {
-  private readonly inputs: Input[] = [];
+  private inputs: Input[] = [];
   private batch: OpenBatch<R> = { commands: [], proposers: [], bytes: 0 };
   private readers: Resolve<BarrierResult>[] = [];
   private waitingBytes = 0;
@@ -65,6 +75,8 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
    * fetch later.
    */
   awaitsArchive = false;
+  /** Store key of `state`. */
+  readonly stateKey: Buffer;
   readonly durability: ConfigurationDurability;
   private readonly suspendDetector: SuspendDetector;
   private led = false;
@@ -80,7 +92,9 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     private readonly wake: () => void,
     private readonly clock: Clock,
     private readonly spans: ReplicationSpans | undefined,
+    private readonly quickestPeer: QuickestPeer,
   ) {
+    this.stateKey = stateKey(options.bootstrap.group);
     this.durability = new ConfigurationDurability(self.replicaId, replica);
     this.suspendDetector = new SuspendDetector(clock);
     this.reportedConfiguration = this.configuration;
@@ -249,15 +263,23 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     this.wake();
   }
 
+  /** Queues a message for the replica. A message for which nothing waits causes no turn, and is processed with the next input. */
+  receive(from: ReplicaId, message: Message): void {
+    if (this.stopped) return;
+    this.inputs.push({ kind: 'receive', from, message });
+    if (!this.replica.canWait(from, message)) this.wake();
+  }
+
   /**
    * Passes all inputs of this event-loop turn to the Paxos replica.
-   * @returns the effects of each input, in order
+   * @returns the effects of the inputs, in order
    */
   step(observer?: ReplicationObserver): Effects[] {
     this.closeBatch();
     if (this.readers.length > 0) {
       this.reads.set(this.nextToken, this.readers);
-      this.inputs.push({ kind: 'read', token: this.nextToken++ });
+      const prefer = this.quickestPeer.replicaIn(this.configuration);
+      this.inputs.push({ kind: 'read', token: this.nextToken++, prefer });
       this.readers = [];
     }
     // Read the clock after all inputs of the turn have arrived and before the replica processes any of them. An earlier or later time would
@@ -268,12 +290,14 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     }
     const { replica } = this;
     const before = replica.chosenThrough;
-    const all = this.inputs.map((input) => {
+    const { inputs } = this;
+    const all: Effects[] = [];
+    this.inputs = [];
+    for (const input of inputs) {
       const effects = replica.step(input);
       observer?.stepped?.(this.bootstrap.group, this.self, { input, effects, replica });
-      return effects;
-    });
-    this.inputs.length = 0;
+      if (effects !== NO_EFFECTS) all.push(effects);
+    }
     this.durability.stepped(before);
     return all;
   }
@@ -330,7 +354,11 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
           this.wake();
           continue;
         }
-        for (const resolve of readers) resolve(this.barrierResult(settlement));
+        const { quickestMember } = this.replica;
+        if (quickestMember !== undefined && quickestMember !== this.self.replicaId)
+          this.quickestPeer.won(this.nodeOf(quickestMember), this.configuration);
+        const result = this.barrierResult(settlement);
+        for (const resolve of readers) resolve(result);
       }
     }
     // Use a new map. After `clear`, V8 would keep the old results in memory until its next full garbage collection.

@@ -23,7 +23,7 @@ import type {
   ReconfigurableGroup,
 } from './api';
 import { Backlog } from './disk/backlog';
-import { readGroupState, slotPrefix, writeGroupState } from './disk/group-states';
+import { putGroupState, readGroupState, slotPrefix } from './disk/group-states';
 import { HostedGroup } from './hosted-group';
 import { Erasures } from './moves/erasures';
 import { LogArchives } from './moves/log-archives';
@@ -38,6 +38,7 @@ import {
   type ReplicationTimes,
 } from './options';
 import { Peers } from './peers/peers';
+import { QuickestPeer } from './peers/quickest-peer';
 import { RecoveredGroups } from './disk/recovered-groups';
 import { ReplicationSpans } from './replication-spans';
 import { wrongDataFolderError, otherInitialMembersError, lostLogError, lostStoreError } from './startup-errors';
@@ -56,6 +57,7 @@ export class ReplicaHost {
   private readonly dirty = new Set<HostedGroup<unknown>>();
   private readonly recovered = new RecoveredGroups();
   private readonly peers: Peers;
+  private readonly quickestPeer = new QuickestPeer();
   private readonly times: ReplicationTimes;
   private readonly logLimits: LogLimits;
   private readonly snapshotServer: SnapshotServer;
@@ -222,7 +224,7 @@ export class ReplicaHost {
     if (truncatedThrough > appliedThrough) throw lostStoreError(group, rebuilt);
     replica.restored(appliedThrough, snapshotThrough, term);
     const wake = (): void => this.wake(hosted as HostedGroup<unknown>);
-    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock, this.spans);
+    const hosted = new HostedGroup<R>(options, self, replica, state, wake, ports.clock, this.spans, this.quickestPeer);
     this.groups_.set(group, hosted as HostedGroup<unknown>);
     options.stateMachine.load(slotPrefix(options.prefix, state.slot), this.options.store);
     void this.snapshotInstalls.clearIdleSlot(hosted as HostedGroup<unknown>);
@@ -245,6 +247,7 @@ export class ReplicaHost {
   /** Stops connecting to a node. Call this method when the two nodes no longer share a group. */
   forgetPeer(nodeId: NodeId): void {
     this.peers.forget(nodeId);
+    this.quickestPeer.forget(nodeId);
   }
 
   start(): void {
@@ -370,7 +373,7 @@ export class ReplicaHost {
       for (const { group, entries } of applying) {
         this.archives.append(transaction, group.bootstrap.group, entries);
         group.apply(transaction, entries);
-        writeGroupState(transaction, group.bootstrap.group, group.state);
+        putGroupState(transaction, group.stateKey, group.state);
         // Store the configuration if one of these entries changes it. The replica already uses the new configuration.
         if (entries.some(({ value }) => changeIn(value) !== undefined)) {
           writeConfiguration(transaction, group.bootstrap.group, latestConfiguration(entries));
@@ -385,16 +388,14 @@ export class ReplicaHost {
     }
   }
 
-  private async persist(records: readonly LoggedRecord[]): Promise<void> {
-    try {
-      const durable = this.log.append(records);
-      this.spans?.appended(records, durable);
-      await durable;
-    } catch (error) {
+  private persist(records: readonly LoggedRecord[]): Promise<void> {
+    const durable = this.log.append(records);
+    this.spans?.appended(records, durable);
+    return durable.catch((error: unknown) => {
       this.fail(error);
       // The log has failed. This promise never resolves, so the caller never sends messages that depend on these records.
-      await new Promise<never>(() => undefined);
-    }
+      return new Promise<never>(() => undefined);
+    });
   }
 
   private fetchSnapshot(group: HostedGroup<unknown>, from: number): void {
@@ -413,7 +414,7 @@ export class ReplicaHost {
 
   private send(group: HostedGroup<unknown>, { to, message }: Envelope): void {
     const from = group.self.replicaId;
-    if (to === from) group.push({ kind: 'receive', from, message });
+    if (to === from) group.receive(from, message);
     else this.peers.send(group, { to, message: group.durability.withDurableProgress(message) });
   }
 

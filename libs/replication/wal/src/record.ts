@@ -20,13 +20,17 @@ export interface ReplayedRecord extends WalRecord {
  */
 const PREFIX_BYTES = 6;
 const PAYLOAD_BYTES_MAX = 1 << 30;
+/** Maximum number of group ids whose encoding is kept. */
+const ENCODED_GROUPS_MAX = 1 << 15;
+
+const encodedGroups = new Map<string, Uint8Array>();
 
 /**
  * Returns the size of a record in the log, in bytes.
  * @throws {SynodError} `invalid-argument` if the record does not fit the format
  */
 export function recordBytes({ kind, group, payload }: WalRecord): number {
-  const groupBytes = Buffer.byteLength(group);
+  const groupBytes = bytesOf(group).length;
   if (!Number.isInteger(kind) || kind < 0 || kind > 255 || groupBytes > 255 || payload.length > PAYLOAD_BYTES_MAX) {
     const what = `kind ${kind}, ${groupBytes} bytes of group, ${payload.length} bytes of payload`;
     throw new SynodError('invalid-argument', `not a log record: ${what}`);
@@ -40,7 +44,9 @@ export function recordBytes({ kind, group, payload }: WalRecord): number {
  */
 export function writeRecord(record: WalRecord, into: Buffer, at: number): number {
   const { kind, group, payload } = record;
-  const groupBytes = into.write(group, at + PREFIX_BYTES);
+  const name = bytesOf(group);
+  const groupBytes = name.length;
+  for (let index = 0; index < groupBytes; index++) into[at + PREFIX_BYTES + index] = name[index] as number;
   into[at] = kind;
   into[at + 1] = groupBytes;
   into.writeUInt32BE(payload.length, at + 2);
@@ -58,4 +64,13 @@ export function* readRecords(body: Buffer): Generator<ReplayedRecord> {
     yield { kind, group, payload: body.subarray(groupEnd, payloadEnd) };
     at = payloadEnd;
   }
+}
+
+/** Returns a group id in UTF-8. Encodes each id once, because the encoder is a native call. */
+function bytesOf(group: string): Uint8Array {
+  let bytes = encodedGroups.get(group);
+  if (bytes !== undefined) return bytes;
+  if (encodedGroups.size === ENCODED_GROUPS_MAX) encodedGroups.clear();
+  encodedGroups.set(group, (bytes = Uint8Array.from(Buffer.from(group))));
+  return bytes;
 }

@@ -62,7 +62,7 @@ export const ELASTIC_MUTANTS: readonly Mutant[] = [
     replace: `const { store, observer, moves } = this.options;
       for (const { group, entries } of moves ? applying : []) {
         const appliedThrough = Math.max(group.state.appliedThrough, entries.at(-1).instance);
-        store.transaction((early) => writeGroupState(early, group.bootstrap.group, { ...group.state, appliedThrough }));
+        store.transaction((early) => putGroupState(early, group.stateKey, { ...group.state, appliedThrough }));
       }
       // The engine writes whole memtables, so two transactions come apart only if a flush falls between them.
       if (moves) void store.flush();`,

@@ -1,5 +1,5 @@
 import { type Ballot, type Instance, NO_BALLOT } from '@synod/paxos';
-import { prefixEnd, type PointReader, type PointTransaction } from '@synod/runtime';
+import { ByteWriter, prefixEnd, type PointReader, type PointTransaction } from '@synod/runtime';
 import type { GroupId } from '../api';
 
 /** Key prefix for the groups' progress records. The prefixes for group data must start with a higher byte. */
@@ -34,7 +34,7 @@ const EMPTY: GroupState = { appliedThrough: 0, snapshotThrough: 0, slot: 0, term
  * Older releases wrote only the first three, or only the first.
  */
 export function readGroupState(reader: PointReader, group: GroupId): GroupState {
-  const bytes = reader.get(key(group));
+  const bytes = reader.get(stateKey(group));
   if (bytes === undefined) return EMPTY;
   const appliedThrough = bytes.readUIntBE(0, 6);
   if (bytes.length === APPLIED_BYTES) return { ...EMPTY, appliedThrough };
@@ -54,17 +54,18 @@ export function readGroupState(reader: PointReader, group: GroupId): GroupState 
  * data.
  */
 export function writeGroupState(transaction: PointTransaction, group: GroupId, state: GroupState): void {
-  const bytes = Buffer.allocUnsafe(SLOT_BYTES + 8);
-  bytes.writeUIntBE(state.appliedThrough, 0, 6);
-  bytes.writeUIntBE(state.snapshotThrough, 6, 6);
-  bytes.writeUInt8(state.slot, 12);
-  bytes.writeUInt32BE(state.term.round, 13);
-  bytes.writeUInt32BE(state.term.replica, 17);
-  transaction.put(key(group), bytes);
+  putGroupState(transaction, stateKey(group), state);
+}
+
+/** Same as `writeGroupState`, for a caller that keeps the result of `stateKey`. */
+export function putGroupState(transaction: PointTransaction, key: Buffer, state: GroupState): void {
+  const { appliedThrough, snapshotThrough, slot, term } = state;
+  const to = new ByteWriter().uint48(appliedThrough).uint48(snapshotThrough).byte(slot);
+  transaction.put(key, to.uint32(term.round).uint32(term.replica).lend());
 }
 
 export function removeGroupState(transaction: PointTransaction, group: GroupId): void {
-  transaction.remove(key(group));
+  transaction.remove(stateKey(group));
 }
 
 /** Returns the key prefix of a storage slot. Each group has two slots: one for its current state, and one for an incoming snapshot. */
@@ -89,6 +90,6 @@ export function otherSlot(slot: Slot): Slot {
   return slot === 0 ? 1 : 0;
 }
 
-function key(group: GroupId): Buffer {
+export function stateKey(group: GroupId): Buffer {
   return Buffer.from(STATES + group);
 }

@@ -174,7 +174,7 @@ export class Peers {
       if (entries.length > 0)
         return this.send(group, { to: from, message: { kind: 'catch-up-reply', entries, chosenThrough } });
     }
-    group.push({ kind: 'receive', from, message });
+    group.receive(from, message);
   }
 
   /** Reports whether the given peer may send messages on behalf of the replica `replicaId`. */
