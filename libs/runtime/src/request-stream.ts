@@ -76,8 +76,9 @@ interface RequestOptions {
 interface Waiting<Res> {
   readonly resolve: (response: Res) => void;
   readonly reject: (error: SynodError) => void;
-  readonly cancelTimeout: Cancel;
-  readonly cancelAbort: Cancel;
+  readonly timeoutUs: number;
+  readonly deadlineUs: number;
+  readonly cancelAbort: Cancel | undefined;
 }
 
 /**
@@ -103,6 +104,8 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   /** Number of consecutive liveness checks that found the server silent. */
   private silentChecks = 0;
   private cancelCheck: Cancel | undefined;
+  /** One timer for all time limits. It stays set after its request has ended, so that most requests set no timer. */
+  private alarm: { readonly atUs: number; readonly cancel: Cancel } | undefined;
 
   constructor(
     private readonly ports: {
@@ -166,16 +169,42 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     if (!connection.send({ id, body, clusterId: options.clusterId, traceparent }))
       return refuse('overloaded', `the queue to ${this.address} is full; back off`);
     return new Promise((resolve, reject) => {
-      const giveUp = (why: string): void =>
-        this.take(id)?.reject(new SynodError('outcome-unknown', `${this.address} did not answer ${why}`));
-      const cancelTimeout = this.ports.timers.after(options.timeoutUs, () =>
-        giveUp(`in ${options.timeoutUs / 1000} ms`),
-      );
-      const cancelAbort = onAbort(options.signal, () => giveUp('before the call was aborted'));
-      this.waiting.set(id, { resolve, reject, cancelTimeout, cancelAbort });
+      const { timeoutUs, signal } = options;
+      const deadlineUs = this.ports.clock.monotonicUs() + timeoutUs;
+      const cancelAbort = signal && onAbort(signal, () => this.giveUp(id, 'before the call was aborted'));
+      this.waiting.set(id, { resolve, reject, timeoutUs, deadlineUs, cancelAbort });
+      this.setAlarm(deadlineUs);
       this.unanswered = true;
       if (this.endsAtSilence) this.cancelCheck ??= this.checkLater();
     });
+  }
+
+  private giveUp(id: number, why: string): void {
+    this.take(id)?.reject(new SynodError('outcome-unknown', `${this.address} did not answer ${why}`));
+  }
+
+  private setAlarm(atUs: number): void {
+    if (atUs >= (this.alarm?.atUs ?? Infinity)) return;
+    this.alarm?.cancel();
+    const { clock, timers } = this.ports;
+    this.alarm = { atUs, cancel: timers.after(Math.max(0, atUs - clock.monotonicUs()), () => this.expire()) };
+  }
+
+  private clearAlarm(): void {
+    this.alarm?.cancel();
+    this.alarm = undefined;
+  }
+
+  /** Fails the requests whose time limit has passed. */
+  private expire(): void {
+    this.alarm = undefined;
+    const nowUs = this.ports.clock.monotonicUs();
+    let nextUs = Infinity;
+    for (const [id, { timeoutUs, deadlineUs }] of this.waiting) {
+      if (deadlineUs <= nowUs) this.giveUp(id, `in ${timeoutUs / 1000} ms`);
+      else nextUs = Math.min(nextUs, deadlineUs);
+    }
+    this.setAlarm(nextUs);
   }
 
   private connected(): Connection<Numbered<Req>> | undefined {
@@ -201,6 +230,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     const check = (): void => {
       if (this.waiting.size === 0 && !this.unanswered) {
         this.cancelCheck = undefined;
+        this.clearAlarm();
       } else if (++this.silentChecks > SILENT_CHECKS_MAX) {
         this.connection?.close();
         this.disconnect('the other end fell silent');
@@ -223,8 +253,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
   private take(id: number): Waiting<Exclude<Res, ErrorResponse>> | undefined {
     const waiting = this.waiting.get(id);
     this.waiting.delete(id);
-    waiting?.cancelTimeout();
-    waiting?.cancelAbort();
+    waiting?.cancelAbort?.();
     return waiting;
   }
 
@@ -237,6 +266,7 @@ export class RequestStream<Req, Res extends { readonly kind: string }> {
     this.unanswered = false;
     this.cancelCheck?.();
     this.cancelCheck = undefined;
+    this.clearAlarm();
     this.brokenReason = reason;
     const backoff = BACKOFF_MIN_US + this.ports.random.below(BACKOFF_MAX_US - BACKOFF_MIN_US);
     // A pause would hide bad credentials behind `unavailable`.

@@ -1,8 +1,7 @@
-import { connect } from 'node:net';
 import type { NodeRole } from '@synod/runtime';
 import { formatAddress, parseAddress } from '../address';
 import { headerBlock } from '../http2/frames';
-import { Http2Socket } from '../http2/socket';
+import { connectPlain, Http2Socket } from '../http2/socket';
 import type { RpcLimits } from '../limits';
 import { limitDial } from './dial-limit';
 import { Http2OutgoingCall, type CallEvents, type OutgoingCall } from './outgoing-call';
@@ -66,7 +65,7 @@ export class Http2Dialler {
     for (const each of known) if (each.connection.isOpen && !each.connection.isFull && !each.destroyed) return each;
     const target = parseAddress(authority);
     // The connection uses the current certificates.
-    const socket = tls === undefined ? connect(target) : tls.dial(target, role);
+    const socket = tls === undefined ? connectPlain(target) : tls.dial(target, role);
     const connection = new Http2Socket(socket, undefined, this.limits);
     this.connections.set(url, known.add(connection));
     // Give up after a time limit, because the operating system would try to connect for minutes.

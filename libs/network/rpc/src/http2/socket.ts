@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { keepAlive } from '../keep-alive';
 import type { RpcLimits } from '../limits';
@@ -13,6 +13,8 @@ const FAREWELL_MS = 10_000;
  * limit.
  */
 const UNREAD_BYTES_MAX = 128 * 1024 * 1024;
+
+const NOTHING = Buffer.alloc(0);
 
 /** Limits of a connection. */
 export type ConnectionLimits = Pick<RpcLimits, 'keepaliveTimeMs' | 'keepaliveTimeoutMs' | 'connectionStreamsMax'>;
@@ -86,8 +88,11 @@ export class Http2Socket {
     if (last !== undefined && !socket.destroyed) {
       if (chunks.length > 0) socket.cork();
       for (const chunk of chunks) socket.write(chunk);
-      socket.write(last, left.length === 0 ? undefined : () => runAll(left));
+      // A callback costs a tick of its own. A plain socket mostly takes the bytes at once, and then needs none.
+      const mayEndAtOnce = chunks.length === 0 && !this.connection.peer.encrypted && socket.writableLength === 0;
+      socket.write(last, mayEndAtOnce || left.length === 0 ? undefined : () => runAll(left));
       if (chunks.length > 0) socket.uncork();
+      if (mayEndAtOnce && left.length > 0) this.afterWrite(left);
       if (socket.writableLength > UNREAD_BYTES_MAX) socket.destroy();
       connection.sent(socket.writableLength >= socket.writableHighWaterMark);
     } else runAll(left);
@@ -95,6 +100,33 @@ export class Http2Socket {
     socket.end();
     this.ending = setTimeout(() => socket.destroy(), FAREWELL_MS).unref();
   }
+
+  /** Runs callbacks once everything written so far has left. */
+  private afterWrite(left: readonly (() => void)[]): void {
+    if (this.socket.writableLength === 0) runAll(left);
+    else this.socket.write(NOTHING, () => runAll(left));
+  }
+}
+
+/** Size of one read from a socket, as in Node. */
+const READ_BYTES = 64 << 10;
+let readBuffer: Buffer | undefined;
+
+/**
+ * Opens a plain connection whose reads bypass Node's readable stream, which allocates 64 KiB and schedules a tick for every read. The
+ * socket still emits `data`.
+ */
+export function connectPlain(target: { readonly host: string; readonly port: number }): Socket {
+  const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES));
+  const callback = (length: number): boolean => {
+    // Messages keep views of their chunk, and the next read overwrites the shared buffer.
+    const chunk = Buffer.allocUnsafe(length);
+    buffer.copy(chunk, 0, 0, length);
+    socket.emit('data', chunk);
+    return true;
+  };
+  const socket = connect({ ...target, onread: { buffer, callback } });
+  return socket;
 }
 
 function runAll(functions: readonly (() => void)[]): void {
