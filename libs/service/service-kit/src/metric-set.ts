@@ -1,4 +1,5 @@
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from 'prom-client';
+import { Durations, registerHistogram } from './durations';
 
 /** Value of a metric for one set of labels. */
 export interface Reading<L extends string> {
@@ -49,6 +50,8 @@ export class MetricSet {
    * @param buckets upper limits of the buckets, in seconds
    */
   histogram(name: string, help: string, buckets = DURATION_BUCKETS): { observe(seconds: number): void } {
-    return new Histogram({ name, help, buckets, registers: [this.registry] });
+    const durations = new Durations(buckets);
+    registerHistogram(this.registry, name, help, () => durations.samples(name));
+    return durations;
   }
 }

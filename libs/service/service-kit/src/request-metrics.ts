@@ -1,8 +1,9 @@
-import { Counter, type Metric, type Registry } from 'prom-client';
+import { Counter, type Registry } from 'prom-client';
 import { requestName, type RequestObserver, systemClock } from '@synod/runtime';
+import { Durations, registerHistogram } from './durations';
 
 /** Upper limits of the buckets, in seconds. */
-const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, Infinity];
+const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 const SECONDS = 'synod_request_seconds';
 
 /** Totals of one kind of request. */
@@ -10,9 +11,7 @@ interface Tally {
   /** Name of the request, such as `Storage/mutate`. */
   readonly request: string;
   readonly results: Map<string, number>;
-  /** Number of requests in each bucket, without those of the lower buckets. */
-  readonly buckets: Float64Array;
-  seconds: number;
+  readonly durations: Durations;
 }
 
 /**
@@ -35,9 +34,9 @@ export class RequestMetrics implements RequestObserver {
           for (const [result, count] of results) counter.inc({ request, result }, count);
       },
     });
-    const histogram = { name: SECONDS, help: 'How long requests on streams took.', type: 'histogram' };
-    const get = () => ({ ...histogram, values: this.all().flatMap(samplesOf) });
-    registry.registerMetric({ ...histogram, get } as unknown as Metric);
+    registerHistogram(registry, SECONDS, 'How long requests on streams took.', () =>
+      this.all().flatMap(({ request, durations }) => durations.samples(SECONDS, { request })),
+    );
   }
 
   nowUs(): number {
@@ -46,17 +45,13 @@ export class RequestMetrics implements RequestObserver {
 
   ended(protocol: string, kind: string, result: string, startedUs: number): void {
     const tally = this.tallies.get(protocol)?.get(kind) ?? this.add(protocol, kind);
-    const seconds = (this.nowUs() - startedUs) / 1_000_000;
-    let bucket = 0;
-    while (seconds > (BUCKETS[bucket] as number)) bucket++;
-    (tally.buckets[bucket] as number)++;
-    tally.seconds += seconds;
+    tally.durations.observe((this.nowUs() - startedUs) / 1_000_000);
     tally.results.set(result, (tally.results.get(result) ?? 0) + 1);
   }
 
   private add(protocol: string, kind: string): Tally {
-    const buckets = new Float64Array(BUCKETS.length);
-    const tally = { request: requestName(protocol, kind), results: new Map<string, number>(), buckets, seconds: 0 };
+    const durations = new Durations(BUCKETS);
+    const tally = { request: requestName(protocol, kind), results: new Map<string, number>(), durations };
     this.tallies.set(protocol, (this.tallies.get(protocol) ?? new Map<string, Tally>()).set(kind, tally));
     return tally;
   }
@@ -64,18 +59,4 @@ export class RequestMetrics implements RequestObserver {
   private all(): Tally[] {
     return [...this.tallies.values()].flatMap((kinds) => [...kinds.values()]);
   }
-}
-
-function samplesOf({ request, buckets, seconds }: Tally): { metricName: string; labels: object; value: number }[] {
-  let count = 0;
-  const cumulative = BUCKETS.map((limit, index) => ({
-    metricName: `${SECONDS}_bucket`,
-    labels: { request, le: limit === Infinity ? '+Inf' : limit },
-    value: (count += buckets[index] as number),
-  }));
-  return [
-    ...cumulative,
-    { metricName: `${SECONDS}_sum`, labels: { request }, value: seconds },
-    { metricName: `${SECONDS}_count`, labels: { request }, value: count },
-  ];
 }
