@@ -61,7 +61,7 @@ const CALL_BYTES = 256;
  * Threshold of pending calls. At or above it, the client sends the batches of all shards together. Below it, each batch is sent
  * independently.
  */
-const BUSY_CALLS = 32;
+const BUSY_CALLS = 8;
 
 const UNSENT = { inDoubt: false };
 
