@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Starts one of the project's programs on a machine that has only Node and npm. Installs missing packages, and lets Nx
 // build what the program needs. Uses Node built-ins only, because the packages may be missing.
-//   node tools/run.mjs demo|test|campaign|sim|bench|pictures|package [arguments …]
+//   node tools/run.mjs demo|test|campaign|sim|counts|bench|pictures|package [arguments …]
 import { spawn, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,6 +13,7 @@ const PROGRAMS = {
   test: { build: [], main: 'tools/test/main.mjs' },
   campaign: { build: [APPS, 'playground', 'simulator', 'storm'], main: 'tools/test/campaign.mjs' },
   sim: { build: ['simulator'], main: 'dist/tools/simulator/main.js' },
+  counts: { build: ['simulator'], main: 'dist/tools/simulator/counts-main.js' },
   pictures: { build: [APPS, 'playground'], main: 'tools/pictures.mjs' },
   package: { build: [APPS, 'playground'], main: 'tools/package/main.mjs' },
   bench: { build: [APPS, 'bench', 'playground'], main: 'dist/tools/bench/main.js' },

@@ -5,7 +5,7 @@ import setUpUnitTests from './setup.mjs';
 
 export default function setUp() {
   setUpUnitTests();
-  build([APPS, 'playground']);
+  build([APPS, 'playground', 'simulator']);
   // A test that runs `npx synod up` must not build again while other tests start the programs.
   process.env['SYNOD_BUILT'] = 'yes';
   // Node parses these certificates at every start of a process. Only npm needs them, to reach its registry.

@@ -59,6 +59,11 @@ export class VirtualTime {
     return this.eventCount;
   }
 
+  /** Name of the node whose event runs now, or ran last. */
+  get runningNode(): string {
+    return this.current.node;
+  }
+
   /** First failure of this run, if it has failed. */
   get failure(): SeedFailure | undefined {
     return this.failed;
