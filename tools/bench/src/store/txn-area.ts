@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { shardOf } from '@synod/consistent-hashing';
 import type { Synod } from '@synod/sdk';
 import type { Pool, PoolClient } from 'pg';
@@ -43,6 +44,8 @@ export async function txnArea(say: (text: string) => void, only: RegExp, account
     say('filling and warming up');
     for (const { pool } of servers) {
       await pool.query(`CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL);
+        CREATE TABLE orders (id uuid PRIMARY KEY, item text NOT NULL);
+        CREATE TABLE counter AS SELECT 0 AS orders;
         INSERT INTO accounts SELECT generate_series(0, ${accounts - 1}), 0; ANALYZE`);
     }
     await fill(accounts, (id) => synod.kv.put(keyOf(id), '0'));
@@ -51,6 +54,10 @@ export async function txnArea(say: (text: string) => void, only: RegExp, account
     for (const count of CLIENTS) await comparison.run(`transfer, ${count} in flight`, count, transfers(any));
     const popular = transfers(uniform(POPULAR_ACCOUNTS));
     await comparison.run(`transfer among ${POPULAR_ACCOUNTS} accounts, 32 in flight`, 32, popular);
+    await comparison.run('orders that share a counter, 32 in flight', 32, [
+      first && { name: 'postgres', system, operation: () => orderOnPostgres(first) },
+      { name: 'synod', system: cluster, operation: () => orderOnSynod(synod) },
+    ]);
     for (const count of CLIENTS) {
       await comparison.run(`one shard, ${count} in flight`, count, oneShard(any));
       await comparison.run(`two shards, ${count} in flight`, count, twoShards(any));
@@ -103,6 +110,21 @@ async function transferOnPostgres(pool: Pool, ids: readonly [number, number]): P
     await client.query('UPDATE accounts SET balance = $2 WHERE id = $1', [id, balance + (id === ids[0] ? -1 : 1)]);
   await client.query('COMMIT');
   client.release();
+}
+
+function orderOnSynod(synod: Synod): Promise<unknown> {
+  const key = `orders/${randomUUID()}`;
+  return synod.transaction((tx) => {
+    tx.put(key, 'book');
+    tx.increment('orders');
+    return Promise.resolve();
+  });
+}
+
+/** Uses one statement, because the order reads nothing. */
+function orderOnPostgres(pool: Pool): Promise<unknown> {
+  const text = "WITH placed AS (INSERT INTO orders VALUES ($1, 'book')) UPDATE counter SET orders = orders + 1";
+  return pool.query(text, [randomUUID()]);
 }
 
 function onSynod(synod: Synod, ids: readonly number[]): Promise<unknown> {

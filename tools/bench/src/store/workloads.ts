@@ -37,9 +37,7 @@ export const WORKLOADS = {
   },
   'first 20 rows of a prefix': {
     synod: async ({ kv }, index) => {
-      const rows: unknown[] = [];
-      for await (const row of kv.entries({ prefix: prefixOf(index) })) if (rows.push(row) === PAGE_ROWS) break;
-      checkPage(rows.length);
+      checkPage((await kv.entries({ prefix: prefixOf(index) }, { limit: PAGE_ROWS }).toArray()).length);
     },
     postgres: async (pool, index) => {
       const text = `SELECT key, value FROM entries WHERE key >= $1 AND key < $2 ORDER BY key LIMIT ${PAGE_ROWS}`;
