@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { openDisk, readRange, systemTimers } from '@synod/runtime';
 import { describePointStore } from '@synod/runtime/testing';
 import { type Engine, ModelRun } from '../testing/model-run';
+import { Table } from './table';
 import { TableStore, type TableStoreOptions } from './table-store';
 
 const SMALL = { memtableBytes: 64 << 10, tableBytes: 16 << 10, blockBytes: 512, stepBytes: 8 << 10, residentBytes: 0 };
@@ -227,6 +228,22 @@ it('only the newest tables are read from memory', async () => {
   for (const file of tableFiles()) writeFileSync(file, '');
   expect(store.get(keyOf(200))).toEqual(bytes('new'));
   expect(() => store.get(keyOf(100))).toThrow('wrong checksum');
+});
+
+it('a snapshot fetches a block once for neighbouring keys, and again after another read has replaced the block', async () => {
+  store.transaction((tx) => {
+    for (let index = 0; index < 100; index++) tx.put(keyOf(index), Buffer.alloc(100, index));
+  });
+  await store.flush();
+  await store.settle();
+  const reads = jest.spyOn(Table.prototype, 'verifyBlocks');
+  const snapshot = store.snapshot();
+  for (let index = 0; index < 100; index++) expect(snapshot.get(keyOf(index))).toEqual(Buffer.alloc(100, index));
+  expect(reads).toHaveBeenCalledTimes(20); // A block holds five of these records.
+  store.get(keyOf(0));
+  expect(snapshot.get(keyOf(99))).toEqual(Buffer.alloc(100, 99));
+  snapshot.release();
+  reads.mockRestore();
 });
 
 it('a read-only store keeps its transactions in memory', async () => {

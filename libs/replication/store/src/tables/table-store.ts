@@ -135,8 +135,10 @@ export class TableStore implements PointStore {
       if (view === undefined) throw new SynodError('failed-precondition', 'the snapshot is released');
       return view;
     };
+    // A scan reads large values one by one, and values that were written together share blocks.
+    const reader = Symbol('snapshot');
     return {
-      get: (key) => held().get(key),
+      get: (key) => held().get(key, reader),
       range: (range) => {
         held();
         return new RangeRead(range, held, this.readPacer);

@@ -6,6 +6,9 @@ import { decodeSummary, INDEX_VALUE, type Seal, type Summary } from './table-for
 
 /** Buffer for the block of a point read. Such reads are synchronous, so all tables can share it. */
 const scratch = Buffer.allocUnsafeSlow(16 << 10);
+/** Verified block that `scratch` holds, and the reader that has fetched it. Numbers name the block, so that no closed table stays in memory. */
+let latest:
+  { readonly reader: symbol; readonly table: number; readonly block: number; readonly bytes: Buffer } | undefined;
 
 /** Identity of a table in the manifest. */
 export interface TableEntry extends Seal {
@@ -62,11 +65,14 @@ export class Table {
     return this.entries.length;
   }
 
-  /** Returns a copy of a key's value; null if the table removes the key, undefined if the table does not have the key. */
-  get(key: Uint8Array, hash: number): Buffer | null | undefined {
+  /**
+   * Returns a copy of a key's value; null if the table removes the key, undefined if the table does not have the key.
+   * @param reader identity of a snapshot. Its consecutive reads from one block fetch and verify the block once.
+   */
+  get(key: Uint8Array, hash: number, reader?: symbol): Buffer | null | undefined {
     const block = this.blockWith(key, hash);
     if (block === undefined) return undefined;
-    const bytes = this.read({ low: block, high: block + 1 }, scratch);
+    const bytes = this.readBlock(block, reader);
     for (let at = 0, end = bytes.length; at < end; at = recordEnd(bytes, at)) {
       const order = compareKey(bytes, at, key);
       if (order >= 0) return order === 0 ? copyValue(bytes, at) : undefined;
@@ -140,6 +146,16 @@ export class Table {
   verifySummary(bytes: Buffer): void {
     if (bytes.length !== this.entry.summaryBytes || crc32(bytes) !== this.entry.checksum)
       throw this.faults.corrupt(`the index of ${this.name} has a wrong checksum`);
+  }
+
+  private readBlock(block: number, reader: symbol | undefined): Buffer {
+    const table = this.entry.number;
+    if (reader !== undefined && latest?.reader === reader && latest.table === table && latest.block === block)
+      return latest.bytes;
+    latest = undefined; // A read that fails has overwritten the buffer too.
+    const bytes = this.read({ low: block, high: block + 1 }, scratch);
+    if (reader !== undefined && bytes.buffer === scratch.buffer) latest = { reader, table, block, bytes };
+    return bytes;
   }
 
   /** Returns the only block that may have a key. */

@@ -20,7 +20,8 @@ export class View {
     this.mark = memtables[0]?.mark ?? 0;
   }
 
-  get(key: Uint8Array): Buffer | undefined {
+  /** @param reader see `Table.get` */
+  get(key: Uint8Array, reader?: symbol): Buffer | undefined {
     checkKey(key);
     const hash = hashKey(key, 0, key.length);
     for (let age = 0; age < this.memtables.length; age++) {
@@ -29,7 +30,7 @@ export class View {
       if (value !== undefined) return value ?? undefined;
     }
     for (const run of this.runs) {
-      const value = run.tableWith(key)?.get(key, hash);
+      const value = run.tableWith(key)?.get(key, hash, reader);
       if (value !== undefined) return value ?? undefined;
     }
     return undefined;
