@@ -1,3 +1,4 @@
+import { backgroundTimers, systemClock, Ticker } from '@synod/runtime';
 import type { RpcLimits } from './limits';
 
 /** HTTP/2 connection that can be checked with pings. */
@@ -5,12 +6,14 @@ interface Pinged {
   readonly destroyed: boolean;
   /** Whether the connection is still being established. */
   readonly connecting?: boolean;
-  ping(answered: () => void): unknown;
+  /** Calls `heard` when the next data arrive. */
+  listen(heard: () => void): void;
+  ping(): void;
   destroy(): void;
 }
 
 /**
- * Checks a connection with pings. Closes the connection if no answer arrives in time.
+ * Pings a connection on which nothing has arrived between two checks. Closes the connection if no answer arrives in time.
  * @returns function that stops the checks
  */
 export function keepAlive(
@@ -21,10 +24,19 @@ export function keepAlive(
   // unread.
   const patience = Math.ceil(keepaliveTimeoutMs / keepaliveTimeMs);
   let unanswered = 0;
-  const look = setInterval(() => {
-    if (session.destroyed || session.connecting === true) return;
-    if (unanswered > patience) return session.destroy();
-    if (unanswered++ === 0) session.ping(() => (unanswered = 0));
-  }, keepaliveTimeMs).unref();
-  return () => clearInterval(look);
+  const look = (): boolean => {
+    if (session.destroyed || session.connecting === true) return true;
+    if (unanswered > patience) session.destroy();
+    else if (unanswered === 0) session.listen(() => (unanswered = 0));
+    else if (unanswered === 1) session.ping();
+    unanswered++;
+    return true;
+  };
+  const ticker = new Ticker(
+    { clock: systemClock, timers: backgroundTimers },
+    { busyUs: keepaliveTimeMs * 1_000 },
+    look,
+  );
+  ticker.wake();
+  return () => ticker.stop();
 }

@@ -415,7 +415,7 @@ describe('a client that causes useless work', () => {
     for (let round = 0; round < 3; round++) {
       session.open(2_000);
       for (const { id } of session.streams.slice(-2_000)) session.send(frame(Frame.resetStream, 0, id, number(8)));
-      session.connection.ping(() => undefined);
+      session.connection.listen(() => undefined);
     }
     expect(session.connection.isOver).toBe(false);
   });

@@ -202,11 +202,15 @@ export class Http2Connection implements StreamConnection {
     this.unblock();
   }
 
-  /** Sends a PING frame (RFC 9113 §6.7). Any incoming data counts as the reply and triggers `answered`. */
-  ping(answered: () => void): void {
-    this.pong = answered;
+  /** Begins a period of the liveness check. Calls `heard` when the next data arrive. */
+  listen(heard: () => void): void {
+    this.pong = heard;
     this.cancelled = 0;
     this.idleFrames = 0;
+  }
+
+  /** Sends a PING frame (RFC 9113 §6.7). */
+  ping(): void {
     this.writer.frame(Frame.ping, Flag.none, 0, new Uint8Array(8));
   }
 

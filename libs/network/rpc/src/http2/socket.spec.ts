@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { systemClock } from '@synod/runtime';
 import { DEFAULT_RPC_LIMITS } from '../limits';
 import { Flag, Frame, FrameWriter, headerBlock } from './frames';
 import { Http2Socket } from './socket';
@@ -30,8 +31,11 @@ function request(): Buffer {
   return Buffer.concat(writer.take().chunks);
 }
 
-beforeEach(() => jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] }));
-afterEach(() => jest.useRealTimers());
+beforeEach(() => {
+  jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'], now: 0 });
+  jest.spyOn(systemClock, 'monotonicUs').mockImplementation(() => Date.now() * 1_000);
+});
+afterEach(() => jest.useRealTimers().restoreAllMocks());
 
 async function pass(ms: number): Promise<void> {
   for (let passed = 0; passed < ms; passed += 500) {
@@ -72,6 +76,22 @@ it('keeps a slow connection while its data leave, and closes it when they no lon
   expect(socket.destroyed).toBe(false);
   delayMs = 2 ** 30;
   await pass(2 * keepaliveTimeoutMs + 3 * keepaliveTimeMs);
+  expect(socket.destroyed).toBe(true);
+});
+
+it('pings a silent connection, and not one on which data arrive', async () => {
+  const socket = slowConnection(() => 0);
+  const { connection } = new Http2Socket(socket, () => undefined, DEFAULT_RPC_LIMITS);
+  const ping = jest.spyOn(connection, 'ping');
+  for (let second = 0; second < 20; second++) {
+    connection.heard();
+    await pass(1_000);
+  }
+  expect(ping).not.toHaveBeenCalled();
+  await pass(2 * keepaliveTimeMs);
+  expect(ping).toHaveBeenCalledTimes(1);
+  expect(socket.destroyed).toBe(false);
+  await pass(keepaliveTimeoutMs);
   expect(socket.destroyed).toBe(true);
 });
 

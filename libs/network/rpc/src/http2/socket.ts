@@ -67,8 +67,12 @@ export class Http2Socket {
     this.socket.once('close', listener);
   }
 
-  ping(answered: () => void): void {
-    this.connection.ping(answered);
+  listen(heard: () => void): void {
+    this.connection.listen(heard);
+  }
+
+  ping(): void {
+    this.connection.ping();
   }
 
   /** Closes the connection gracefully, once all open streams have finished. */
