@@ -1,4 +1,5 @@
 // Storage nodes join and leave a cluster of `synod up` through `cluster.json`: `synod node` edits the file, and `synod up` follows.
+import { watch } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   addressesOf,
@@ -18,16 +19,25 @@ import { lineOf } from '../failure';
 
 /** Name of the lock file that guards changes of `cluster.json`. */
 export const PLAN_LOCK = 'plan.lock';
-const POLL_MS = 500;
+/** Interval at which the plan is read without a notification. Some file systems send none. */
+const POLL_MS = 5_000;
 
 /**
- * Polls the saved cluster plan, and starts or stops processes to match the plan. The promise never resolves, but the polling does not keep
+ * Watches the saved cluster plan, and starts or stops processes to match the plan. The promise never resolves, but does not keep
  * this process alive.
  */
 export async function followPlan(folder: string, supervisor: Supervisor): Promise<never> {
   let reported = '';
+  let changed = new AbortController();
+  changed.abort(); // The plan may have changed before the watch began.
+  try {
+    watch(folder, { persistent: false }, () => changed.abort()).on('error', () => undefined);
+  } catch {
+    // The system has no watches left, so only the polling remains.
+  }
   for (;;) {
-    await pause(POLL_MS, undefined, { ref: false });
+    await pause(POLL_MS, undefined, { ref: false, signal: changed.signal }).catch(() => undefined);
+    changed = new AbortController();
     try {
       const plan = await loadPlan(folder);
       if (plan !== undefined && idsOf(plan).join() !== idsOf(supervisor.plan).join()) await supervisor.replan(plan);

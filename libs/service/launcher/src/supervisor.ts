@@ -231,12 +231,14 @@ export class Supervisor {
     const { options } = this;
     const program = path.join(options.programs, plan.service, 'main.js');
     const nodeFlags = plan.service === 'consensus' ? CONSENSUS_NODE_FLAGS : NODE_FLAGS;
+    const pid = String(process.pid);
     const child = spawn(process.execPath, [...nodeFlags, program, ...flagsOf(this.plan, plan, this.folderOf(plan))], {
-      stdio: ['ignore', 'pipe', 'pipe'],
+      // The standard input carries no data. Its end tells the process that the supervisor has exited.
+      stdio: 'pipe',
       // Detach the process from the terminal, so that Ctrl-C and the end of the terminal reach only the supervisor. The supervisor then
       // stops the processes in order.
       detached: true,
-      env: { ...nodeEnvironment(), ...options.environment, SYNOD_PARENT_PID: String(process.pid) },
+      env: { ...nodeEnvironment(), ...options.environment, SYNOD_PARENT_PID: pid, SYNOD_PARENT_PIPE: pid },
     });
     supervised.child = child;
     supervised.lastOutput = '';

@@ -134,6 +134,14 @@ describe('runService', () => {
     expect((await ended).out).toBe('started\nstopped\n');
   });
 
+  it('a service stops when the pipe from its parent ends', async () => {
+    const pid = String(process.pid);
+    const { child, ended } = start(['serve'], { SYNOD_PARENT_PID: pid, SYNOD_PARENT_PIPE: pid });
+    await started(child);
+    child.stdin?.end();
+    expect(await ended).toEqual({ code: 0, out: 'started\nstopped\n', err: '' });
+  });
+
   it('a service that cannot stop is ended after a timeout', async () => {
     const { child, ended } = start(['hang']);
     await started(child);

@@ -3,7 +3,7 @@ import { NodeRemoved, SynodError } from '@synod/runtime';
 import { type ConfigSources, InfoRequested } from './config';
 import { UsageError } from './usage-error';
 
-/** Polling interval for detecting the exit of the parent process. */
+/** Polling interval for detecting the exit of a parent process that offers no pipe. */
 const PARENT_POLL_MS = 500;
 
 /** Service that has started and can be stopped. */
@@ -88,7 +88,10 @@ function report(error: unknown): number {
   return error instanceof NodeRemoved ? 0 : 1;
 }
 
-/** Calls `onEnd` when the parent process (SYNOD_PARENT_PID) exits. Polls, because Node.js has no event for this. */
+/**
+ * Calls `onEnd` when the parent process (SYNOD_PARENT_PID) exits. Node.js has no event for this. A parent that sets SYNOD_PARENT_PIPE to its
+ * pid holds the other end of the standard input, which therefore ends with it. Any other parent is polled.
+ */
 function watchParent(onEnd: () => void): void {
   const parent = Number(process.env['SYNOD_PARENT_PID'] ?? '');
   if (!Number.isInteger(parent) || parent <= 0) return;
@@ -96,5 +99,6 @@ function watchParent(onEnd: () => void): void {
     if (process.ppid !== parent) onEnd();
   };
   check();
-  setInterval(check, PARENT_POLL_MS).unref();
+  if (Number(process.env['SYNOD_PARENT_PIPE']) === parent) process.stdin.on('close', onEnd).resume().unref();
+  else setInterval(check, PARENT_POLL_MS).unref();
 }
