@@ -4,9 +4,17 @@ import type { Cancel, Clock, Timers } from './clock';
 /** Date as of the start. A test that sets a fake date later would otherwise end the locks of the process. */
 const RealDate = Date;
 
+/** Multiple of the periods of all frequent tickers. */
+const COMMON_PERIOD_MS = 60_000;
+/**
+ * Value of the monotonic clock at the start of the process. It follows the wall clock, so that the tickers of different processes fire
+ * together. Their messages then share wake-ups and rounds to a majority. Nothing but the cost depends on this.
+ */
+const ORIGIN_MS = performance.timeOrigin % COMMON_PERIOD_MS;
+
 /** Clock of the machine on which the process runs. */
 export const systemClock: Clock = {
-  monotonicUs: () => Math.floor(performance.now() * 1_000),
+  monotonicUs: () => Math.floor((ORIGIN_MS + performance.now()) * 1_000),
   wallMs: () => RealDate.now(),
 };
 

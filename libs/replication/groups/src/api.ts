@@ -196,6 +196,8 @@ export interface GroupOptions<R> {
    * entries. Never called from within `propose` or `readBarrier`.
    */
   readonly leadershipChanged?: (leads: boolean) => void;
+  /** Called when `status().leader` may have changed, whichever member leads. */
+  readonly leaderChanged?: () => void;
   /** Configuration received on joining an existing group. The caller must persist it and pass it on every restart. */
   readonly joined?: GroupConfiguration;
   /** Called after a configuration change is applied. */

@@ -1,4 +1,5 @@
 import {
+  type Ballot,
   type Delivery,
   type Effects,
   type Input,
@@ -80,6 +81,7 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
   readonly durability: ConfigurationDurability;
   private readonly suspendDetector: SuspendDetector;
   private led = false;
+  private reportedLeader: Ballot | undefined;
   private reportedConfiguration: GroupConfiguration;
   private stopped = false;
 
@@ -371,6 +373,14 @@ export class HostedGroup<R> implements ReconfigurableGroup<R> {
     if (leads === this.led) return undefined;
     this.led = leads;
     return leads;
+  }
+
+  /** Reports whether the replica has learned of a leader, or has lost its leader, since the last call. */
+  hasNewLeader(): boolean {
+    const { leaderBallot } = this.replica;
+    if (leaderBallot === this.reportedLeader) return false;
+    this.reportedLeader = leaderBallot;
+    return true;
   }
 
   /** Returns the configuration if it has changed since the last call. Otherwise returns undefined. */

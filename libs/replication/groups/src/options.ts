@@ -30,7 +30,7 @@ export interface ReplicaHostPorts {
 
 /** Periods and timeouts of replication, in microseconds. */
 export interface ReplicationTimes {
-  /** Period between two heartbeats to each peer. */
+  /** Period between two heartbeats to each peer while a leader is in doubt. Otherwise the period is `quietHeartbeatUs`. */
   readonly heartbeatUs: number;
   /** Tick interval while a replica is waiting for replies. Ticks drive retransmission. */
   readonly tickUs: number;
@@ -46,6 +46,14 @@ export const DEFAULT_TIMES: ReplicationTimes = {
   electionTimeoutUs: 1_000_000,
   flushUs: 1_000_000,
 };
+
+/**
+ * Returns the period between two heartbeats while no leader is in doubt: a quarter of the election timeout. The period is at most three
+ * times the configured one, because a peer may have a shorter election timeout than this node.
+ */
+export function quietHeartbeatUs({ heartbeatUs, electionTimeoutUs }: ReplicationTimes): number {
+  return Math.max(heartbeatUs, Math.min(3 * heartbeatUs, Math.floor(electionTimeoutUs / 4)));
+}
 
 /** Limits for the size of the log. `segmentBytes` applies to the files on disk. The other limits apply to memory. */
 export interface LogLimits {
@@ -140,6 +148,8 @@ export interface ReplicaHostOptions {
    */
   readonly moves?: MoveOptions;
   readonly observer?: ReplicationObserver;
+  /** Called in every turn that has applied log entries, and sometimes shortly afterwards. */
+  readonly applied?: () => void;
   /** Called once on a fatal log or store error. The process must then exit, because Paxos promises and votes may have been lost. */
   readonly failed: (error: unknown) => void;
 }

@@ -11,7 +11,7 @@ import {
   Replica,
   type ReplicaId,
 } from '@synod/paxos';
-import { type Cancel, NodeRemoved, type Traffic } from '@synod/runtime';
+import { NodeRemoved, Ticker, type Traffic } from '@synod/runtime';
 import type {
   GroupBootstrap,
   GroupConfiguration,
@@ -46,6 +46,9 @@ import { type SnapshotInstallEvents, SnapshotInstalls } from './snapshots/snapsh
 import { SnapshotServer } from './snapshots/snapshot-server';
 import { readConfiguration, writeConfiguration } from './disk/stored-configurations';
 
+/** Number of flush periods between two flushes of a node that applies nothing. */
+const IDLE_FLUSH_PERIODS = 10;
+
 /**
  * Host for one node's replicas of many Paxos groups. The groups share a write-ahead log, a store and one connection per peer.
  *
@@ -70,7 +73,8 @@ export class ReplicaHost {
   private turnScheduled = false;
   private stopped = false;
   private closed = false;
-  private readonly periodic = new Map<string, Cancel>();
+  /** Tickers of the running host; undefined before `start`. */
+  private tickers: { readonly replicas: Ticker; readonly flushes: Ticker } | undefined;
 
   private constructor(private readonly options: ReplicaHostOptions) {
     this.times = options.times ?? DEFAULT_TIMES;
@@ -79,7 +83,7 @@ export class ReplicaHost {
     this.spans = ports.tracer && new ReplicationSpans(ports.tracer);
     this.archives = new LogArchives(store, ports.timers, (error) => this.fail(error));
     this.erasures = new Erasures(store, ports.timers, (error) => this.fail(error));
-    this.peers = new Peers(options, this.times.electionTimeoutUs, {
+    this.peers = new Peers(options, this.times, {
       groups: this.groups_,
       archives: this.archives,
       hasRoom: () => this.backlog.hasRoom(),
@@ -232,6 +236,7 @@ export class ReplicaHost {
     // members.
     if (recovered?.initialMembers === undefined) void this.persist([{ group, record: { kind: 'bootstrap', members } }]);
     this.peers.watch(hosted as HostedGroup<unknown>, members.length === 1 || options.preferred);
+    this.tickers?.replicas.wake();
     return hosted;
   }
 
@@ -251,9 +256,20 @@ export class ReplicaHost {
   }
 
   start(): void {
-    this.every('heartbeat', this.times.heartbeatUs, () => this.peers.heartbeat());
-    this.every('tick', this.times.tickUs, () => this.tick());
-    this.every('flush', this.times.flushUs, () => void this.flush().catch((error: unknown) => this.fail(error)));
+    if (this.stopped) return;
+    const { ports } = this.options;
+    const { tickUs, flushUs } = this.times;
+    this.tickers = {
+      replicas: new Ticker(ports, { busyUs: tickUs }, () => this.tick()),
+      // The idle period serves the writers beside the log, such as snapshots, and truncations that had to wait.
+      flushes: new Ticker(ports, { busyUs: flushUs, idleUs: IDLE_FLUSH_PERIODS * flushUs }, () => {
+        void this.flush().catch((error: unknown) => this.fail(error));
+        return false;
+      }),
+    };
+    this.tickers.replicas.wake();
+    this.tickers.flushes.wake();
+    this.peers.start();
   }
 
   /**
@@ -288,7 +304,7 @@ export class ReplicaHost {
     if (this.closed) return;
     const hasFailed = this.stopped;
     this.closed = this.stopped = true;
-    for (const cancel of this.periodic.values()) cancel();
+    this.stopTickers();
     for (const group of this.groups_.values()) group.stop();
     this.peers.stop();
     this.snapshotInstalls.stop();
@@ -354,6 +370,7 @@ export class ReplicaHost {
     for (const { group, effects } of stepped) group.settle(effects);
     for (const { group } of stepped) this.reportLeadership(group);
     for (const { group } of stepped) this.reportConfiguration(group);
+    for (const { group } of stepped) this.wakeTickers(group);
   }
 
   /**
@@ -426,6 +443,10 @@ export class ReplicaHost {
   }
 
   private reportLeadership(group: HostedGroup<unknown>): void {
+    if (group.hasNewLeader()) {
+      this.peers.wake();
+      group.options.leaderChanged?.();
+    }
     const leads = group.leadershipChange();
     if (leads === undefined) return;
     this.peers.ledGroupsChanged();
@@ -503,19 +524,24 @@ export class ReplicaHost {
     return { configuration: joining ? joined : (read ?? initialConfiguration(bootstrap.members)), joining };
   }
 
-  private tick(): void {
-    for (const group of this.groups_.values()) if (group.replica.needsTicks) group.push({ kind: 'tick' });
+  /** Starts the periodic work that a step has made necessary. Only a step changes what a replica waits for, or what it has applied. */
+  private wakeTickers(group: HostedGroup<unknown>): void {
+    if (group.replica.needsTicks) this.tickers?.replicas.wake();
+    if (group.state.appliedThrough === group.flushedThrough) return;
+    this.tickers?.flushes.wake();
+    this.options.applied?.();
   }
 
-  private every(name: string, periodUs: number, run: () => void): void {
-    if (this.stopped) return;
-    this.periodic.set(
-      name,
-      this.options.ports.timers.after(periodUs, () => {
-        run();
-        this.every(name, periodUs, run);
-      }),
-    );
+  /** Sends a tick to each replica that waits for something. Returns whether there is any. */
+  private tick(): boolean {
+    const waiting = [...this.groups_.values()].filter(({ replica }) => replica.needsTicks);
+    for (const group of waiting) group.push({ kind: 'tick' });
+    return waiting.length > 0;
+  }
+
+  private stopTickers(): void {
+    this.tickers?.replicas.stop();
+    this.tickers?.flushes.stop();
   }
 
   /**
@@ -525,7 +551,7 @@ export class ReplicaHost {
   private fail(error: unknown): void {
     if (this.stopped) return;
     this.stopped = true;
-    for (const cancel of this.periodic.values()) cancel();
+    this.stopTickers();
     // No further turn runs, so nothing else would answer the waiting requests. A shutdown that waits for one of them would hang.
     for (const group of this.groups_.values()) group.stop();
     this.peers.stop();

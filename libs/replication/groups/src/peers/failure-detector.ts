@@ -114,6 +114,20 @@ export class FailureDetector {
     return true;
   }
 
+  /**
+   * Reports whether an election may soon be due, so that `suspects` must be asked often. A leader is beyond doubt if its node lists the
+   * group under the known ballot, and has sent a message within half an election timeout.
+   */
+  doubts(group: HostedGroup<unknown>, now: number): boolean {
+    const { role, leaderBallot } = group.replica;
+    if (role === 'leader') return false;
+    const leader = group.leaderNode();
+    if (leader === undefined || leaderBallot === undefined) return true;
+    const listed = this.ledGroups.get(leader)?.groups.get(group.bootstrap.group);
+    if (listed === undefined || compareBallots(listed, leaderBallot) !== 0) return true;
+    return now - (this.lastMessageUs.get(leader) ?? -Infinity) >= this.electionTimeoutUs / 2;
+  }
+
   /** Reports whether the presumed leader has stepped down. Decides from the list of led groups that the leader's node last reported. */
   private hasStoppedLeading(group: HostedGroup<unknown>, watch: LeaderWatch, leader: NodeId, now: number): boolean {
     const believed = group.replica.leaderBallot;

@@ -1,10 +1,10 @@
-import type { Traffic } from '@synod/runtime';
+import { Ticker, type Traffic } from '@synod/runtime';
 import type { Envelope, Message, ReplicaId } from '@synod/paxos';
 import type { GroupId, NodeId } from '../api';
 import { FailureDetector } from './failure-detector';
 import type { HostedGroup } from '../hosted-group';
 import type { LogArchives } from '../moves/log-archives';
-import type { ReplicaHostOptions, ReplicaHostPorts } from '../options';
+import { quietHeartbeatUs, type ReplicaHostOptions, type ReplicaHostPorts, type ReplicationTimes } from '../options';
 import { PeerLinks, type Peer, type PeerEvents } from './peer-link';
 import type { LedGroup, PeerMessage } from './peer-messages';
 
@@ -29,11 +29,13 @@ export class Peers {
   /** Version of the list of groups that this node leads. Increases whenever the list changes. */
   private ledVersion = 1;
   private readonly sentLedVersion = new Map<NodeId, number>();
+  /** Source of heartbeats; undefined before `start`. */
+  private ticker: Ticker | undefined;
   private stopped = false;
 
   constructor(
     { identity, peerProtocol, ports, release }: ReplicaHostOptions,
-    electionTimeoutUs: number,
+    private readonly times: ReplicationTimes,
     private readonly node: Node,
   ) {
     this.ports = ports;
@@ -43,7 +45,22 @@ export class Peers {
       processEnded: (nodeId) => this.peerEnded(nodeId),
     };
     this.links = new PeerLinks(identity, peerProtocol, ports, events, release);
-    this.failures = new FailureDetector(identity.nodeId, electionTimeoutUs, ports);
+    this.failures = new FailureDetector(identity.nodeId, times.electionTimeoutUs, ports);
+  }
+
+  /** Starts to send heartbeats and to watch the leaders. */
+  start(): void {
+    const { heartbeatUs } = this.times;
+    // Elections begin at these ticks. With equal phases, two followers would often campaign at once.
+    const phaseUs = this.ports.random.below(heartbeatUs);
+    const periods = { busyUs: heartbeatUs, idleUs: quietHeartbeatUs(this.times), phaseUs };
+    this.ticker = new Ticker(this.ports, periods, () => this.heartbeat());
+    this.wake();
+  }
+
+  /** Brings the next heartbeat forward, because the leader of a group may have changed. */
+  wake(): void {
+    this.ticker?.wake();
   }
 
   setAddress(nodeId: NodeId, address: string): void {
@@ -68,6 +85,7 @@ export class Peers {
    */
   watch(group: HostedGroup<unknown>, impatient: boolean): void {
     this.failures.watch(group, impatient);
+    this.wake();
   }
 
   /**
@@ -98,29 +116,39 @@ export class Peers {
   /** Records that this node gained or lost leadership of a group. The next heartbeat sends peers the updated list of groups. */
   ledGroupsChanged(): void {
     this.ledVersion++;
+    this.wake();
+  }
+
+  stop(): void {
+    this.stopped = true;
+    this.ticker?.stop();
+    this.links.stop();
   }
 
   /**
    * Sends heartbeats, and tells out-of-date peers which groups this node leads. Also starts an election in each group whose leader is
    * suspected.
+   * @returns whether the leader of any group is in doubt
    */
-  heartbeat(): void {
+  private heartbeat(): boolean {
     for (const nodeId of this.links.connectedNodes()) {
       if (this.sentLedVersion.get(nodeId) !== this.ledVersion) this.sendLedGroups(nodeId);
       this.links.send(nodeId, { kind: 'heartbeat', ledVersion: this.ledVersion });
     }
-    for (const group of this.node.groups.values()) this.suspect(group);
-  }
-
-  stop(): void {
-    this.stopped = true;
-    this.links.stop();
+    const nowUs = this.ports.clock.monotonicUs();
+    let hasDoubt = false;
+    for (const group of this.node.groups.values()) {
+      if (this.failures.suspects(group, nowUs)) group.push({ kind: 'leader-lost' });
+      hasDoubt ||= this.failures.doubts(group, nowUs);
+    }
+    return hasDoubt;
   }
 
   private connected(peer: Peer): void {
     this.failures.recordMessage(peer.nodeId);
     this.failures.forgetLedGroups(peer.nodeId);
     this.sentLedVersion.delete(peer.nodeId);
+    this.wake();
   }
 
   /**
@@ -129,6 +157,7 @@ export class Peers {
    */
   private peerEnded(nodeId: NodeId): void {
     this.failures.recordExit(nodeId);
+    this.wake();
     for (const group of this.node.groups.values()) {
       if (group.leaderNode() !== nodeId) continue;
       this.ports.timers.after(this.failures.suspectSoon(group), () => this.suspect(group));
@@ -206,6 +235,7 @@ export class Peers {
 
   private receiveLedGroups(peer: Peer, version: number, led: readonly LedGroup[]): void {
     this.failures.setLedGroups(peer.nodeId, version, led);
+    this.wake();
     for (const { group: id, ballot, chosenThrough } of led) {
       const group = this.node.groups.get(id);
       if (group === undefined || !this.isFromMember(group, peer, ballot.replica)) continue;
